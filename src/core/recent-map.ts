@@ -19,8 +19,7 @@ export class RecentMap<Key, Value> {
   /** Remembers `value` as the newest. */
   set(key: Key, value: Value): void {
     this.#entries.delete(key)
-    const [oldest] = this.#entries.keys()
-    if (this.#entries.size >= this.#entriesMax && oldest !== undefined) this.#entries.delete(oldest)
+    if (this.#entries.size >= this.#entriesMax) this.#makeRoom()
     this.#entries.set(key, value)
   }
 
@@ -29,5 +28,13 @@ export class RecentMap<Key, Value> {
     const value = this.#entries.get(key)
     this.#entries.delete(key)
     return value
+  }
+
+  /** Forgets a sixteenth at a time: to find its oldest entry, a `Map` walks over all that were deleted before it. */
+  #makeRoom(): void {
+    for (const oldest of this.#entries.keys()) {
+      if (this.#entries.size <= (this.#entriesMax * 15) / 16) return
+      this.#entries.delete(oldest)
+    }
   }
 }

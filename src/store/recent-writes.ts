@@ -28,8 +28,9 @@ export class RecentWrites {
     this.#forget(mapKey)
     this.#writes.set(mapKey, { record, bytes, untilMs: nowMs + rememberedMs })
     this.#bytes += bytes
-    for (const [oldest, { untilMs }] of this.#writes) {
-      if (untilMs > nowMs && this.#writes.size <= recentWritesMax && this.#bytes <= recentWriteBytesMax) break
+    if (this.#isWithin(1)) return
+    for (const oldest of this.#writes.keys()) {
+      if (this.#isWithin(15 / 16)) break
       this.#forget(oldest)
     }
   }
@@ -42,6 +43,10 @@ export class RecentWrites {
   #merged(nowMs: number, mapKey: string, record: WholeRecord): WholeRecord {
     const write = this.#writes.get(mapKey)
     return write === undefined || write.untilMs <= nowMs ? record : mergeRecords(record, write.record)
+  }
+
+  #isWithin(share: number): boolean {
+    return this.#writes.size <= recentWritesMax * share && this.#bytes <= recentWriteBytesMax * share
   }
 
   #forget(mapKey: string): void {

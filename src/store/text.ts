@@ -1,10 +1,12 @@
 /** UTF-8 by the platform's own coder, and texts for people. */
+import { encodeUtf8 } from '../core/codec.ts'
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** UTF-8 bytes of a well-formed text. */
 export function utf8(text: string): Uint8Array {
-  return encoder.encode(text)
+  // The platform allocates outside the heap, which costs more than to encode a key.
+  return text.length <= 64 ? encodeUtf8(text) : encoder.encode(text)
 }
 
 /** Text of valid UTF-8, or `undefined`. */

@@ -120,7 +120,9 @@ class FilesystemStorage implements Storage {
 
   async read(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     this.#lifecycle.assertOpen()
-    const rows = await this.#reading(engine => (keys.length > SYNCHRONOUS_KEYS_MAX ? engine.getMany(keys) : this.#getEach(engine, keys)))
+    const isAtOnce = keys.length <= SYNCHRONOUS_KEYS_MAX
+    const rows =
+      isAtOnce && this.#engine !== undefined ? this.#getEach(this.#engine, keys) : await this.#reading(engine => engine.getMany(keys))
     return keys.map((key, index) => {
       const row = rows[index]
       return row === undefined ? undefined : this.#checked(key, row)
@@ -209,11 +211,16 @@ class FilesystemStorage implements Storage {
 
   /** Nothing can be committed in between, so that the sizes are those of the rows as they are. */
   #getEach(engine: LevelEngine, keys: readonly Uint8Array[]): (Uint8Array | undefined)[] {
-    return keys.map(key => {
-      const row = engine.get(key)
-      this.#sizes.set(keyText(key), row === undefined ? 0 : key.length + valueBytesOf(row))
-      return row
-    })
+    try {
+      this.#watch?.assertThereLately()
+      return keys.map(key => {
+        const row = engine.get(key)
+        this.#sizes.set(keyText(key), row === undefined ? 0 : key.length + valueBytesOf(row))
+        return row
+      })
+    } catch (error) {
+      throw filesystemError(error, 'read', this.#location)
+    }
   }
 
   #checked(key: Uint8Array, row: Uint8Array): Uint8Array {

@@ -163,7 +163,7 @@ export class LevelEngine {
     for (const [key, row] of aside) batch.put(inSpace(Space.damaged, key), row)
     for (const operation of operations) {
       const key = inSpace(Space.row, operation.key)
-      if (operation.type === 'put') batch.put(key, encodeRow(operation.key, operation.value))
+      if (operation.type === 'put') batch.put(key, encodeRow(operation.key, operation.value, pooled))
       else batch.del(key)
     }
     batch.put(TOTAL_KEY, encodeTotal(total))
@@ -225,15 +225,20 @@ function plain(bytes: Uint8Array | undefined): Uint8Array | undefined {
   return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
+/** Memory for what the engine copies at once. A buffer of its own for each row costs more than to store the row. */
+function pooled(bytes: number): Uint8Array {
+  return Buffer.allocUnsafe(bytes)
+}
+
 function inSpace(space: number, key: Uint8Array): Uint8Array {
-  const spaced = new Uint8Array(1 + key.length)
+  const spaced = pooled(1 + key.length)
   spaced[0] = space
   spaced.set(key, 1)
   return spaced
 }
 
 function encodeTotal(total: number): Uint8Array {
-  const bytes = new Uint8Array(8)
-  new DataView(bytes.buffer).setFloat64(0, total)
-  return encodeRow(TOTAL_KEY, bytes)
+  const bytes = Buffer.allocUnsafe(8)
+  bytes.writeDoubleBE(total)
+  return encodeRow(TOTAL_KEY, bytes, pooled)
 }

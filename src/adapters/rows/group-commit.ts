@@ -44,9 +44,9 @@ export class GroupCommit {
   }
 
   /** Resolves once `batch` is durable. */
-  async write(batch: Batch): Promise<void> {
+  write(batch: Batch): Promise<void> {
     const bytes = batchBytes(batch)
-    if (this.#queuedBytes > 0 && this.#queuedBytes + bytes > commitQueueBytesMax) throw overloaded(this.#queuedBytes)
+    if (this.#queuedBytes > 0 && this.#queuedBytes + bytes > commitQueueBytesMax) return Promise.reject(overloaded(this.#queuedBytes))
     return new Promise<void>((resolve, reject) => {
       this.#queue.push({ batch, bytes, resolve, reject })
       this.#queuedBytes += bytes

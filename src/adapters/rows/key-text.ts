@@ -1,23 +1,12 @@
 /**
  * Byte strings as keys of a `Map`: one UTF-16 unit per byte, so that texts compare as the bytes do.
  */
+import { toMapKey } from '../../core/bytes.ts'
 import type { ScanRange } from '../../ports/storage.ts'
-
-type NativeText = (this: Uint8Array, start: number, end: number) => string
-
-/** Node.js has it natively, several times faster than a loop. */
-const nativeText = (globalThis as { readonly Buffer?: { readonly prototype: { readonly latin1Slice: NativeText } } }).Buffer?.prototype
-  .latin1Slice
 
 /** A text that is equal exactly for equal bytes and sorts like them. */
 export function keyText(bytes: Uint8Array): string {
-  return nativeText === undefined ? textByByte(bytes) : nativeText.call(bytes, 0, bytes.length)
-}
-
-function textByByte(bytes: Uint8Array): string {
-  let text = ''
-  for (const byte of bytes) text += String.fromCharCode(byte)
-  return text
+  return toMapKey(bytes)
 }
 
 /** The bytes of a {@link keyText}. */

@@ -12,9 +12,9 @@ const POLYNOMIAL = 0x82f63b78
 /** Four tables, so that a round of the loop takes four bytes at once. */
 const [TABLE0, TABLE1, TABLE2, TABLE3] = checksumTables()
 
-/** The stored form of `value` under `key`. */
-export function encodeRow(key: Uint8Array, value: Uint8Array): Uint8Array {
-  const row = new Uint8Array(CHECKSUM_BYTES + value.length)
+/** The stored form of `value` under `key`, in memory that `allocate` gives. */
+export function encodeRow(key: Uint8Array, value: Uint8Array, allocate = (bytes: number): Uint8Array => new Uint8Array(bytes)): Uint8Array {
+  const row = allocate(CHECKSUM_BYTES + value.length)
   const checksum = checksumOf(key, value)
   row[0] = checksum >>> 24
   row[1] = checksum >>> 16

@@ -1,5 +1,5 @@
 /** Dots and contexts as bytes, in their only form; `record-codec.ts` has the messages. */
-import { toHex } from '../bytes.ts'
+import { partAsHex } from '../bytes.ts'
 import { counterOf, emptyContext, type CausalContext } from './causal-context.ts'
 import type { Reader, Writer } from '../codec.ts'
 import { compareDots, type Dot } from './dot.ts'
@@ -71,7 +71,7 @@ function readActors(bytes: Uint8Array): readonly Actor[] {
   if (bytes.length % identifierBytes.actor !== 0) throw malformed('an actor is cut short')
   const actors: Actor[] = []
   for (let start = 0; start < bytes.length; start += identifierBytes.actor) {
-    const actor = toHex(bytes.subarray(start, start + identifierBytes.actor)) as Actor
+    const actor = partAsHex(bytes, start, start + identifierBytes.actor) as Actor
     if (actor <= (actors.at(-1) ?? '')) throw malformed('actors are out of order')
     actors.push(actor)
   }

@@ -102,6 +102,7 @@ export class HintBook {
 
   /** The write under way for `key` ended. Where it failed, the hints that it would have stored are none. */
   written(key: Uint8Array, isDurable: boolean): void {
+    if (this.#unwritten.size === 0) return
     const mapKey = toMapKey(key)
     const notes = this.#unwritten.get(mapKey) ?? []
     this.#unwritten.delete(mapKey)

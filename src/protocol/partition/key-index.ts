@@ -20,6 +20,7 @@ import { PartitionLoader } from './partition-loader.ts'
 import { PartitionSums, quietMs, type StoredSums } from './partition-sums.ts'
 import { decodeRow, keyOfRow, metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
 import type { Tokens } from '../machine/tokens.ts'
+import { positionOf } from './routing.ts'
 
 /** Meta row that is there when every replica row of the storage has its index row. */
 export const indexedKey: Uint8Array = metaKey('indexed')
@@ -116,7 +117,7 @@ export class KeyIndex {
    * partition may, too.
    */
   change(key: Uint8Array, before: LocalRow | undefined, after: LocalRow | undefined, isDoubtful = false): IndexChange {
-    const place = position(key)
+    const place = positionOf(key)
     const partition = this.trie.partitionOf(place)
     const mark = this.sums.begin(partition)
     const operation = indexOperationAt(place, key, after)
@@ -148,7 +149,7 @@ export class KeyIndex {
    * of the key is written.
    */
   matches(key: Uint8Array, row: LocalRow | undefined): boolean {
-    const place = position(key)
+    const place = positionOf(key)
     if (!this.trie.isHeld(this.trie.partitionOf(place))) return true
     const hash = row === undefined ? undefined : recordHashBytes(row.record)
     if (this.trie.has(place, hash)) return true

@@ -6,7 +6,7 @@
  */
 import { concatBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { partitionOf, position } from '../../core/ring/position.ts'
+import { partitionOf, position, type Position } from '../../core/ring/position.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import { ownersInBoth, type Rings } from '../membership/rings.ts'
 
@@ -28,8 +28,19 @@ export interface Routing {
   isClosed(): boolean
 }
 
+const positions = new WeakMap<Uint8Array, Position>()
+
+/** The position of a key, hashed once however often a request asks. A peer's keys are its own copies, and never change. */
+export function positionOf(key: Uint8Array): Position {
+  const known = positions.get(key)
+  if (known !== undefined) return known
+  const hashed = position(key)
+  positions.set(key, hashed)
+  return hashed
+}
+
 export function partitionOfKey(ring: Ring, key: Uint8Array): number {
-  return partitionOf(position(key), ring.partitions)
+  return partitionOf(positionOf(key), ring.partitions)
 }
 
 /** The partition of all items of a list, whose keys begin with `prefix`. */

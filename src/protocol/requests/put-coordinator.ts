@@ -9,6 +9,7 @@
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { DeadlineQueue } from '../../core/deadline-queue.ts'
+import { RecentMap } from '../../core/recent-map.ts'
 import { stampOf } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -67,6 +68,8 @@ export const nothingWritten: Omit<CoordinatedResult, 'status'> = {
 interface Coordination {
   readonly id: number
   readonly put: CoordinatedPut
+  /** See {@link nameOf}. */
+  readonly name: string
   readonly partition: number
   readonly owners: readonly PeerId[]
   /** Who was an owner in one of the rings at any time since it began. All others that have the write stand in for one. */
@@ -116,7 +119,7 @@ export class PutCoordinator {
   readonly #active = new Map<number, Coordination>()
   /** By {@link nameOf}, like the next one. */
   readonly #byRequest = new Map<string, Coordination>()
-  readonly #remembered = new Map<string, CoordinatedResult>()
+  readonly #remembered = new RecentMap<string, CoordinatedResult>(rememberedRequestsMax)
   /** Coordinations to be looked at, by id. */
   readonly #due = new DeadlineQueue<number>()
   #lastMs = 0
@@ -147,10 +150,12 @@ export class PutCoordinator {
     const partition = partitionOfKey(ring, put.key)
     const owners = ring.owners(partition)
     const needed = Math.min(put.w, Math.max(owners.length, 1))
-    if (this.#joinEarlier(now, put, needed, effects)) return
+    const name = nameOf(put)
+    if (this.#joinEarlier(now, put, name, needed, effects)) return
     const coordination: Coordination = {
       id: tokens.next(),
       put,
+      name,
       partition,
       owners,
       everOwners: new Set(ownersInBoth(routing.rings(), partition)),
@@ -175,7 +180,7 @@ export class PutCoordinator {
     }
     this.#lastMs = coordination.startedClusterMs
     this.#active.set(coordination.id, coordination)
-    this.#byRequest.set(nameOf(put), coordination)
+    this.#byRequest.set(name, coordination)
     this.#due.add(coordination.deadlineMs, coordination.id)
     const plan = sendingPlan(this.#parts.routing, coordination.partition, put.sloppy)
     if (this.#cannotHint(coordination, plan.get(undefined) ?? [])) return this.#failed(now, coordination, 'hints-full', effects)
@@ -290,9 +295,9 @@ export class PutCoordinator {
    * first runs by itself: it finds the same dot, and counts its own acknowledgements. So does one that today's fewer owners would be enough for, and those
    * of the first answer would not.
    */
-  #joinEarlier(now: Instant, put: CoordinatedPut, needed: number, effects: Effect[]): boolean {
-    const remembered = this.#remembered.get(nameOf(put))
-    const underway = this.#byRequest.get(nameOf(put))
+  #joinEarlier(now: Instant, put: CoordinatedPut, name: string, needed: number, effects: Effect[]): boolean {
+    const remembered = this.#remembered.get(name)
+    const underway = this.#byRequest.get(name)
     const enoughOf = (n: number): number => Math.max(needed, Math.min(put.w, n))
     if (remembered !== undefined && remembered.acknowledged.length >= enoughOf(remembered.n)) put.done(now, remembered, effects)
     else if (underway?.settled === false && underway.tally.needed === enoughOf(underway.owners.length)) underway.done.push(put.done)
@@ -300,17 +305,9 @@ export class PutCoordinator {
     return true
   }
 
-  #remember(put: PutCall, result: CoordinatedResult): void {
-    this.#remembered.set(nameOf(put), result)
-    for (const oldest of this.#remembered.keys()) {
-      if (this.#remembered.size <= rememberedRequestsMax) break
-      this.#remembered.delete(oldest)
-    }
-  }
-
   #end(coordination: Coordination): void {
     this.#active.delete(coordination.id)
-    const name = nameOf(coordination.put)
+    const { name } = coordination
     if (this.#byRequest.get(name) === coordination) this.#byRequest.delete(name)
   }
 
@@ -478,7 +475,7 @@ export class PutCoordinator {
     const { tally, owners, everOwners, dot, stamp, siblings } = coordination
     const hinted = tally.acknowledged.filter(peer => !everOwners.has(peer))
     const result = { status, dot, stamp, acknowledged: tally.acknowledged, hinted, siblings, n: owners.length }
-    if (status === 'ok') this.#remember(coordination.put, result)
+    if (status === 'ok') this.#remembered.set(coordination.name, result)
     for (const done of coordination.done.splice(0)) done(now, result, effects)
     if (dot === undefined && !this.#isBeingWritten(coordination)) this.#end(coordination)
   }

@@ -4,6 +4,7 @@
 import { equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rememberedRequestsMax } from '../../core/limits.ts'
+import { RecentMap } from '../../core/recent-map.ts'
 import type { AdmissionControl } from '../machine/admission-control.ts'
 import type { BatchOperation, Effect, StorageFailure } from '../machine/effect.ts'
 import { hintStored, type HintedHandoff } from '../handoff/hinted-handoff.ts'
@@ -39,7 +40,7 @@ export interface ReplicaServerParts {
 export class ReplicaServer {
   readonly #parts: ReplicaServerParts
   /** Forwards that were taken up, by sender and id. */
-  readonly #forwards = new Set<string>()
+  readonly #forwards = new RecentMap<string, true>(rememberedRequestsMax)
 
   constructor(parts: ReplicaServerParts) {
     this.#parts = parts
@@ -172,12 +173,8 @@ export class ReplicaServer {
    */
   #isRepeated(from: PeerId, id: number): boolean {
     const name = `${from}/${id}`
-    if (this.#forwards.has(name)) return true
-    this.#forwards.add(name)
-    for (const oldest of this.#forwards) {
-      if (this.#forwards.size <= rememberedRequestsMax) break
-      this.#forwards.delete(oldest)
-    }
+    if (this.#forwards.get(name) === true) return true
+    this.#forwards.set(name, true)
     return false
   }
 
