@@ -3,7 +3,7 @@
  *
  * Synchronous, without clock, randomness or I/O of its own: the driver in `store/` and the simulator both run exactly this.
  */
-import { assert, isStoreError } from '../core/errors.ts'
+import { isStoreError } from '../core/errors.ts'
 import type { PeerId, ReplicaId } from '../core/identifiers.ts'
 import type { MemberRecord, MemberStatus } from '../core/members/member-record.ts'
 import type { MembershipView } from '../core/members/membership-view.ts'
@@ -13,7 +13,7 @@ import { AdmissionControl } from './machine/admission-control.ts'
 import { AntiEntropy, type AntiEntropyParts } from './anti-entropy/anti-entropy.ts'
 import { Comparisons } from './partition/comparison.ts'
 import { DamagedRows } from './anti-entropy/damaged-rows.ts'
-import type { Effect, Machine, ScannedRow, StorageClient, StorageFailure } from './machine/effect.ts'
+import type { Effect, Timed } from './machine/effect.ts'
 import { Departure } from './absence/departure.ts'
 import { dispatch, dispatchReachability, dispatchUnsent, type Receivers } from './dispatch.ts'
 import { EpochLease } from './replica/epoch-lease.ts'
@@ -47,7 +47,7 @@ import { Scrub } from './anti-entropy/scrub.ts'
 import { Tokens } from './machine/tokens.ts'
 import { keepers } from './membership/wanted-peers.ts'
 
-export class RingPeer implements Machine, StorageClient, Routing {
+export class RingPeer implements Timed, Routing {
   readonly self: PeerId
   readonly background: AdmissionControl = new AdmissionControl()
   /** What deletes and absences are measured by. */
@@ -73,7 +73,7 @@ export class RingPeer implements Machine, StorageClient, Routing {
   readonly #damaged: DamagedRows
   readonly #damagedAtStart: readonly Uint8Array[]
   readonly #operations: ReplicaOperations
-  #machines: readonly { deadline(): number; wake(now: Instant, effects: Effect[]): void }[] | undefined
+  readonly #timed: readonly Timed[]
 
   constructor(options: RingPeerOptions) {
     const { configuration, signer, own } = options
@@ -82,7 +82,7 @@ export class RingPeer implements Machine, StorageClient, Routing {
     this.#tokens = new Tokens(options.random.fork('tokens').uint32())
     this.#detector = new FailureDetector(this.#tokens, (now, peer, reachable, effects) => this.#reachability(now, peer, reachable, effects))
     this.#neighbourhood = new Neighbourhood(options, this.#detector)
-    this.#index = new KeyIndex(configuration.partitions, this.#tokens, options.sums)
+    this.#index = new KeyIndex(configuration.partitions, options.sums)
     const listener: ReplicaListener = {
       written: (key, isDurable) => this.#hints.written(key, isDurable),
       changed: (now, key, record, effects) => {
@@ -90,8 +90,8 @@ export class RingPeer implements Machine, StorageClient, Routing {
         this.#receivers.watches.changed(key, effects)
       }
     }
-    this.#replica = new Replica(this.#tokens, this.#index, listener, options.partBytesMax)
-    this.#lease = new EpochLease(this.#tokens, options.epochLease, (now, failure, effects) => this.#replica.resume(now, failure, effects))
+    this.#replica = new Replica(this.#index, listener, options.partBytesMax)
+    this.#lease = new EpochLease(options.epochLease, (now, failure, effects) => this.#replica.resume(now, failure, effects))
     const common = { routing: this, tokens: this.#tokens, time: this.time }
     const shared = { ...common, replica: this.#replica, lease: this.#lease, reaped: new ReapedKeys() }
     this.#operations = new ReplicaOperations(
@@ -176,7 +176,7 @@ export class RingPeer implements Machine, StorageClient, Routing {
       rejoin,
       server: new ReplicaServer({ ...moved, comparisonServer, gaps, coordinator: this.#putCoordinator, puts: this.#puts })
     }
-    this.#scrub = new Scrub(this.#tokens, (now, storageKey, effects) => this.damaged(now, [storageKey], effects))
+    this.#scrub = new Scrub((now, storageKey, effects) => this.damaged(now, [storageKey], effects))
     this.#damaged = new DamagedRows({
       ...parts,
       ...machines,
@@ -187,6 +187,19 @@ export class RingPeer implements Machine, StorageClient, Routing {
       moving: this.#moving
     })
     this.#damagedAtStart = options.damagedRows ?? []
+    const { ranges, watches, watchServer } = this.#receivers
+    const requests = [this.#gets, ranges, watches, watchServer, this.#putCoordinator, this.#puts]
+    const upkeep = [
+      comparisons,
+      this.#antiEntropy,
+      this.#reaper,
+      rejoin,
+      this.#departure,
+      this.#index.loader,
+      this.#index.sums,
+      this.#scrub
+    ]
+    this.#timed = [...requests, this.#detector, this.#hints, this.#membership, this.#moving, ...upkeep]
   }
 
   start(now: Instant, effects: Effect[]): void {
@@ -304,39 +317,26 @@ export class RingPeer implements Machine, StorageClient, Routing {
   }
 
   wake(now: Instant, effects: Effect[]): void {
-    for (const machine of this.#timed()) if (machine.deadline() <= now.ms) machine.wake(now, effects)
+    for (const machine of this.#timed) if (machine.deadline() <= now.ms) machine.wake(now, effects)
     this.#departure.finish(now, effects)
   }
 
   deadline(): number {
     let earliest = Number.POSITIVE_INFINITY
-    for (const machine of this.#timed()) earliest = Math.min(earliest, machine.deadline())
+    for (const machine of this.#timed) earliest = Math.min(earliest, machine.deadline())
     return earliest
   }
 
-  loaded(now: Instant, token: number, values: readonly (Uint8Array | undefined)[], effects: Effect[]): void {
-    const asked = this.#tokens.release(token)
-    assert(asked.loaded !== undefined, 'rows were read for a machine that takes none')
-    asked.loaded(now, token, values, effects)
-  }
-
-  scanned(now: Instant, token: number, rows: readonly ScannedRow[], effects: Effect[]): void {
-    const asked = this.#tokens.release(token)
-    assert(asked.scanned !== undefined, 'rows were scanned for a machine that takes none')
-    asked.scanned(now, token, rows, effects)
+  /** A scan ended. */
+  scanned(now: Instant, effects: Effect[]): void {
     this.#hints.pump(now, effects)
   }
 
-  written(now: Instant, token: number, effects: Effect[]): void {
-    this.#tokens.release(token).written?.(now, token, effects)
+  /** A write became durable: hints can be delivered, and a join or a leave may be complete. */
+  written(now: Instant, effects: Effect[]): void {
     this.#hints.pumpNews(now, effects)
     this.#moving.completion.answerAskers(now, effects)
     this.#departure.finish(now, effects)
-  }
-
-  failed(now: Instant, token: number, failure: StorageFailure, effects: Effect[]): void {
-    effects.push({ kind: 'report', event: { type: 'storage-failed', code: failure === 'full' ? 'ERR_QUOTA' : 'ERR_IO' } })
-    this.#tokens.release(token).failed(now, token, failure, effects)
   }
 
   /** Rows at these storage keys were found damaged: they count as absent. Told before the answer of the read or scan that found them. */
@@ -412,9 +412,9 @@ export class RingPeer implements Machine, StorageClient, Routing {
   }
 
   /** How much of what is bounded is there, by name. */
-  get load(): Readonly<Record<'storage' | 'puts' | 'calls' | 'gets' | 'remembered' | 'cached', number>> {
+  get load(): Readonly<Record<'puts' | 'calls' | 'gets' | 'remembered' | 'cached', number>> {
     const [put, calls, gets] = [this.#putCoordinator, this.#puts.active, this.#gets.active + this.#receivers.ranges.active]
-    return { storage: this.#tokens.waiting, puts: put.active, calls, gets, remembered: put.remembered, cached: this.#replica.cached }
+    return { puts: put.active, calls, gets, remembered: put.remembered, cached: this.#replica.cached }
   }
 
   hints(): readonly { readonly target: PeerId; readonly count: number; readonly bytes: number }[] {
@@ -445,21 +445,6 @@ export class RingPeer implements Machine, StorageClient, Routing {
   /** True for an owner whose copy of a key may lack what others hold. */
   isIncomplete(key: Uint8Array): boolean {
     return this.#moving.gaps.isIn(partitionOfKey(this.ring(), key))
-  }
-
-  #timed(): readonly { deadline(): number; wake(now: Instant, effects: Effect[]): void }[] {
-    this.#machines ??= [
-      ...[this.#gets, this.#receivers.ranges, this.#receivers.watches, this.#receivers.watchServer],
-      ...[this.#putCoordinator, this.#puts],
-      this.#detector,
-      this.#hints,
-      this.#membership,
-      this.#moving,
-      ...[this.#receivers.comparisons, this.#antiEntropy, this.#reaper, this.#rejoin, this.#departure],
-      ...[this.#index.loader, this.#index.sums],
-      this.#scrub
-    ]
-    return this.#machines
   }
 
   #reachability(now: Instant, peer: PeerId, reachable: boolean, effects: Effect[]): void {

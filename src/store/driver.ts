@@ -12,7 +12,7 @@ import type { PeerId } from '../core/identifiers.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Metrics } from '../ports/metrics.ts'
 import type { ScanRange, Storage, StorageRow } from '../ports/storage.ts'
-import type { CallOutcome, Effect, ProtocolEvent, StorageFailure } from '../protocol/machine/effect.ts'
+import { type CallOutcome, type Effect, type ProtocolEvent, type StorageFailure, type Then } from '../protocol/machine/effect.ts'
 import type { Instant } from '../protocol/machine/instant.ts'
 import { readMessage, writeMessage } from '../protocol/wire/messages.ts'
 import type { RingPeer } from '../protocol/ring-peer.ts'
@@ -41,8 +41,6 @@ const goneCodes: ReadonlySet<string> = new Set(['ERR_STORE_EVICTED', 'ERR_STORE_
 
 /** Something for the peer to do. */
 export type Step<Answer> = (now: Instant, effects: Effect[]) => Answer
-
-type Attempt<Value> = { readonly ok: true; readonly value: Value } | { readonly ok: false; readonly failure: StorageFailure }
 
 export class Driver {
   readonly #parts: DriverParts
@@ -167,19 +165,21 @@ export class Driver {
     this.#following.push((now, effects) => peer.unsent(now, to, message, effects))
   }
 
-  async #read({ keys, token }: Extract<Effect, { kind: 'read' }>): Promise<void> {
+  async #read({ keys, done, fail }: Extract<Effect, { kind: 'read' }>): Promise<void> {
     const damaged: Uint8Array[] = []
-    const values = await this.#attempt(() => intactValues(this.#parts.storage, keys, key => void damaged.push(key)))
-    this.step((now, effects) => {
-      if (damaged.length > 0) this.#parts.peer.damaged(now, damaged, effects)
-      if (values.ok) this.#parts.peer.loaded(now, token, values.value, effects)
-      else this.#parts.peer.failed(now, token, values.failure, effects)
-    })
+    this.#storageCalls += 1
+    try {
+      const values = await intactValues(this.#parts.storage, keys, key => void damaged.push(key))
+      this.#answered(damaged, (now, effects) => done(now, values, effects))
+    } catch (error) {
+      this.#answered(damaged, this.#failure(error, fail))
+    }
   }
 
-  async #scan({ bytesMax = Number.POSITIVE_INFINITY, limit, token, ...asked }: Extract<Effect, { kind: 'scan' }>): Promise<void> {
+  async #scan({ bytesMax = Number.POSITIVE_INFINITY, limit, done, fail, ...asked }: Extract<Effect, { kind: 'scan' }>): Promise<void> {
     const damaged: Uint8Array[] = []
-    const rows = await this.#attempt(async () => {
+    this.#storageCalls += 1
+    try {
       const found: StorageRow[] = []
       const { prefix, from, after, before, isBackwards } = asked
       const bounds = Object.entries({ from, after, before, isBackwards }).filter(([, bound]) => bound !== undefined)
@@ -190,37 +190,47 @@ export class Driver {
         bytes += row.value.length
         if (bytes >= bytesMax) break
       }
-      return found
-    })
-    this.step((now, effects) => {
-      this.#parts.peer.damaged(now, damaged, effects)
-      if (rows.ok) this.#parts.peer.scanned(now, token, rows.value, effects)
-      else this.#parts.peer.failed(now, token, rows.failure, effects)
-    })
+      this.#answered(damaged, (now, effects) => {
+        done(now, found, effects)
+        this.#parts.peer.scanned(now, effects)
+      })
+    } catch (error) {
+      this.#answered(damaged, this.#failure(error, fail))
+    }
   }
 
-  async #write({ batch, then, token }: Extract<Effect, { kind: 'write' }>): Promise<void> {
-    const written = await this.#attempt(() => this.#parts.storage.write(batch))
-    this.step((now, effects) => {
-      if (written.ok) {
-        for (const effect of then) effects.push(effect)
-        this.#parts.peer.written(now, token, effects)
-      } else this.#parts.peer.failed(now, token, written.failure, effects)
-    })
-  }
-
-  async #attempt<Value>(action: () => Promise<Value>): Promise<Attempt<Value>> {
+  async #write({ batch, then = [], done, fail }: Extract<Effect, { kind: 'write' }>): Promise<void> {
     this.#storageCalls += 1
     try {
-      return { ok: true, value: await action() }
+      await this.#parts.storage.write(batch)
+      this.#answered([], (now, effects) => {
+        for (const effect of then) effects.push(effect)
+        done?.(now, effects)
+        this.#parts.peer.written(now, effects)
+      })
     } catch (error) {
-      const code = isStoreError(error) ? error.code : 'ERR_IO'
-      this.#parts.metrics.count(`storage.failed.${code}`)
-      if (isStoreError(error) && goneCodes.has(code)) this.#parts.storageGone(error)
-      return { ok: false, failure: code === 'ERR_QUOTA' ? 'full' : 'failed' }
-    } finally {
-      this.#storageCalls -= 1
-      if (this.#storageCalls === 0) for (const resolve of this.#idle.splice(0)) resolve()
+      this.#answered([], this.#failure(error, fail))
+    }
+  }
+
+  /** A call of the storage ended. The peer hears of damaged rows before it takes the result. Never throws. */
+  #answered(damaged: readonly Uint8Array[], step: Step<void>): void {
+    this.#storageCalls -= 1
+    if (this.#storageCalls === 0 && this.#stopped) for (const resolve of this.#idle.splice(0)) resolve()
+    this.step((now, effects) => {
+      if (damaged.length > 0) this.#parts.peer.damaged(now, damaged, effects)
+      step(now, effects)
+    })
+  }
+
+  /** Notes an error of the storage, and returns the step that tells the peer. */
+  #failure(error: unknown, fail: Then<StorageFailure> | undefined): Step<void> {
+    const code = isStoreError(error) ? error.code : 'ERR_IO'
+    this.#parts.metrics.count(`storage.failed.${code}`)
+    if (isStoreError(error) && goneCodes.has(code)) this.#parts.storageGone(error)
+    return (now, effects) => {
+      effects.push({ kind: 'report', event: { type: 'storage-failed', code: code === 'ERR_QUOTA' ? code : 'ERR_IO' } })
+      fail?.(now, code === 'ERR_QUOTA' ? 'full' : 'failed', effects)
     }
   }
 

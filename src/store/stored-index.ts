@@ -1,5 +1,5 @@
 /**
- * Gives a storage its index, one small row per key, where it has none yet (written by an earlier version) or lost some of its memory: one pass over
+ * Gives a storage its index, one small row per key, where it is new or lost some of its memory: one pass over
  * its replica rows, which a crash may cut short.
  */
 import { isStoreError } from '../core/errors.ts'

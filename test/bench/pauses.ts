@@ -74,18 +74,24 @@ function step(name: string, act: (effects: Effect[]) => void): void {
     const now = { ms: (nowMs += 0.01), wallMs: 1_800_000_000_000 + nowMs }
     const asked = effect
     if (asked.kind === 'write') {
-      effects.push(...asked.then)
-      timed(`${name}: written`, () => peer.written(now, asked.token, effects))
+      effects.push(...(asked.then ?? []))
+      timed(`${name}: written`, () => {
+        asked.done?.(now, effects)
+        peer.written(now, effects)
+      })
     } else if (asked.kind === 'read')
       timed(`${name}: read`, () =>
-        peer.loaded(
+        asked.done(
           now,
-          asked.token,
           asked.keys.map(() => undefined),
           effects
         )
       )
-    else if (asked.kind === 'scan') timed(`${name}: scanned`, () => peer.scanned(now, asked.token, [], effects))
+    else if (asked.kind === 'scan')
+      timed(`${name}: scanned`, () => {
+        asked.done(now, [], effects)
+        peer.scanned(now, effects)
+      })
     else if (asked.kind === 'send' && asked.to === peer.self) timed(name, () => peer.receive(now, peer.self, asked.message, effects))
   }
 }

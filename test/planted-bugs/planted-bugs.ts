@@ -155,8 +155,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'effects-before-durable',
     breaks: 'what waits for a write leaves before the write is durable',
     file: 'protocol/replica/replica.ts',
-    find: "effects.push({ kind: 'write', batch, then, token })",
-    replace: "effects.push(...then, { kind: 'write', batch, then: [], token })"
+    find: "effects.push({ kind: 'write', batch, then, done,",
+    replace: "effects.push(...then, { kind: 'write', batch, done,"
   },
   {
     name: 'same-dot-after-failed-write',

@@ -78,7 +78,7 @@ class Pair {
 
   #side(self: PeerId, ring: ReturnType<typeof createRing>, versions: Versions, side: 0 | 1): Side {
     const tokens = new Tokens(side + 1)
-    const index = new KeyIndex(ring.partitions, tokens, { isComplete: true, rows: [], damaged: [] })
+    const index = new KeyIndex(ring.partitions, { isComplete: true, rows: [], damaged: [] })
     for (const [key, pair] of versions.entries())
       if (pair[side] > 0) index.trie.set(positionOf(key), sha256(Uint8Array.of(key >> 8, key, pair[side])))
     const routing = routingOf(self, ring)

@@ -22,7 +22,7 @@ test('a peer that asked and went away is forgotten: it is told when it has come 
   const state = { isThere: true, isOwed: true }
   const routing = routingOf(self, ring, peer => peer === self || state.isThere)
   const tokens = new Tokens(1)
-  const replica = new Replica(tokens, new KeyIndex(8, tokens, nothingStored), { written: () => undefined, changed: () => undefined })
+  const replica = new Replica(new KeyIndex(8, nothingStored), { written: () => undefined, changed: () => undefined })
   const hints = new HintedHandoff({
     routing,
     tokens,

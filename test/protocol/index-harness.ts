@@ -11,7 +11,6 @@ import type { BatchOperation, Effect, ScannedRow } from '../../src/protocol/mach
 import { KeyIndex, type IndexChange } from '../../src/protocol/partition/key-index.ts'
 import { partitionOfSumKey, sumOfRow, summedKey, type StoredSums } from '../../src/protocol/partition/partition-sums.ts'
 import { prefixes, type LocalRow } from '../../src/protocol/machine/storage-layout.ts'
-import { Tokens } from '../../src/protocol/machine/tokens.ts'
 
 interface PendingWrite {
   readonly batch: readonly BatchOperation[]
@@ -49,7 +48,6 @@ export class IndexHarness {
   readonly counted: string[] = []
   index: KeyIndex
   nowMs = 0
-  #tokens = new Tokens(1)
   #writes: PendingWrite[] = []
   #scans: PendingScan[] = []
   /** Rows as a replica holds them, and keys that it is writing. */
@@ -58,7 +56,7 @@ export class IndexHarness {
 
   constructor(partitions: number) {
     this.partitions = partitions
-    this.index = new KeyIndex(partitions, this.#tokens, nothingStored)
+    this.index = new KeyIndex(partitions, nothingStored)
     this.#step(effects => this.index.loader.start(this.#now(), effects))
   }
 
@@ -121,11 +119,9 @@ export class IndexHarness {
     const scan = ready[number % Math.max(ready.length, 1)]
     if (scan === undefined) return
     this.#scans.splice(this.#scans.indexOf(scan), 1)
-    const { token } = scan.effect
     this.#step(effects => {
-      const client = this.#tokens.release(token)
-      if (isRead) client.scanned?.(this.#now(), token, scan.rows ?? [], effects)
-      else client.failed(this.#now(), token, 'failed', effects)
+      if (isRead) scan.effect.done(this.#now(), scan.rows ?? [], effects)
+      else scan.effect.fail(this.#now(), 'failed', effects)
     })
   }
 
@@ -155,8 +151,7 @@ export class IndexHarness {
       const version = [1, 2, 3].find(candidate => toMapKey(hashOf(candidate)) === toMapKey(value))
       if (version !== undefined) this.#rows.set(toMapKey(key.subarray(17)), rowOf(version))
     }
-    this.#tokens = new Tokens(this.nowMs + 2)
-    this.index = new KeyIndex(this.partitions, this.#tokens, this.stored())
+    this.index = new KeyIndex(this.partitions, this.stored())
     this.#step(effects => this.index.loader.start(this.#now(), effects))
   }
 
@@ -254,15 +249,14 @@ export class IndexHarness {
   }
 
   /** A write of the index itself. */
-  #own({ batch, token }: Extract<Effect, { kind: 'write' }>): void {
+  #own({ batch, done, fail }: Extract<Effect, { kind: 'write' }>): void {
     this.#writes.push({
       batch,
       isDurable: undefined,
       done: isDurable =>
         this.#step(effects => {
-          const client = this.#tokens.release(token)
-          if (isDurable) client.written?.(this.#now(), token, effects)
-          else client.failed(this.#now(), token, 'failed', effects)
+          if (isDurable) done?.(this.#now(), effects)
+          else fail?.(this.#now(), 'failed', effects)
         })
     })
   }
@@ -279,6 +273,6 @@ export function wordsOf(trie: MerkleTrie, partition: number): unknown {
 }
 
 function hashOf(version: number): Uint8Array {
-  const change = new KeyIndex(8, new Tokens(1), nothingStored).change(Uint8Array.of(1), undefined, rowOf(version))
+  const change = new KeyIndex(8, nothingStored).change(Uint8Array.of(1), undefined, rowOf(version))
   return change.after ?? new Uint8Array(0)
 }

@@ -8,7 +8,6 @@ import type { Effect } from '../../src/protocol/machine/effect.ts'
 import { indexOperation, KeyIndex } from '../../src/protocol/partition/key-index.ts'
 import { quietMs, sumKey, sumOfRow } from '../../src/protocol/partition/partition-sums.ts'
 import { prefixes } from '../../src/protocol/machine/storage-layout.ts'
-import { Tokens } from '../../src/protocol/machine/tokens.ts'
 import { IndexHarness, nothingStored, rowOf, wordsOf } from './index-harness.ts'
 
 const partitions = 8
@@ -182,7 +181,7 @@ describe('the index', () => {
     for (const each of keys) harness.write(each, 1)
     harness.stopAndStart()
     const { rows } = harness.stored()
-    const damaged = new KeyIndex(partitions, new Tokens(1), { isComplete: true, rows: rows.slice(1), damaged: [rows[0]?.key ?? key] })
+    const damaged = new KeyIndex(partitions, { isComplete: true, rows: rows.slice(1), damaged: [rows[0]?.key ?? key] })
     expect([...damaged.unknown()]).toHaveLength(1)
     harness.downgrade()
     expect(harness.index.isComplete).toBe(false)
@@ -219,7 +218,7 @@ describe('the index', () => {
 describe('what is kept in memory', () => {
   /** An index of few partitions with as many entries as fit in memory three times. */
   function crowded(): KeyIndex {
-    const index = new KeyIndex(partitions, new Tokens(1), { ...nothingStored, isComplete: true })
+    const index = new KeyIndex(partitions, { ...nothingStored, isComplete: true })
     const hash = new Uint8Array(8).fill(7)
     const perPartition = Math.ceil((3 * trieEntriesMax) / partitions)
     for (let partition = 0; partition < partitions; partition++) {
@@ -248,7 +247,7 @@ describe('what is kept in memory', () => {
   })
 
   test('has room for a bounded number of entries that comparisons look at, and always for one partition', () => {
-    const index = new KeyIndex(partitions, new Tokens(1), { ...nothingStored, isComplete: true })
+    const index = new KeyIndex(partitions, { ...nothingStored, isComplete: true })
     for (let partition = 0; partition < 4; partition++) index.trie.know(partition, { high: 1, low: 1, count: triePinnedEntriesMax * 0.6 })
     /** Which of the partitions are read from storage. */
     const asked = (...wanted: readonly number[]): readonly number[] => {

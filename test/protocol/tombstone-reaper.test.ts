@@ -35,7 +35,7 @@ const row = rowOf(1)
 function owner(): { readonly reaper: TombstoneReaper; readonly replica: Replica; readonly reaped: ReapedKeys } {
   const tokens = new Tokens(1)
   const reaped = new ReapedKeys()
-  const replica = new Replica(tokens, new KeyIndex(8, tokens, nothingStored), { written: () => undefined, changed: () => undefined })
+  const replica = new Replica(new KeyIndex(8, nothingStored), { written: () => undefined, changed: () => undefined })
   const hints = new HintedHandoff({
     routing,
     tokens,
@@ -49,9 +49,8 @@ function owner(): { readonly reaper: TombstoneReaper; readonly replica: Replica;
   return { reaper: new TombstoneReaper({ routing, tokens, replica, hints, reaped, time, mayReap: () => true }), replica, reaped }
 }
 
-function tokenOf(effects: readonly Effect[], kind: 'read' | 'write'): number {
-  const found = effects.find(effect => effect.kind === kind)
-  return found !== undefined && 'token' in found ? found.token : 0
+function effectOf<Kind extends Effect['kind']>(effects: readonly Effect[], kind: Kind): Extract<Effect, { kind: Kind }> {
+  return effects.find(effect => effect.kind === kind) as Extract<Effect, { kind: Kind }>
 }
 
 describe('an owner that has reaped a tombstone', () => {
@@ -65,8 +64,8 @@ describe('an owner that has reaped a tombstone', () => {
     }
 
     const dropped: Effect[] = []
-    replica.loaded(now, tokenOf(told(), 'read'), [encodeRow(row)], dropped)
-    replica.written(now, tokenOf(dropped, 'write'), [])
+    effectOf(told(), 'read').done(now, [encodeRow(row)], dropped)
+    effectOf(dropped, 'write').done?.(now, [])
     expect(reaped.holds(now, key, recordHash(row.record))).toBe(true)
 
     for (let other = 0; other < replicaWorkMax; other++) {
@@ -90,11 +89,13 @@ describe('a delete without a time', () => {
     ['is counted from the first look on', deleted, 'put'],
     ['that a write has superseded since it was found leaves no row behind', written, 'delete']
   ])('%s', (_what, current, type) => {
-    const { reaper, replica } = owner()
+    const { reaper } = owner()
     const [looked, settled]: [Effect[], Effect[]] = [[], []]
-    reaper.scanned(now, 1, [found], looked)
+    reaper.start(now)
+    reaper.wake({ ...now, ms: reaper.deadline() }, looked)
+    effectOf(looked, 'scan').done(now, [found], looked)
     expect(looked.filter(({ kind }) => kind === 'write')).toEqual([])
-    replica.loaded(now, tokenOf(looked, 'read'), [encodeRow(current)], settled)
+    effectOf(looked, 'read').done(now, [encodeRow(current)], settled)
     const batches = settled.flatMap(effect => (effect.kind === 'write' ? effect.batch : []))
     expect(batches.filter(operation => equalBytes(operation.key, found.key))).toEqual([expect.objectContaining({ type })])
   })

@@ -13,7 +13,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import { contactKey, decodeNote, encodeNote, type ContactNote } from '../membership/contact-note.ts'
-import { sendRequest, type Effect, type StorageClient } from '../machine/effect.ts'
+import { sendRequest, type Effect } from '../machine/effect.ts'
 import type { Instant } from '../machine/instant.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import type { Routing } from '../partition/routing.ts'
@@ -68,7 +68,7 @@ interface Doubt {
   askAfterMs: number
 }
 
-export class Absence implements StorageClient {
+export class Absence {
   readonly #parts: AbsenceParts
   /** See {@link ContactNote}. */
   #knownMs = 0
@@ -158,11 +158,6 @@ export class Absence implements StorageClient {
     this.#noteAlone(now)
     if (this.#parts.isSettled()) this.#vouchers.prune()
     this.#note(now, effects)
-  }
-
-  /** The note is written again in time. */
-  failed(): void {
-    this.noteAgain()
   }
 
   /** The note on the disk is damaged: the next look writes it again. */
@@ -317,11 +312,6 @@ export class Absence implements StorageClient {
       isInDoubt: this.#doubt !== undefined,
       vouchers: this.#vouchers.all
     }
-    effects.push({
-      kind: 'write',
-      batch: [{ type: 'put', key: contactKey, value: encodeNote(this.#noted) }],
-      then: [],
-      token: this.#parts.tokens.take(this)
-    })
+    effects.push({ kind: 'write', batch: [{ type: 'put', key: contactKey, value: encodeNote(this.#noted) }], fail: () => this.noteAgain() })
   }
 }

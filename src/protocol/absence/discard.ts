@@ -8,20 +8,17 @@
  *
  * What to discard lies in storage until the peer is refilled: a discard that a crash cuts short goes on at the next start.
  */
-import { Reader, Writer } from '../../core/codec.ts'
-import { isStoreError } from '../../core/errors.ts'
 import { epochOf, type PeerId } from '../../core/identifiers.ts'
 import { transferPageRows } from '../../core/limits.ts'
-import type { BatchOperation, Effect, ScannedRow, StorageClient } from '../machine/effect.ts'
+import type { Effect, ScannedRow } from '../machine/effect.ts'
 import { hintStored, type HintedHandoff } from '../handoff/hinted-handoff.ts'
 import { forAll, type Ended } from '../machine/for-all.ts'
 import type { Instant } from '../machine/instant.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { RowChange, RowOperation } from '../replica/row-operation.ts'
-import { packPartitions, partitionSetBytesMax, unpackPartitions } from '../../core/ring/partition-set.ts'
 import { ownersOf, partitionOfKey, type Routing } from '../partition/routing.ts'
 import { keyOfRow, metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
-import type { Tokens } from '../machine/tokens.ts'
+import { partitionSet, rowCodec, uint } from '../wire/fields.ts'
 
 /** Meta row of a discard's {@link Extent}; there while one is under way, and until the peer is refilled. */
 export const discardKey: Uint8Array = metaKey('discard')
@@ -37,7 +34,6 @@ interface Extent {
 
 export interface DiscardParts {
   readonly routing: Routing
-  readonly tokens: Tokens
   readonly replica: Replica
   readonly hints: HintedHandoff
   /** Cluster time until which all that was coordinated here has its copies or its hints. */
@@ -45,18 +41,19 @@ export interface DiscardParts {
   done(now: Instant, effects: Effect[]): void
 }
 
-export class Discard implements StorageClient {
+export class Discard {
   readonly #parts: DiscardParts
   #extent: Extent
   #isRunning = false
-  #writing: number | undefined
+  /** False while the extent is not durable. */
+  #isMarked = true
   #after: Uint8Array | undefined
   #retryAtMs = Number.POSITIVE_INFINITY
 
   /** `stored` as read from {@link discardKey}. */
   constructor(parts: DiscardParts, stored: Uint8Array | undefined) {
     this.#parts = parts
-    this.#extent = stored === undefined ? NOTHING : decodeExtent(stored)
+    this.#extent = extentRow.decode(stored) ?? NOTHING
     this.#isRunning = this.#extent.keptFrom > 0
   }
 
@@ -91,7 +88,8 @@ export class Discard implements StorageClient {
   refilled(effects: Effect[]): void {
     if (this.#extent === NOTHING) return
     this.#extent = NOTHING
-    effects.push({ kind: 'write', batch: [{ type: 'delete', key: discardKey }], then: [], token: this.#parts.tokens.take(this) })
+    // Should this fail, the next start refills this peer once more.
+    effects.push({ kind: 'write', batch: [{ type: 'delete', key: discardKey }] })
   }
 
   deadline(): number {
@@ -100,41 +98,44 @@ export class Discard implements StorageClient {
 
   wake(_now: Instant, effects: Effect[]): void {
     this.#retryAtMs = Number.POSITIVE_INFINITY
-    if (this.#writing === undefined) this.#scan(effects)
+    if (this.#isMarked) this.#scan(effects)
     else this.#write(effects)
   }
 
-  written(_now: Instant, token: number, effects: Effect[]): void {
-    if (token !== this.#writing) return
-    this.#writing = undefined
-    this.#after = undefined
-    this.#scan(effects)
-  }
-
-  scanned(now: Instant, _token: number, rows: readonly ScannedRow[], effects: Effect[]): void {
+  #scanned(now: Instant, rows: readonly ScannedRow[], effects: Effect[]): void {
     const drop = ({ key }: ScannedRow, ended: Ended): void =>
       this.#parts.replica.change(now, keyOfRow(key), this.#drop(keyOfRow(key), ended), effects)
     const done: Ended = (at, allDone, out) => {
       if (allDone) this.#pageDone(at, rows, out)
-      else this.#retryAtMs = at.ms + retryAfterMs
+      else this.#retry(at)
     }
     forAll(now, rows, drop, done, effects)
   }
 
-  failed(now: Instant): void {
-    // A mark that could not be deleted lets the next start refill this peer once more.
+  #retry(now: Instant): void {
     if (this.#isRunning) this.#retryAtMs = now.ms + retryAfterMs
   }
 
   #write(effects: Effect[]): void {
-    this.#writing = this.#parts.tokens.take(this)
-    const mark: BatchOperation = { type: 'put', key: discardKey, value: encodeExtent(this.#extent) }
-    effects.push({ kind: 'write', batch: [mark], then: [], token: this.#writing })
+    this.#isMarked = false
+    const extent = this.#extent
+    const done = (_now: Instant, out: Effect[]): void => {
+      if (extent !== this.#extent) return
+      this.#isMarked = true
+      this.#after = undefined
+      this.#scan(out)
+    }
+    effects.push({
+      kind: 'write',
+      batch: [{ type: 'put', key: discardKey, value: extentRow.encode(extent) }],
+      done,
+      fail: now => this.#retry(now)
+    })
   }
 
   #scan(effects: Effect[]): void {
-    const token = this.#parts.tokens.take(this)
-    effects.push({ kind: 'scan', prefix: prefixes.row, after: this.#after, limit: transferPageRows, token })
+    const page = { prefix: prefixes.row, after: this.#after, limit: transferPageRows }
+    effects.push({ kind: 'scan', ...page, done: (now, rows, out) => this.#scanned(now, rows, out), fail: now => this.#retry(now) })
   }
 
   #pageDone(now: Instant, rows: readonly ScannedRow[], effects: Effect[]): void {
@@ -178,28 +179,4 @@ function keptNews(key: Uint8Array): Effect {
 
 const NOTHING: Extent = { keptFrom: 0, partitions: new Set() }
 
-function encodeExtent({ keptFrom, partitions }: Extent): Uint8Array {
-  const bits = packPartitions(partitions)
-  const out = new Writer(bits.length + 32)
-  out.uint(1, keptFrom)
-  out.bytes(2, bits)
-  return out.finish()
-}
-
-/** What a discard that was cut short left; nothing where that cannot be read. */
-function decodeExtent(bytes: Uint8Array): Extent {
-  let keptFrom = 0
-  let bits: Uint8Array = new Uint8Array(0)
-  try {
-    const reader = new Reader(bytes)
-    for (let field = reader.field(); field !== 0; field = reader.field()) {
-      if (field === 1) keptFrom = reader.uint()
-      else if (field === 2) bits = reader.bytes(partitionSetBytesMax)
-      else reader.unknown(field)
-    }
-  } catch (error) {
-    if (!isStoreError(error)) throw error
-    return NOTHING
-  }
-  return { keptFrom, partitions: unpackPartitions(bits) }
-}
+const extentRow = rowCodec('the extent of a discard', { keptFrom: uint(1), partitions: partitionSet(2) })

@@ -19,7 +19,7 @@ import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { mendsMax } from '../../core/limits.ts'
 import { contactKey } from '../membership/contact-note.ts'
-import type { BatchOperation, Effect, StorageClient } from '../machine/effect.ts'
+import type { BatchOperation, Effect } from '../machine/effect.ts'
 import type { EpochLease } from '../replica/epoch-lease.ts'
 import type { HintedHandoff } from '../handoff/hinted-handoff.ts'
 import type { Instant } from '../machine/instant.ts'
@@ -44,14 +44,12 @@ import {
   type LocalRow
 } from '../machine/storage-layout.ts'
 import { parseTombstoneKey, tombstoneOperations } from '../replica/tombstone-index.ts'
-import type { Tokens } from '../machine/tokens.ts'
 import { loseValue } from '../replica/value-rows.ts'
 import type { Moving } from '../handoff/moving.ts'
 import { settledRingKey, type Transfer } from '../handoff/transfer.ts'
 
 export interface DamagedRowsParts {
   readonly routing: Routing
-  readonly tokens: Tokens
   readonly replica: Replica
   readonly hints: HintedHandoff
   readonly membership: Membership
@@ -64,12 +62,10 @@ export interface DamagedRowsParts {
   readonly fixedRows: readonly BatchOperation[]
 }
 
-export class DamagedRows implements StorageClient {
+export class DamagedRows {
   readonly #parts: DamagedRowsParts
   /** Rows that are being mended, by storage key: they are found again meanwhile. */
   readonly #mending = new Set<string>()
-  /** Rows whose mending is one write, by its token. */
-  readonly #writes = new Map<number, Uint8Array>()
 
   constructor(parts: DamagedRowsParts) {
     this.#parts = parts
@@ -83,17 +79,6 @@ export class DamagedRows implements StorageClient {
       effects.push({ kind: 'report', event: { type: 'row-damaged', storageKey } })
       this.#mend(now, storageKey, effects)
     }
-  }
-
-  written(_now: Instant, token: number): void {
-    const storageKey = this.#writes.get(token)
-    this.#writes.delete(token)
-    if (storageKey !== undefined) this.#ended(storageKey)
-  }
-
-  /** The damaged row is found again. */
-  failed(now: Instant, token: number): void {
-    this.written(now, token)
   }
 
   #mend(now: Instant, storageKey: Uint8Array, effects: Effect[]): void {
@@ -197,10 +182,10 @@ export class DamagedRows implements StorageClient {
   }
 
   #write(storageKey: Uint8Array, row: BatchOperation | undefined, effects: Effect[]): void {
-    const token = this.#parts.tokens.take(this)
     this.#mending.add(toMapKey(storageKey))
-    this.#writes.set(token, storageKey)
-    effects.push({ kind: 'write', batch: [row ?? { type: 'delete', key: storageKey }], then: [], token })
+    // Where this fails, the row is found again.
+    const done = (): void => this.#ended(storageKey)
+    effects.push({ kind: 'write', batch: [row ?? { type: 'delete', key: storageKey }], done, fail: done })
   }
 
   #ended(storageKey: Uint8Array): void {

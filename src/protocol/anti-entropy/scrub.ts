@@ -10,19 +10,17 @@
  * its copy is read, one at a time, as copies may be large.
  */
 import { scrubPageBytes, scrubPageRows } from '../../core/limits.ts'
-import type { Effect, ScannedRow, StorageClient } from '../machine/effect.ts'
+import type { Effect, ScannedRow } from '../machine/effect.ts'
 import type { Instant } from '../machine/instant.ts'
 import { indexedKeys } from '../partition/index-rows.ts'
 import { indexOperation } from '../partition/key-index.ts'
 import { prefixes, rowKey } from '../machine/storage-layout.ts'
-import type { Tokens } from '../machine/tokens.ts'
 
 /** Pause between two pages. */
 const pageEveryMs = 10_000
 const EVERYTHING: Uint8Array = new Uint8Array(0)
 
-export class Scrub implements StorageClient {
-  readonly #tokens: Tokens
+export class Scrub {
   readonly #lost: (now: Instant, storageKey: Uint8Array, effects: Effect[]) => void
   /** Keys of the last page's index rows whose copies are still to be looked for. */
   #indexed: Uint8Array[] = []
@@ -31,8 +29,7 @@ export class Scrub implements StorageClient {
   #pageAtMs = Number.POSITIVE_INFINITY
 
   /** `lost` is told of copies that are gone while their index rows are there. */
-  constructor(tokens: Tokens, lost: (now: Instant, storageKey: Uint8Array, effects: Effect[]) => void) {
-    this.#tokens = tokens
+  constructor(lost: (now: Instant, storageKey: Uint8Array, effects: Effect[]) => void) {
     this.#lost = lost
   }
 
@@ -47,10 +44,11 @@ export class Scrub implements StorageClient {
   /** Asks for the next page. */
   wake(_now: Instant, effects: Effect[]): void {
     this.#pageAtMs = Number.POSITIVE_INFINITY
-    effects.push({ kind: 'scan', prefix: EVERYTHING, after: this.#after, limit: this.#rowsMax, token: this.#tokens.take(this) })
+    const page = { prefix: EVERYTHING, after: this.#after, limit: this.#rowsMax }
+    effects.push({ kind: 'scan', ...page, done: (now, rows, out) => this.#scanned(now, rows, out), fail: now => this.start(now) })
   }
 
-  scanned(now: Instant, _token: number, rows: readonly ScannedRow[], effects: Effect[]): void {
+  #scanned(now: Instant, rows: readonly ScannedRow[], effects: Effect[]): void {
     const bytes = rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
     this.#after = rows.length < this.#rowsMax ? undefined : rows.at(-1)?.key
     this.#rowsMax = rowsThatFit(bytes / Math.max(rows.length, 1), this.#rowsMax)
@@ -58,23 +56,19 @@ export class Scrub implements StorageClient {
     this.#next(now, effects)
   }
 
-  /** The same page again, after the pause. */
-  failed(now: Instant): void {
-    this.start(now)
-  }
-
-  /** The copy and its index row, as they were at one moment. */
-  loaded(now: Instant, _token: number, [copy, index]: readonly (Uint8Array | undefined)[], effects: Effect[]): void {
-    const key = this.#indexed.pop()
-    if (key !== undefined && copy === undefined && index !== undefined) this.#lost(now, rowKey(key), effects)
-    this.#next(now, effects)
-  }
-
   /** Looks for the next copy; then the page is done. */
   #next(now: Instant, effects: Effect[]): void {
-    const key = this.#indexed.at(-1)
+    const key = this.#indexed.pop()
     if (key === undefined) return this.start(now)
-    effects.push({ kind: 'read', keys: [rowKey(key), indexOperation(key, undefined).key], token: this.#tokens.take(this) })
+    effects.push({
+      kind: 'read',
+      keys: [rowKey(key), indexOperation(key, undefined).key],
+      done: (at, [copy, index], out) => {
+        if (copy === undefined && index !== undefined) this.#lost(at, rowKey(key), out)
+        this.#next(at, out)
+      },
+      fail: at => this.start(at)
+    })
   }
 }
 

@@ -12,7 +12,7 @@ import { toMapKey } from '../../core/bytes.ts'
 import { reapBatchMax } from '../../core/limits.ts'
 import { recordHash } from '../../core/versions/record.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
-import { sendBulk, type BatchOperation, type Effect, type ScannedRow, type StorageClient } from '../machine/effect.ts'
+import { sendBulk, type BatchOperation, type Effect, type ScannedRow } from '../machine/effect.ts'
 import type { HintedHandoff } from '../handoff/hinted-handoff.ts'
 import { forAll, type Ended } from '../machine/for-all.ts'
 import type { Instant } from '../machine/instant.ts'
@@ -66,12 +66,11 @@ interface Round {
   entries: Map<string, Reaping>
 }
 
-export class TombstoneReaper implements StorageClient {
+export class TombstoneReaper {
   readonly #parts: TombstoneReaperParts
   #lookAtMs = Number.POSITIVE_INFINITY
   /** Last row of what is due that was looked at; `undefined` to begin again. */
   #after: Uint8Array | undefined
-  #isLooking = false
   #round: Round | undefined
 
   constructor(parts: TombstoneReaperParts) {
@@ -83,14 +82,14 @@ export class TombstoneReaper implements StorageClient {
   }
 
   deadline(): number {
-    if (this.#round === undefined) return this.#isLooking ? Number.POSITIVE_INFINITY : this.#lookAtMs
+    if (this.#round === undefined) return this.#lookAtMs
     return Math.min(this.#round.endsAtMs, this.#round.againAtMs)
   }
 
   wake(now: Instant, effects: Effect[]): void {
     const round = this.#round
     if (round === undefined) {
-      if (!this.#isLooking && this.#lookAtMs <= now.ms) this.#look(now, effects)
+      if (this.#lookAtMs <= now.ms) this.#look(now, effects)
     } else if (round.endsAtMs <= now.ms) this.#timeOut(now, round, effects)
     else if (round.againAtMs <= now.ms) this.#tell(now, round, effects)
   }
@@ -101,7 +100,7 @@ export class TombstoneReaper implements StorageClient {
     return isOrder ? this.#dropped(now, from, message, effects) : this.#agreed(now, from, message, effects)
   }
 
-  scanned(now: Instant, _token: number, rows: readonly ScannedRow[], effects: Effect[]): void {
+  #scanned(now: Instant, rows: readonly ScannedRow[], effects: Effect[]): void {
     const old = rows.filter(({ key }) => this.#isOld(now, parseTombstoneKey(key)?.atMs ?? 0))
     this.#after = rows.length === reapBatchMax && old.length === rows.length ? rows.at(-1)?.key : undefined
     const due = old.filter(row => this.#isCounted(now, row, effects)).flatMap(({ key }) => parseTombstoneKey(key) ?? [])
@@ -116,11 +115,6 @@ export class TombstoneReaper implements StorageClient {
     }
     const mine = due.filter(({ key }) => this.#isMine(key))
     forAll(now, mine, look, (at, _isDone, out) => this.#begin(at, found, out), effects)
-  }
-
-  failed(now: Instant): void {
-    this.#isLooking = false
-    this.#lookAtMs = now.ms + this.#everyMs()
   }
 
   #everyMs(): number {
@@ -145,18 +139,10 @@ export class TombstoneReaper implements StorageClient {
   }
 
   #look(now: Instant, effects: Effect[]): void {
-    if (!this.#parts.mayReap()) {
-      this.#lookAtMs = now.ms + this.#everyMs()
-      return
-    }
-    this.#isLooking = true
-    effects.push({
-      kind: 'scan',
-      prefix: prefixes.tombstone,
-      after: this.#after,
-      limit: reapBatchMax,
-      token: this.#parts.tokens.take(this)
-    })
+    if (!this.#parts.mayReap()) return this.start(now)
+    this.#lookAtMs = Number.POSITIVE_INFINITY
+    const page = { prefix: prefixes.tombstone, after: this.#after, limit: reapBatchMax }
+    effects.push({ kind: 'scan', ...page, done: (at, rows, out) => this.#scanned(at, rows, out), fail: at => this.start(at) })
   }
 
   /** True when this peer has to reap a key, and may. */
@@ -190,7 +176,6 @@ export class TombstoneReaper implements StorageClient {
 
   #begin(now: Instant, found: readonly ReapEntry[], effects: Effect[]): void {
     const { routing, tokens } = this.#parts
-    this.#isLooking = false
     this.#lookAtMs = now.ms + (this.#after === undefined ? this.#everyMs() : reapMs.page)
     const entries = new Map<string, Reaping>()
     const silent = new Set<PeerId>()

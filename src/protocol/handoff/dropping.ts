@@ -7,7 +7,7 @@
  */
 import { transferPageRows } from '../../core/limits.ts'
 import type { AdmissionControl } from '../machine/admission-control.ts'
-import type { Effect, ScannedRow, StorageClient } from '../machine/effect.ts'
+import type { Effect, ScannedRow } from '../machine/effect.ts'
 import type { HintedHandoff } from './hinted-handoff.ts'
 import { forAll, type Ended } from '../machine/for-all.ts'
 import type { Instant } from '../machine/instant.ts'
@@ -17,7 +17,6 @@ import type { Replica } from '../replica/replica.ts'
 import type { RowOperation } from '../replica/row-operation.ts'
 import { isInCharge, type Routing } from '../partition/routing.ts'
 import { prefixes } from '../machine/storage-layout.ts'
-import type { Tokens } from '../machine/tokens.ts'
 
 /** Pause after the storage failed. */
 const retryAfterMs = 1000
@@ -31,7 +30,6 @@ interface Drop {
 
 export interface DroppingParts {
   readonly routing: Routing
-  readonly tokens: Tokens
   readonly hints: HintedHandoff
   readonly replica: Replica
   readonly index: KeyIndex
@@ -40,9 +38,8 @@ export interface DroppingParts {
   dropped(now: Instant, partition: number, effects: Effect[]): void
 }
 
-export class Dropping implements StorageClient {
+export class Dropping {
   readonly #parts: DroppingParts
-  readonly #scans = new Map<number, Drop>()
   #queue: Drop[] = []
   #retryAtMs = Number.POSITIVE_INFINITY
 
@@ -57,7 +54,6 @@ export class Dropping implements StorageClient {
   /** Ends all that is under way: the ring changed. */
   stop(): void {
     this.#queue = []
-    this.#scans.clear()
     this.#retryAtMs = Number.POSITIVE_INFINITY
   }
 
@@ -76,9 +72,8 @@ export class Dropping implements StorageClient {
     this.#goOn(now, effects)
   }
 
-  scanned(now: Instant, token: number, rows: readonly ScannedRow[], effects: Effect[]): void {
-    const drop = this.#take(token)
-    if (drop === undefined) return
+  #scanned(now: Instant, drop: Drop, rows: readonly ScannedRow[], effects: Effect[]): void {
+    if (this.#queue[0] !== drop) return
     this.#parts.admission.spend(rows.length)
     const start = ({ key }: IndexedKey, ended: Ended): void => this.#parts.replica.change(now, key, this.#drop(key, drop, ended), effects)
     const done: Ended = (at, allDone, out) => {
@@ -92,10 +87,6 @@ export class Dropping implements StorageClient {
       }
     }
     forAll(now, indexedKeys(rows), start, done, effects)
-  }
-
-  failed(now: Instant, token: number): void {
-    if (this.#take(token) !== undefined) this.#retryAtMs = now.ms + retryAfterMs
   }
 
   #drop(key: Uint8Array, drop: Drop, done: Ended): RowOperation {
@@ -127,15 +118,10 @@ export class Dropping implements StorageClient {
   #scan(effects: Effect[]): void {
     const [drop] = this.#queue
     if (drop === undefined) return
-    const token = this.#parts.tokens.take(this)
-    this.#scans.set(token, drop)
-    effects.push({ kind: 'scan', prefix: prefixes.index, after: drop.after, before: drop.before, limit: transferPageRows, token })
-  }
-
-  /** The partition that a scan was for, if that goes on. */
-  #take(token: number): Drop | undefined {
-    const drop = this.#scans.get(token)
-    this.#scans.delete(token)
-    return drop !== undefined && this.#queue[0] === drop ? drop : undefined
+    const fail = (now: Instant): void => {
+      if (this.#queue[0] === drop) this.#retryAtMs = now.ms + retryAfterMs
+    }
+    const page = { prefix: prefixes.index, after: drop.after, before: drop.before, limit: transferPageRows }
+    effects.push({ kind: 'scan', ...page, done: (now, rows, out) => this.#scanned(now, drop, rows, out), fail })
   }
 }

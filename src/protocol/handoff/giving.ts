@@ -14,7 +14,7 @@ import { givesMax, givenPartitionsMax, transferHintsMax, transferPageRows } from
 import { noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import type { AdmissionControl } from '../machine/admission-control.ts'
 import type { Compared, Comparisons } from '../partition/comparison.ts'
-import type { Effect, ScannedRow, StorageClient } from '../machine/effect.ts'
+import type { Effect, ScannedRow } from '../machine/effect.ts'
 import { forAll, type Ended } from '../machine/for-all.ts'
 import type { Instant } from '../machine/instant.ts'
 import { indexedKeys, indexRange } from '../partition/index-rows.ts'
@@ -22,7 +22,6 @@ import type { KeyIndex } from '../partition/key-index.ts'
 import type { MoveTally } from './move-tally.ts'
 import type { Routing } from '../partition/routing.ts'
 import { prefixes } from '../machine/storage-layout.ts'
-import type { Tokens } from '../machine/tokens.ts'
 import type { Prefix } from '../wire/trie-lists.ts'
 import type { HintedHandoff } from './hinted-handoff.ts'
 
@@ -75,7 +74,6 @@ interface Handover {
 
 export interface GivingParts {
   readonly routing: Routing
-  readonly tokens: Tokens
   readonly hints: HintedHandoff
   readonly admission: AdmissionControl
   readonly index: KeyIndex
@@ -87,11 +85,9 @@ export interface GivingParts {
   confirmed(now: Instant, target: PeerId, partition: number, sum: TrieSum, effects: Effect[]): void
 }
 
-export class Giving implements StorageClient {
+export class Giving {
   readonly #parts: GivingParts
   readonly #handovers = new Map<PeerId, Handover>()
-  /** Pages of index rows under way: what becomes of each. */
-  readonly #scans = new Map<number, (now: Instant, rows: readonly ScannedRow[] | undefined, effects: Effect[]) => void>()
 
   constructor(parts: GivingParts) {
     this.#parts = parts
@@ -105,7 +101,6 @@ export class Giving implements StorageClient {
   /** Ends all that is under way: the ring changed. */
   stop(): void {
     this.#handovers.clear()
-    this.#scans.clear()
   }
 
   /** A peer is to get all that is here of a partition, from `notBeforeMs` on. {@link Giving.pump} starts it. */
@@ -149,20 +144,6 @@ export class Giving implements StorageClient {
     let earliest = Number.POSITIVE_INFINITY
     for (const { isBusy, wakeAtMs } of this.#handovers.values()) if (!isBusy) earliest = Math.min(earliest, wakeAtMs)
     return earliest
-  }
-
-  scanned(now: Instant, token: number, rows: readonly ScannedRow[], effects: Effect[]): void {
-    this.#took(now, token, rows, effects)
-  }
-
-  failed(now: Instant, token: number, _failure: string, effects: Effect[]): void {
-    this.#took(now, token, undefined, effects)
-  }
-
-  #took(now: Instant, token: number, rows: readonly ScannedRow[] | undefined, effects: Effect[]): void {
-    const take = this.#scans.get(token)
-    this.#scans.delete(token)
-    take?.(now, rows, effects)
   }
 
   #handoverFor(now: Instant, target: PeerId): Handover {
@@ -283,9 +264,11 @@ export class Giving implements StorageClient {
     const limit = Math.ceil(transferPageRows / chosen.length)
     this.#work(handover)
     const start = (range: LackedRows, ended: Ended): void => {
-      const token = this.#parts.tokens.take(this)
-      this.#scans.set(token, (at, rows, out) => this.#keepPage(at, handover, { range, rows, limit }, ended, out))
-      effects.push({ kind: 'scan', prefix: prefixes.index, after: range.after, before: range.before, limit, token })
+      const done = (at: Instant, rows: Page['rows'], out: Effect[]): void => {
+        if (this.#isCurrent(handover)) this.#keepPage(at, handover, { range, rows, limit }, ended, out)
+      }
+      const page = { prefix: prefixes.index, after: range.after, before: range.before, limit }
+      effects.push({ kind: 'scan', ...page, done, fail: (at, _failure, out) => done(at, undefined, out) })
     }
     const then: Ended = (at, isDone, out) => {
       if (!this.#isCurrent(handover)) return

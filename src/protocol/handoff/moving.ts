@@ -4,7 +4,7 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Completion, type CompletionParts } from './completion.ts'
-import type { Effect } from '../machine/effect.ts'
+import { type Effect, type Timed } from '../machine/effect.ts'
 import { Gaps, type GapsParts } from './gaps.ts'
 import type { Instant } from '../machine/instant.ts'
 import { MoveTally } from './move-tally.ts'
@@ -21,7 +21,7 @@ export class Moving {
   readonly completion: Completion
   readonly gaps: Gaps
   readonly tally: MoveTally
-  readonly #machines: readonly { deadline(): number; wake(now: Instant, effects: Effect[]): void }[]
+  readonly #machines: readonly Timed[]
 
   /** `settledRing` is what the last run left of the ring that it had worked through. */
   constructor(parts: MovingParts, settledRing: string) {

@@ -15,7 +15,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { encodeUtf8 } from '../../core/codec.ts'
 import { equalSums, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import { Dropping } from './dropping.ts'
-import type { BatchOperation, Effect, StorageClient } from '../machine/effect.ts'
+import type { BatchOperation, Effect } from '../machine/effect.ts'
 import { Giving, type GivingParts } from './giving.ts'
 import { forAll, type Ended } from '../machine/for-all.ts'
 import type { Instant } from '../machine/instant.ts'
@@ -49,7 +49,7 @@ interface Owed {
   sums: TrieSum[]
 }
 
-export class Transfer implements StorageClient {
+export class Transfer {
   readonly giving: Giving
   readonly #parts: TransferParts
   readonly #dropping: Dropping
@@ -207,23 +207,17 @@ export class Transfer implements StorageClient {
     this.#begin(now, effects)
   }
 
-  written(_now: Instant, token: number): void {
-    if (token === this.#keeping) this.#parts.index.alsoWritten = []
-  }
-
-  /** Then the next start works through the ring once more. */
-  failed(_now: Instant, token: number): void {
-    if (token === this.#keeping) this.#parts.index.alsoWritten = [FORGET]
-  }
-
   /**
    * Writes down which ring was worked through, or that none is. Until a ring before is surely forgotten, nothing changes on the disk without forgetting
    * it: else a start that finds itself in it again would take for settled what came or went meanwhile.
    */
   #keep(operation: BatchOperation, effects: Effect[]): void {
     this.#parts.index.alsoWritten = operation === FORGET ? [FORGET] : []
-    this.#keeping = this.#parts.tokens.take(this)
-    effects.push({ kind: 'write', batch: [operation], then: [], token: this.#keeping })
+    const keeping = ++this.#keeping
+    const ended = (alsoWritten: readonly BatchOperation[]): void => {
+      if (keeping === this.#keeping) this.#parts.index.alsoWritten = alsoWritten
+    }
+    effects.push({ kind: 'write', batch: [operation], done: () => ended([]), fail: () => ended([FORGET]) })
   }
 
   #stop(): void {

@@ -1,5 +1,5 @@
 /**
- * What a step wants done, as plain data. The driver in `store/` does it for real, the simulator under virtual time.
+ * What a step wants done. The driver in `store/` does it, and calls `done` or `fail` of a storage effect as a step of its own.
  *
  * A write carries the effects that may leave only after it is durable, so "acknowledge before it is on disk" cannot be
  * written by accident.
@@ -112,13 +112,20 @@ export type ProtocolEvent =
   | { readonly type: 'left'; readonly isHeard: boolean }
   | { readonly type: 'counted'; readonly name: string }
 
+/** The step that takes a result of the storage. */
+export type Then<Result> = (now: Instant, result: Result, effects: Effect[]) => void
+
 export type Effect =
   | { readonly kind: 'send'; readonly to: PeerId; readonly lane: 'request' | 'bulk'; readonly message: Message }
   /** Spread to every peer of the cluster, best effort. */
   | { readonly kind: 'broadcast'; readonly bytes: Uint8Array }
-  /** Read rows; the machine's `loaded` gets the values under `token`. */
-  | { readonly kind: 'read'; readonly keys: readonly Uint8Array[]; readonly token: number }
-  /** Scan rows; the machine's `scanned` gets them under `token`. */
+  /** Read rows. Absent and damaged ones are `undefined`. */
+  | {
+      readonly kind: 'read'
+      readonly keys: readonly Uint8Array[]
+      readonly done: Then<readonly (Uint8Array | undefined)[]>
+      readonly fail: Then<StorageFailure>
+    }
   | {
       readonly kind: 'scan'
       readonly prefix: Uint8Array
@@ -129,10 +136,17 @@ export type Effect =
       readonly limit: number
       /** Stop behind the row with which the values are so many bytes. @default never */
       readonly bytesMax?: number
-      readonly token: number
+      readonly done: Then<readonly ScannedRow[]>
+      readonly fail: Then<StorageFailure>
     }
-  /** Write atomically. When durable: perform `then`, and call `written` with `token`. When it failed: call `failed`. */
-  | { readonly kind: 'write'; readonly batch: readonly BatchOperation[]; readonly then: readonly Effect[]; readonly token: number }
+  /** Write atomically. `then` is performed once the batch is durable, and never where it failed. */
+  | {
+      readonly kind: 'write'
+      readonly batch: readonly BatchOperation[]
+      readonly then?: readonly Effect[]
+      readonly done?: (now: Instant, effects: Effect[]) => void
+      readonly fail?: Then<StorageFailure>
+    }
   /** Answer a caller of this peer. */
   | { readonly kind: 'settle'; readonly call: number; readonly outcome: CallOutcome }
   /** Stay connected to these peers. */
@@ -152,20 +166,10 @@ export function sendBulk(effects: Effect[], to: PeerId, message: Message): void 
 /** Why storage could not do what an effect asked. */
 export type StorageFailure = 'full' | 'failed'
 
-/** A protocol machine: synchronous, without clock, randomness or I/O of its own. */
-export interface Machine {
-  /** A message arrived. */
-  receive(now: Instant, from: PeerId, message: Message, effects: Effect[]): void
+/** A part of a peer that has something to do at certain times. */
+export interface Timed {
   /** Time passed `deadline()`. */
   wake(now: Instant, effects: Effect[]): void
   /** When `wake` is wanted next, in `Instant.ms`; `Infinity` for never. */
   deadline(): number
-}
-
-/** The part of a machine that asked for storage. It has what it asks for. */
-export interface StorageClient {
-  loaded?(now: Instant, token: number, values: readonly (Uint8Array | undefined)[], effects: Effect[]): void
-  scanned?(now: Instant, token: number, rows: readonly ScannedRow[], effects: Effect[]): void
-  written?(now: Instant, token: number, effects: Effect[]): void
-  failed(now: Instant, token: number, failure: StorageFailure, effects: Effect[]): void
 }

@@ -5,10 +5,9 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { encodeMember, type MemberRecord } from '../../core/members/member-record.ts'
-import type { BatchOperation, Effect, StorageClient, StorageFailure } from '../machine/effect.ts'
+import type { BatchOperation, Effect } from '../machine/effect.ts'
 import type { Instant } from '../machine/instant.ts'
 import { memberKey } from '../machine/storage-layout.ts'
-import type { Tokens } from '../machine/tokens.ts'
 
 /** Pause after the storage failed. */
 const retryAfterMs = 1000
@@ -19,23 +18,14 @@ export interface MemberRows {
   readonly batch: readonly BatchOperation[]
 }
 
-interface Write {
-  readonly members: readonly MemberRows[]
-  /** What follows whether it could be kept or not. */
-  readonly told: readonly Effect[]
-}
-
-export class MemberKeeper implements StorageClient {
-  readonly #tokens: Tokens
+export class MemberKeeper {
   readonly #allKept: (effects: Effect[]) => void
-  readonly #writes = new Map<number, Write>()
   /** The newest of each member that is not durable yet. */
   readonly #unkept = new Map<PeerId, MemberRows>()
   #retryAtMs = Number.POSITIVE_INFINITY
 
   /** `allKept` is called when all that is known has become durable. */
-  constructor(tokens: Tokens, allKept: (effects: Effect[]) => void) {
-    this.#tokens = tokens
+  constructor(allKept: (effects: Effect[]) => void) {
     this.#allKept = allKept
   }
 
@@ -54,10 +44,20 @@ export class MemberKeeper implements StorageClient {
       effects.push(...told)
       return
     }
-    const token = this.#tokens.take(this)
-    this.#writes.set(token, { members, told })
     for (const rows of members) this.#unkept.set(rows.peer, rows)
-    effects.push({ kind: 'write', batch: members.flatMap(({ batch }) => batch), then: [], token })
+    effects.push({
+      kind: 'write',
+      batch: members.flatMap(({ batch }) => batch),
+      then: told,
+      done: (_now, out) => {
+        for (const rows of members) if (this.#unkept.get(rows.peer) === rows) this.#unkept.delete(rows.peer)
+        if (this.isAllKept) this.#allKept(out)
+      },
+      fail: (now, _failure, out) => {
+        out.push(...told)
+        this.#retryAtMs = Math.min(this.#retryAtMs, now.ms + retryAfterMs)
+      }
+    })
   }
 
   deadline(): number {
@@ -68,23 +68,6 @@ export class MemberKeeper implements StorageClient {
     if (now.ms < this.#retryAtMs) return
     this.#retryAtMs = Number.POSITIVE_INFINITY
     if (this.#unkept.size > 0) this.keep([...this.#unkept.values()], [], effects)
-  }
-
-  written(_now: Instant, token: number, effects: Effect[]): void {
-    for (const rows of this.#end(token, effects)) if (this.#unkept.get(rows.peer) === rows) this.#unkept.delete(rows.peer)
-    if (this.isAllKept) this.#allKept(effects)
-  }
-
-  failed(now: Instant, token: number, _failure: StorageFailure, effects: Effect[]): void {
-    this.#end(token, effects)
-    this.#retryAtMs = Math.min(this.#retryAtMs, now.ms + retryAfterMs)
-  }
-
-  #end(token: number, effects: Effect[]): readonly MemberRows[] {
-    const write = this.#writes.get(token)
-    this.#writes.delete(token)
-    effects.push(...(write?.told ?? []))
-    return write?.members ?? []
   }
 }
 

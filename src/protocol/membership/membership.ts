@@ -121,7 +121,7 @@ export class Membership {
     this.#view = parts.view
     this.#own = parts.own
     this.#sequence = parts.own.sequence
-    this.#keeper = new MemberKeeper(parts.tokens, effects => this.#tellParting(effects))
+    this.#keeper = new MemberKeeper(effects => this.#tellParting(effects))
   }
 
   get view(): MembershipView {

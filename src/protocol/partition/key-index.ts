@@ -19,7 +19,6 @@ import { indexHashBytes, indexHeaderBytes } from './index-rows.ts'
 import { PartitionLoader } from './partition-loader.ts'
 import { PartitionSums, quietMs, type StoredSums } from './partition-sums.ts'
 import { decodeRow, keyOfRow, metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
-import type { Tokens } from '../machine/tokens.ts'
 import { positionOf } from './routing.ts'
 
 /** Meta row that is there when every replica row of the storage has its index row. */
@@ -61,10 +60,10 @@ export class KeyIndex {
   #hand = 0
 
   /** `stored` is what the storage says of its partitions. */
-  constructor(partitions: number, tokens: Tokens, stored: StoredSums) {
+  constructor(partitions: number, stored: StoredSums) {
     this.trie = new MerkleTrie(partitions)
-    this.loader = new PartitionLoader(tokens, this)
-    this.sums = new PartitionSums(tokens, this.trie, (partition, effects) =>
+    this.loader = new PartitionLoader(this)
+    this.sums = new PartitionSums(this.trie, (partition, effects) =>
       this.loader.load(partition, (at, isLoaded) => (isLoaded ? undefined : this.sums.doubt(at, partition, quietMs)), effects)
     )
     this.#unknown = new Map(this.sums.restore(stored))

@@ -7,11 +7,10 @@
  */
 import { indexPageRows, partitionLoadsMax } from '../../core/limits.ts'
 import type { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
-import type { Effect, ScannedRow, StorageClient } from '../machine/effect.ts'
+import type { Effect, ScannedRow } from '../machine/effect.ts'
 import type { Instant } from '../machine/instant.ts'
 import { beforePartition } from './index-rows.ts'
 import { prefixes } from '../machine/storage-layout.ts'
-import type { Tokens } from '../machine/tokens.ts'
 
 /** What a load needs of the index that it fills. */
 export interface LoadedIndex {
@@ -45,18 +44,15 @@ interface Load {
   limit: number
 }
 
-export class PartitionLoader implements StorageClient {
-  readonly #tokens: Tokens
+export class PartitionLoader {
   readonly #index: LoadedIndex
   readonly #loads = new Map<number, Load>()
-  readonly #scans = new Map<number, Load>()
-  #probe: number | undefined
+  #scans = 0
   #retryAtMs = Number.POSITIVE_INFINITY
   #verifyAtMs = Number.POSITIVE_INFINITY
   #verified = 0
 
-  constructor(tokens: Tokens, index: LoadedIndex) {
-    this.#tokens = tokens
+  constructor(index: LoadedIndex) {
     this.#index = index
   }
 
@@ -87,34 +83,36 @@ export class PartitionLoader implements StorageClient {
     if (now.ms >= this.#verifyAtMs) this.#verify(now, effects)
   }
 
-  scanned(now: Instant, token: number, rows: readonly ScannedRow[], effects: Effect[]): void {
-    if (token === this.#probe) return this.#looked(now, rows, effects)
-    const load = this.#scans.get(token)
-    this.#scans.delete(token)
-    if (load === undefined) return
+  #scanned(now: Instant, load: Load, rows: readonly ScannedRow[], effects: Effect[]): void {
+    this.#scans -= 1
     const isLast = this.#index.stage(load.partition, rows) < load.limit
     if (isLast) return this.#finish(now, load, effects)
     load.after = rows.at(-1)?.key ?? load.after
     this.#scan(load, effects)
   }
 
-  failed(now: Instant, token: number, _failure: string, effects: Effect[]): void {
+  #retry(now: Instant): void {
     this.#retryAtMs = now.ms + retryAfterMs
-    if (token === this.#probe) return
-    const load = this.#scans.get(token)
-    this.#scans.delete(token)
-    if (load === undefined) return
+  }
+
+  #failed(now: Instant, load: Load, effects: Effect[]): void {
+    this.#retry(now)
+    this.#scans -= 1
     this.#index.cancelLoad(load.partition)
     this.#end(now, load, false, effects)
   }
 
   #look(effects: Effect[]): void {
-    this.#probe = this.#tokens.take(this)
-    effects.push({ kind: 'scan', prefix: prefixes.index, after: undefined, limit: 1, token: this.#probe })
+    effects.push({
+      kind: 'scan',
+      prefix: prefixes.index,
+      limit: 1,
+      done: (now, rows, out) => this.#looked(now, rows, out),
+      fail: now => this.#retry(now)
+    })
   }
 
   #looked(now: Instant, rows: readonly ScannedRow[], effects: Effect[]): void {
-    this.#probe = undefined
     if (rows.length === 0) this.#index.beginEmpty(now)
     this.#loadUnknown(effects)
     this.#settle(now, effects)
@@ -126,7 +124,7 @@ export class PartitionLoader implements StorageClient {
 
   #next(effects: Effect[]): void {
     for (const load of this.#loads.values()) {
-      if (this.#scans.size >= partitionLoadsMax) return
+      if (this.#scans >= partitionLoadsMax) return
       if (load.after !== undefined) continue
       load.after = beforePartition(load.partition, this.#index.trie.partitionBits)
       this.#index.beginLoad(load.partition)
@@ -138,9 +136,15 @@ export class PartitionLoader implements StorageClient {
   #scan(load: Load, effects: Effect[]): void {
     this.#index.expectPage(load.partition)
     load.limit = Math.min(indexPageRows, Math.max(this.#index.sizeOf(load.partition) + 16, load.limit * 2))
-    const token = this.#tokens.take(this)
-    this.#scans.set(token, load)
-    effects.push({ kind: 'scan', prefix: prefixes.index, after: load.after, limit: load.limit, token })
+    this.#scans += 1
+    effects.push({
+      kind: 'scan',
+      prefix: prefixes.index,
+      after: load.after,
+      limit: load.limit,
+      done: (now, rows, out) => this.#scanned(now, load, rows, out),
+      fail: (now, _failure, out) => this.#failed(now, load, out)
+    })
   }
 
   #finish(now: Instant, load: Load, effects: Effect[]): void {

@@ -11,12 +11,11 @@
 import { noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import { sumRowsMax } from '../../core/limits.ts'
 import type { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
-import type { BatchOperation, Effect, ScannedRow, StorageClient } from '../machine/effect.ts'
+import type { BatchOperation, Effect, ScannedRow } from '../machine/effect.ts'
 import type { Instant } from '../machine/instant.ts'
 import { metaKey, prefixes } from '../machine/storage-layout.ts'
-import type { Tokens } from '../machine/tokens.ts'
 
-/** Meta row that is there when each partition without a row is empty: in storage of earlier versions none has a row. */
+/** Meta row that is there when each partition without a row is empty: a new storage lacks it, and one whose index was rebuilt. */
 export const summedKey: Uint8Array = metaKey('summed')
 
 /** How long a partition is without writes before its sum is written. */
@@ -49,20 +48,17 @@ interface OpenPartition {
   quietAtMs: number
 }
 
-export class PartitionSums implements StorageClient {
-  readonly #tokens: Tokens
+export class PartitionSums {
   readonly #trie: MerkleTrie
   readonly #recount: (partition: number, effects: Effect[]) => void
   readonly #open = new Map<number, OpenPartition>()
-  readonly #saving = new Map<number, ReadonlyMap<number, number>>()
   /** Writes to all partitions: one that is opened anew must not look like what a sum was saved of before. */
   #changes = 0
   #isComplete = false
   #lookAtMs = Number.POSITIVE_INFINITY
 
   /** `recount` is asked to count the index rows of a partition, and answers by {@link PartitionSums.counted}. */
-  constructor(tokens: Tokens, trie: MerkleTrie, recount: (partition: number, effects: Effect[]) => void) {
-    this.#tokens = tokens
+  constructor(trie: MerkleTrie, recount: (partition: number, effects: Effect[]) => void) {
     this.#trie = trie
     this.#recount = recount
   }
@@ -178,19 +174,16 @@ export class PartitionSums implements StorageClient {
     this.#complete(effects)
   }
 
-  written(_now: Instant, token: number, effects: Effect[]): void {
-    for (const [partition, changes] of this.#saving.get(token) ?? [])
-      if (this.#open.get(partition)?.changes === changes) this.#open.delete(partition)
-    this.#saving.delete(token)
+  #saved(saved: ReadonlyMap<number, number>, effects: Effect[]): void {
+    for (const [partition, changes] of saved) if (this.#open.get(partition)?.changes === changes) this.#open.delete(partition)
     this.#complete(effects)
   }
 
-  failed(now: Instant, token: number): void {
-    for (const [partition, changes] of this.#saving.get(token) ?? []) {
+  #saveLater(now: Instant, saved: ReadonlyMap<number, number>): void {
+    for (const [partition, changes] of saved) {
       const open = this.#open.get(partition)
       if (open?.changes === changes) this.#lookLater(open, now.ms + retryAfterMs)
     }
-    this.#saving.delete(token)
   }
 
   /** From the moment a sum is on its way, the next write to its partition has to carry the mark again. */
@@ -204,9 +197,7 @@ export class PartitionSums implements StorageClient {
         saved.set(partition, open.changes)
         return sumOperation(partition, this.#sumOf(partition))
       })
-      const token = this.#tokens.take(this)
-      this.#saving.set(token, saved)
-      effects.push({ kind: 'write', batch, then: [], token })
+      effects.push({ kind: 'write', batch, done: (_now, out) => this.#saved(saved, out), fail: now => this.#saveLater(now, saved) })
     }
   }
 
@@ -216,7 +207,7 @@ export class PartitionSums implements StorageClient {
     for (const [partition, { isMarked }] of this.#open) if (!isMarked || !this.#trie.isKnown(partition)) return
     this.#isComplete = true
     const row = this.summedRow()
-    if (row !== undefined) effects.push({ kind: 'write', batch: [row], then: [], token: this.#tokens.take(this) })
+    if (row !== undefined) effects.push({ kind: 'write', batch: [row] })
   }
 
   #opened(partition: number): OpenPartition {

@@ -5,21 +5,18 @@
  * restart begins behind the last block. A storage that lost the lease gets a new replica id, and begins behind the epochs of its copies.
  */
 import { epochLeaseSize } from '../../core/limits.ts'
-import type { Effect, StorageClient, StorageFailure } from '../machine/effect.ts'
+import type { Effect, StorageFailure } from '../machine/effect.ts'
 import type { Instant } from '../machine/instant.ts'
 import { encodeNumber, epochLeaseKey } from '../machine/storage-layout.ts'
-import type { Tokens } from '../machine/tokens.ts'
 
-export class EpochLease implements StorageClient {
-  readonly #tokens: Tokens
+export class EpochLease {
   readonly #renewed: (now: Instant, failure: StorageFailure | undefined, effects: Effect[]) => void
   #next: number
   #limit: number
   #renewing = false
 
   /** `leased` is the first epoch that was never leased, as read from {@link epochLeaseKey}. `renewed` is called when a lease ended well or badly. */
-  constructor(tokens: Tokens, leased: number, renewed: (now: Instant, failure: StorageFailure | undefined, effects: Effect[]) => void) {
-    this.#tokens = tokens
+  constructor(leased: number, renewed: (now: Instant, failure: StorageFailure | undefined, effects: Effect[]) => void) {
     this.#next = leased
     this.#limit = leased
     this.#renewed = renewed
@@ -44,17 +41,12 @@ export class EpochLease implements StorageClient {
     if (this.#renewing) return
     this.#renewing = true
     const value = encodeNumber(this.#limit + epochLeaseSize)
-    effects.push({ kind: 'write', batch: [{ type: 'put', key: epochLeaseKey, value }], then: [], token: this.#tokens.take(this) })
-  }
-
-  written(now: Instant, _token: number, effects: Effect[]): void {
-    this.#renewing = false
-    this.#limit += epochLeaseSize
-    this.#renewed(now, undefined, effects)
-  }
-
-  failed(now: Instant, _token: number, failure: StorageFailure, effects: Effect[]): void {
-    this.#renewing = false
-    this.#renewed(now, failure, effects)
+    const ended = (now: Instant, failure: StorageFailure | undefined, out: Effect[]): void => {
+      this.#renewing = false
+      if (failure === undefined) this.#limit += epochLeaseSize
+      this.#renewed(now, failure, out)
+    }
+    const batch = [{ type: 'put', key: epochLeaseKey, value }] as const
+    effects.push({ kind: 'write', batch, done: (now, out) => ended(now, undefined, out), fail: ended })
   }
 }

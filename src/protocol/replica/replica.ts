@@ -11,14 +11,20 @@ import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { keyQueueMax, replicaWorkMax, rowCacheBytesMax, rowCacheMax } from '../../core/limits.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
-import type { BatchOperation, Effect, StorageClient, StorageFailure } from '../machine/effect.ts'
+import type { BatchOperation, Effect, StorageFailure } from '../machine/effect.ts'
 import type { Instant } from '../machine/instant.ts'
 import type { IndexChange, KeyIndex } from '../partition/key-index.ts'
 import { decodeRow, encodeRow, rowKey, type LocalRow } from '../machine/storage-layout.ts'
 import { tombstoneOperations } from './tombstone-index.ts'
-import type { Tokens } from '../machine/tokens.ts'
 import type { RowChange, RowOperation, RowReading } from './row-operation.ts'
 import { ValueReader, withValueRows } from './value-rows.ts'
+
+/** Row and operations of a write under way, and what it changes in the index. */
+interface Writing {
+  readonly row: LocalRow | undefined
+  readonly operations: readonly RowOperation[]
+  readonly change: IndexChange | undefined
+}
 
 interface Slot {
   readonly key: Uint8Array
@@ -26,10 +32,7 @@ interface Slot {
   row: LocalRow | undefined
   loaded: boolean
   loading: boolean
-  /** Row and operations of the write under way, and what it changes in the index. */
-  writing:
-    | { readonly row: LocalRow | undefined; readonly operations: readonly RowOperation[]; readonly change: IndexChange | undefined }
-    | undefined
+  writing: Writing | undefined
   /** True when the index on disk says otherwise than the row. */
   isMisindexed: boolean
   readings: RowReading[]
@@ -56,23 +59,20 @@ export interface ReplicaListener {
   changed(now: Instant, key: Uint8Array, record: StoredRecord | undefined, effects: Effect[]): void
 }
 
-export class Replica implements StorageClient {
+export class Replica {
   readonly values: ValueReader
-  readonly #tokens: Tokens
   readonly #index: KeyIndex
   readonly #listener: ReplicaListener
   readonly #slots = new Map<string, Slot>()
   /** Rows that nothing is under way for, the one used longest ago first: these may be forgotten. */
   readonly #resting = new Set<Slot>()
-  readonly #busy = new Map<number, Slot>()
   /** Work that waits for storage, by the peer that asked for it. */
   readonly #work = new FairShare<PeerId>()
   readonly #stalled = new Set<Slot>()
   #cachedBytes = 0
 
-  constructor(tokens: Tokens, index: KeyIndex, listener: ReplicaListener, partBytesMax?: number) {
-    this.#tokens = tokens
-    this.values = new ValueReader(tokens, this, partBytesMax)
+  constructor(index: KeyIndex, listener: ReplicaListener, partBytesMax?: number) {
+    this.values = new ValueReader(this, partBytesMax)
     this.#index = index
     this.#listener = listener
   }
@@ -135,9 +135,7 @@ export class Replica implements StorageClient {
     }
   }
 
-  loaded(now: Instant, token: number, values: readonly (Uint8Array | undefined)[], effects: Effect[]): void {
-    const slot = this.#release(token)
-    if (slot === undefined) return
+  #loaded(now: Instant, slot: Slot, values: readonly (Uint8Array | undefined)[], effects: Effect[]): void {
     slot.loading = false
     slot.loaded = true
     this.#hold(slot, rowOf(slot.key, values[0], effects))
@@ -147,10 +145,7 @@ export class Replica implements StorageClient {
     this.#trim()
   }
 
-  written(now: Instant, token: number, effects: Effect[]): void {
-    const slot = this.#release(token)
-    const writing = slot?.writing
-    if (slot === undefined || writing === undefined) return
+  #written(now: Instant, slot: Slot, writing: Writing, effects: Effect[]): void {
     this.#listener.written(slot.key, true)
     this.#settleIndex(now, slot, true)
     this.#announce(now, slot, writing.row, effects)
@@ -161,9 +156,7 @@ export class Replica implements StorageClient {
     this.#trim()
   }
 
-  failed(now: Instant, token: number, failure: StorageFailure, effects: Effect[]): void {
-    const slot = this.#release(token)
-    if (slot === undefined) return
+  #failed(now: Instant, slot: Slot, failure: StorageFailure, effects: Effect[]): void {
     if (slot.writing !== undefined) this.#listener.written(slot.key, false)
     // The other owners may have what cannot be stored here.
     if (slot.writing !== undefined) this.#listener.changed(now, slot.key, slot.row?.record, effects)
@@ -201,9 +194,12 @@ export class Replica implements StorageClient {
     if (slot.loading) return
     slot.loading = true
     this.#resting.delete(slot)
-    const token = this.#tokens.take(this)
-    this.#busy.set(token, slot)
-    effects.push({ kind: 'read', keys: [rowKey(slot.key)], token })
+    effects.push({
+      kind: 'read',
+      keys: [rowKey(slot.key)],
+      done: (now, values, out) => this.#loaded(now, slot, values, out),
+      fail: (now, failure, out) => this.#failed(now, slot, failure, out)
+    })
   }
 
   /** Goes on with what waits for a row. */
@@ -256,11 +252,11 @@ export class Replica implements StorageClient {
       effects.push(...then)
       return this.#settled(now, applied, effects)
     }
-    slot.writing = { row, operations: applied, change }
-    const token = this.#tokens.take(this)
-    this.#busy.set(token, slot)
+    const writing = { row, operations: applied, change }
+    slot.writing = writing
     batch.push(...this.#index.alsoWritten)
-    effects.push({ kind: 'write', batch, then, token })
+    const done = (at: Instant, out: Effect[]): void => this.#written(at, slot, writing, out)
+    effects.push({ kind: 'write', batch, then, done, fail: (at, failure, out) => this.#failed(at, slot, failure, out) })
   }
 
   /** Lets an operation change a row; `undefined` when it cannot, e.g. because a forged context used up all counters. */
@@ -361,12 +357,6 @@ export class Replica implements StorageClient {
     const readings = slot.readings.splice(0)
     this.#leave(readings)
     return readings
-  }
-
-  #release(token: number): Slot | undefined {
-    const slot = this.#busy.get(token)
-    this.#busy.delete(token)
-    return slot
   }
 }
 

@@ -10,10 +10,9 @@ import { partBytesMaxDefault, valueReadsMax } from '../../core/limits.ts'
 import { valueBytes, type Sibling, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
 import type { RecordPart } from '../../core/versions/record-parts.ts'
 import { isAtHand, isWhole, sizeOnly, toldWhole, withoutEvent, withValues } from '../../core/versions/record-values.ts'
-import type { BatchOperation, Effect, StorageClient } from '../machine/effect.ts'
+import type { BatchOperation, Effect, Then } from '../machine/effect.ts'
 import type { Instant } from '../machine/instant.ts'
 import { valueKey, type LocalRow } from '../machine/storage-layout.ts'
-import type { Tokens } from '../machine/tokens.ts'
 import type { RowChange, RowOperations } from './row-operation.ts'
 
 /** Values that are smaller than this share of what a row takes stay in it, however many there are. */
@@ -72,19 +71,15 @@ interface Reading {
   open: number
 }
 
-export class ValueReader implements StorageClient {
+export class ValueReader {
   /** Bytes of values in one part of a copy. */
   readonly partBytesMax: number
-  readonly #tokens: Tokens
   readonly #replica: RowOperations
-  /** Values under way, by token. */
-  readonly #reads = new Map<number, { readonly reading: Reading; readonly index: number }>()
   readonly #waiting: Reading[] = []
   #readings = 0
 
-  constructor(tokens: Tokens, replica: RowOperations, partBytesMax: number = partBytesMaxDefault) {
+  constructor(replica: RowOperations, partBytesMax: number = partBytesMaxDefault) {
     this.partBytesMax = partBytesMax
-    this.#tokens = tokens
     this.#replica = replica
   }
 
@@ -103,18 +98,6 @@ export class ValueReader implements StorageClient {
     this.read(now, key, record.siblings, read, effects)
   }
 
-  loaded(now: Instant, token: number, [value]: readonly (Uint8Array | undefined)[], effects: Effect[]): void {
-    const read = this.#reads.get(token)
-    const sibling = read?.reading.siblings[read.index]
-    if (value === undefined && read !== undefined && sibling !== undefined)
-      loseValue(now, this.#replica, read.reading.key, sibling.dot, effects)
-    this.#took(now, token, value, effects)
-  }
-
-  failed(now: Instant, token: number, _failure: string, effects: Effect[]): void {
-    this.#took(now, token, undefined, effects)
-  }
-
   #pump(effects: Effect[]): void {
     while (this.#readings < valueReadsMax) {
       const reading = this.#waiting.shift()
@@ -123,19 +106,17 @@ export class ValueReader implements StorageClient {
       for (const [index, sibling] of reading.siblings.entries()) {
         if (sibling === undefined || isAtHand(sibling)) continue
         reading.open += 1
-        const token = this.#tokens.take(this)
-        this.#reads.set(token, { reading, index })
-        // One at a time: of several that are read together, one that is damaged takes the others with it.
-        effects.push({ kind: 'read', keys: [valueKey(reading.key, sibling.dot)], token })
+        const done: Then<readonly (Uint8Array | undefined)[]> = (now, [value], out) => {
+          if (value === undefined) loseValue(now, this.#replica, reading.key, sibling.dot, out)
+          this.#took(now, reading, index, value, out)
+        }
+        const keys = [valueKey(reading.key, sibling.dot)]
+        effects.push({ kind: 'read', keys, done, fail: (now, _failure, out) => this.#took(now, reading, index, undefined, out) })
       }
     }
   }
 
-  #took(now: Instant, token: number, value: Uint8Array | undefined, effects: Effect[]): void {
-    const read = this.#reads.get(token)
-    this.#reads.delete(token)
-    if (read === undefined) return
-    const { reading, index } = read
+  #took(now: Instant, reading: Reading, index: number, value: Uint8Array | undefined, effects: Effect[]): void {
     const sibling = reading.siblings[index]
     reading.siblings[index] = value === undefined || sibling === undefined ? undefined : { ...sibling, value }
     reading.open -= 1

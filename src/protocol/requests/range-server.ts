@@ -5,20 +5,18 @@
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rangeBytesMax, rangesAskedMax, rangeScansMax } from '../../core/limits.ts'
-import type { Effect, ScannedRow, StorageClient, StorageFailure } from '../machine/effect.ts'
+import type { Effect, ScannedRow, StorageFailure } from '../machine/effect.ts'
 import { sendBulk, sendRequest } from '../machine/effect.ts'
 import type { Instant } from '../machine/instant.ts'
 import type { ReplicaFailure } from '../replica/row-operation.ts'
 import type { Gaps } from '../handoff/gaps.ts'
 import { decodeRow, keyOfRow, rowKey } from '../machine/storage-layout.ts'
-import type { Tokens } from '../machine/tokens.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
 import { bytesAtHand } from '../../core/versions/record-values.ts'
 import { partitionOfList, type Routing } from '../partition/routing.ts'
 
 export interface RangeServerParts {
   readonly routing: Routing
-  readonly tokens: Tokens
   readonly gaps: Pick<Gaps, 'isIn' | 'isOwner'>
   readonly replica: { readonly values: { readonly partBytesMax: number } }
 }
@@ -31,9 +29,9 @@ interface Question {
   readonly message: MessageOf<'fetch-range'>
 }
 
-export class RangeServer implements StorageClient {
+export class RangeServer {
   readonly #parts: RangeServerParts
-  readonly #open = new Map<number, Question>()
+  #scans = 0
   /** Those that wait or are read, by who asked. */
   readonly #asked = new FairShare<PeerId>()
   readonly #waiting: Question[] = []
@@ -52,21 +50,24 @@ export class RangeServer implements StorageClient {
   }
 
   #read(effects: Effect[]): void {
-    while (this.#open.size < rangeScansMax) {
+    while (this.#scans < rangeScansMax) {
       const question = this.#waiting.shift()
       if (question === undefined) return
       const { list, from: first, before, limit, isBackwards } = question.message
-      const token = this.#parts.tokens.take(this)
-      this.#open.set(token, question)
+      this.#scans += 1
       const [start, end] = [first, before].map(key => (key === undefined ? undefined : rowKey(key)))
       const bytesMax = Math.min(this.#parts.replica.values.partBytesMax, rangeBytesMax)
-      effects.push({ kind: 'scan', prefix: rowKey(list), from: start, before: end, isBackwards, limit, bytesMax, token })
+      const page = { prefix: rowKey(list), from: start, before: end, isBackwards, limit, bytesMax }
+      const fail = (_now: Instant, failure: StorageFailure, out: Effect[]): void => {
+        this.#close(question, out)
+        refuse(question.from, question.message.id, failure, out)
+      }
+      effects.push({ kind: 'scan', ...page, done: (_now, rows, out) => this.#answer(question, rows, out), fail })
     }
   }
 
-  scanned(_now: Instant, token: number, rows: readonly ScannedRow[], effects: Effect[]): void {
-    const question = this.#close(token, effects)
-    if (question === undefined) return
+  #answer(question: Question, rows: readonly ScannedRow[], effects: Effect[]): void {
+    this.#close(question, effects)
     const { routing, gaps, replica } = this.#parts
     const { id, list, limit } = question.message
     const partition = partitionOfList(routing.ring(), list)
@@ -85,18 +86,10 @@ export class RangeServer implements StorageClient {
     send(effects, question.from, { type: 'fetched-range', id, status, entries, isEnd, hasGaps: gaps.isIn(partition) })
   }
 
-  failed(_now: Instant, token: number, failure: StorageFailure, effects: Effect[]): void {
-    const question = this.#close(token, effects)
-    if (question === undefined) return
-    refuse(question.from, question.message.id, failure, effects)
-  }
-
-  #close(token: number, effects: Effect[]): Question | undefined {
-    const question = this.#open.get(token)
-    this.#open.delete(token)
-    if (question !== undefined) this.#asked.giveBack(question.from, 1)
+  #close({ from }: Question, effects: Effect[]): void {
+    this.#scans -= 1
+    this.#asked.giveBack(from, 1)
     this.#read(effects)
-    return question
   }
 }
 

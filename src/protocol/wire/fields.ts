@@ -4,10 +4,11 @@
  *
  * What is the default is left out, and refused where it is written out: a message has one encoding.
  */
-import type { Reader, Writer } from '../../core/codec.ts'
-import { StoreError } from '../../core/errors.ts'
+import { Reader, Writer } from '../../core/codec.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
 import { peerIdBytesMax, type PeerId } from '../../core/identifiers.ts'
 import { frameBytesMax, messageEntriesMax } from '../../core/limits.ts'
+import { packPartitions, partitionSetBytesMax, unpackPartitions } from '../../core/ring/partition-set.ts'
 
 export interface Field<Value> {
   readonly number: number
@@ -104,30 +105,14 @@ export function optionalBytes(number: number, most: number): Field<Uint8Array | 
 
 /** An identifier or a digest of so many bytes, as hexadecimal text. */
 export function hex<Text extends string = string>(number: number, length: number): Field<Text> {
-  return {
-    ...field<Text>(
-      number,
-      'bytes',
-      undefined,
-      (out, value) => out.hex(number, value),
-      reader => reader.hex(length) as Text
-    ),
-    isNeeded: true
-  }
+  const write = (out: Writer, value: Text): void => out.hex(number, value)
+  return needed(field<Text>(number, 'bytes', undefined, write, reader => reader.hex(length) as Text))
 }
 
 /** One of the words, by its number from 1. */
 export function word<Word extends string>(number: number, words: readonly Word[]): Field<Word> {
-  return {
-    ...field<Word>(
-      number,
-      'uint32',
-      undefined,
-      (out, value) => out.uint(number, words.indexOf(value) + 1),
-      reader => words[reader.uint(words.length) - 1] as Word
-    ),
-    isNeeded: true
-  }
+  const write = (out: Writer, value: Word): void => out.uint(number, words.indexOf(value) + 1)
+  return needed(field<Word>(number, 'uint32', undefined, write, reader => words[reader.uint(words.length) - 1] as Word))
 }
 
 /** A message within the message, in the form of a codec of its own. */
@@ -145,6 +130,11 @@ export function nested<Value>(
     (out, value) => (value === undefined ? undefined : out.message(number, body => write(body, value))),
     reader => read(reader.message(most))
   )
+}
+
+/** A message within the message, with a table of fields. */
+export function part<Value>(number: number, proto: string, { write, read }: Codec<Value>): Field<Value | undefined> {
+  return nested(number, proto, write, read)
 }
 
 /** Any number of the same kind, up to `most`. */
@@ -169,20 +159,12 @@ export function list<Value>(one: Field<Value>, most: number = messageEntriesMax)
 }
 
 export function peer(number: number): Field<PeerId> {
-  return {
-    ...field<PeerId>(
-      number,
-      'string',
-      undefined,
-      (out, id) => out.string(number, id),
-      reader => {
-        const id = reader.string(peerIdBytesMax)
-        need(id !== '', 'a peer id')
-        return id as PeerId
-      }
-    ),
-    isNeeded: true
+  const read = (reader: Reader): PeerId => {
+    const text = reader.string(peerIdBytesMax)
+    need(text !== '', 'a peer id')
+    return text as PeerId
   }
+  return needed(field<PeerId>(number, 'string', undefined, (out, text) => out.string(number, text), read))
 }
 
 export function peers(number: number): Field<readonly PeerId[]> {
@@ -195,6 +177,12 @@ export function numbers(number: number, most: number): Field<readonly number[]> 
     need(bits.at(-1) !== 0, 'numbers in their shortest form')
     return unpackNumbers(bits)
   })
+}
+
+/** Partitions, one bit each. */
+export function partitionSet(number: number): Field<ReadonlySet<number>> {
+  const write = (out: Writer, partitions: ReadonlySet<number>): void => out.bytes(number, packPartitions(partitions))
+  return field(number, 'bytes', new Set(), write, reader => unpackPartitions(reader.bytes(partitionSetBytesMax)))
 }
 
 /** A list in bytes of its own form. */
@@ -259,6 +247,29 @@ export function codecOf<Table extends Fields>(
       for (const name of mustHave) need(message[name] !== undefined, what)
       need(isSound === undefined || isSound(message as ValuesOf<Table>), what)
       return message as ValuesOf<Table>
+    }
+  }
+}
+
+/** The codec of a stored row. A row that is absent or cannot be read decodes to `undefined`. */
+export function rowCodec<Table extends Fields>(
+  what: string,
+  table: Table
+): { encode(row: ValuesOf<Table>): Uint8Array; decode(stored: Uint8Array | undefined): ValuesOf<Table> | undefined } {
+  const codec = codecOf(what, table)
+  return {
+    encode: row => {
+      const out = new Writer(64)
+      codec.write(out, row)
+      return out.finish()
+    },
+    decode: stored => {
+      try {
+        return stored === undefined || stored.length === 0 ? undefined : codec.read(new Reader(stored))
+      } catch (error) {
+        if (!isStoreError(error)) throw error
+        return undefined
+      }
     }
   }
 }

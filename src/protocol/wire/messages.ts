@@ -39,6 +39,7 @@ import {
   numbers,
   optionalBytes,
   packed,
+  part,
   peer,
   peers,
   uint,
@@ -65,13 +66,6 @@ const bothRings = (number: number): Field<string> => hex(number, 16)
 const dot = (number: number): Field<Dot | undefined> => nested(number, 'Dot', writeDot, readDot, dotBytesMax)
 const seen = (number: number): Field<Seen> => needed(nested(number, 'Seen', writeSeen, readSeen))
 const record = (number: number): Field<StoredRecord | undefined> => nested(number, 'Record', writeRecord, readRecord)
-const part = <Value>(number: number, proto: string, codec: Codec<Value>): Field<Value | undefined> =>
-  nested(
-    number,
-    proto,
-    (out, value) => codec.write(out, value),
-    reader => codec.read(reader)
-  )
 
 /** Messages within messages. */
 export const parts = {

@@ -57,7 +57,7 @@ async function watched(cluster: Cluster): Promise<readonly string[]> {
     for (const [peer, ringPeer] of ringPeers(cluster)) {
       full.push(...overfull(peer, ringPeer))
       for (const name of UNDER_WAY) {
-        const count = ringPeer.load[name]
+        const count = name === 'storage' ? cluster.peer(peer).storage.underWay : ringPeer.load[name]
         if (count === 0) ended.add(`${peer}: ${name}`)
         busy.set(`${peer}: ${name}`, count)
       }

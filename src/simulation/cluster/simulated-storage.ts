@@ -46,6 +46,8 @@ export class SimulatedStorage implements Storage {
   readonly #everDamaged = new Set<string>()
   #pending: PendingWrite[] = []
   #generation = 0
+  /** Operations that have not answered yet. */
+  underWay = 0
   #lastWriteAtMs = 0
   #isUnplugged = false
   /** Stands for what has it open; nothing does from the moment on that it was unplugged until it is opened again. */
@@ -139,6 +141,7 @@ export class SimulatedStorage implements Storage {
     if (unsynced === 'torn') this.#tear(this.#pending[kept]?.batch ?? [])
     this.#pending = []
     this.#generation += 1
+    this.underWay = 0
     this.#lastWriteAtMs = 0
   }
 
@@ -285,9 +288,11 @@ export class SimulatedStorage implements Storage {
   #later<Answer>(delayMs: number, act: () => Answer): Promise<Answer> {
     const generation = this.#generation
     const opening = this.#opening
+    this.underWay += 1
     return new Promise((resolve, reject) => {
       this.#time.after(delayMs, () => {
         if (generation !== this.#generation) return
+        this.underWay -= 1
         try {
           if (opening === undefined || opening !== this.#opening) throw gone()
           const answer = act()

@@ -75,7 +75,7 @@ function asked(tries: readonly [MerkleTrie, MerkleTrie], side: 0 | 1, frameBytes
 
 function partsOf(self: PeerId, trie: MerkleTrie, both: Ring): ConstructorParameters<typeof Comparisons>[0] {
   const tokens = new Tokens(1)
-  const index = new KeyIndex(partitions, tokens, { isComplete: true, rows: [], damaged: [] })
+  const index = new KeyIndex(partitions, { isComplete: true, rows: [], damaged: [] })
   Object.defineProperty(index, 'trie', { value: trie })
   const routing: Routing = {
     self,

@@ -3,7 +3,6 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { md5, sha256 } from '../../../src/core/hash.ts'
 import { KeyIndex } from '../../../src/protocol/partition/key-index.ts'
-import { Tokens } from '../../../src/protocol/machine/tokens.ts'
 import type { LocalRow } from '../../../src/protocol/machine/storage-layout.ts'
 import { cpuUs, keyOf, partitions, rowOf } from './sample.ts'
 
@@ -24,7 +23,7 @@ export function printPutCost(sizes: readonly number[]): void {
 
 function printOne(size: number, isHeld: boolean): void {
   const before = heapBytes()
-  const index = new KeyIndex(partitions, new Tokens(1), { isComplete: true, rows: [], damaged: [] })
+  const index = new KeyIndex(partitions, { isComplete: true, rows: [], damaged: [] })
   for (let key = 0; key < size; key++) index.trie.set(md5(keyOf(key)), sha256(keyOf(key)))
   if (!isHeld) for (let partition = 0; partition < partitions; partition++) index.trie.release(partition)
   const perKey = Math.max(heapBytes() - before, 0) / size

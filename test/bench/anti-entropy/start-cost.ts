@@ -7,7 +7,6 @@ import type { Storage, StorageOperation, StorageRow } from '../../../src/ports/s
 import type { Effect } from '../../../src/protocol/machine/effect.ts'
 import { indexOperation, KeyIndex } from '../../../src/protocol/partition/key-index.ts'
 import { encodeRow, prefixes, rowKey } from '../../../src/protocol/machine/storage-layout.ts'
-import { Tokens } from '../../../src/protocol/machine/tokens.ts'
 import { storedSums } from '../../../src/store/stored-index.ts'
 import { cpuUs, keyOf, partitions, rowOf } from './sample.ts'
 
@@ -23,7 +22,7 @@ export async function printStart(keys: number): Promise<void> {
     console.log('until all partitions can be compared | ms | processor ms | rows read | bytes read')
     console.log('--- | --- | --- | --- | ---')
     await reopen(storage)
-    await printOne('from a storage of an earlier version, without sums: index rows', storage)
+    await printOne('after a repair, without sums: index rows', storage)
     await reopen(storage)
     await printOne('after a stop in good order, or a crash while nothing was written: sums', storage)
     await writeToEveryPartition(storage, keys)
@@ -38,7 +37,7 @@ export async function printStart(keys: number): Promise<void> {
 
 /** Writes keys again until each partition has been written to, as a peer does that is killed before it writes any sum. */
 async function writeToEveryPartition(storage: Storage, keys: number): Promise<void> {
-  const index = new KeyIndex(partitions, new Tokens(1), await storedSums(storage))
+  const index = new KeyIndex(partitions, await storedSums(storage))
   const written = new Set<number>()
   for (let each = 0; each < keys && written.size < partitions; each++) {
     const [key, row] = [keyOf(each), rowOf(each, 1)]
@@ -57,10 +56,9 @@ async function reopen(storage: Storage): Promise<void> {
 /** Starts an index, lets it find all sums, and stops it in good order. */
 async function printOne(how: string, storage: Storage): Promise<void> {
   const [startMs, startUs] = [performance.now(), cpuUs()]
-  const tokens = new Tokens(1)
   const sums = await storedSums(storage)
   const read = { rows: sums.rows.length, bytes: bytesOf(sums.rows) }
-  const index = new KeyIndex(partitions, tokens, sums)
+  const index = new KeyIndex(partitions, sums)
   let effects: Effect[] = []
   index.loader.start(now, effects)
   while (!index.isComplete) {
@@ -70,7 +68,7 @@ async function printOne(how: string, storage: Storage): Promise<void> {
       const rows = await scanned(storage, scan)
       read.rows += rows.length
       read.bytes += bytesOf(rows)
-      tokens.release(scan.token).scanned?.(now, scan.token, rows, effects)
+      scan.done(now, rows, effects)
     }
   }
   const [ms, us] = [performance.now() - startMs, cpuUs() - startUs]
@@ -82,7 +80,7 @@ async function printOne(how: string, storage: Storage): Promise<void> {
   for (let effect = rest.shift(); effect !== undefined; effect = rest.shift()) {
     if (effect.kind !== 'write') continue
     await storage.write(effect.batch)
-    tokens.release(effect.token).written?.(now, effect.token, rest)
+    effect.done?.(now, rest)
   }
 }
 
