@@ -45,12 +45,12 @@ export function epochOf(actor: Actor): number {
 /** The id of a request that writes `value`, `undefined` for a delete: `request` itself when it was made for that very value. */
 export function requestOf(request: RequestId, value: Uint8Array | undefined): RequestId {
   const digest = value === undefined ? 0 : crc32(value)
-  return `${request.slice(0, 24)}${digest.toString(16).padStart(8, '0')}` as RequestId
+  return `${withoutValue(request)}${digest.toString(16).padStart(8, '0')}` as RequestId
 }
 
-/** True for writes of one request, whatever their values. */
-export function areOfOneRequest(one: RequestId, other: RequestId): boolean {
-  return one.slice(0, 24) === other.slice(0, 24)
+/** What the writes of one request have in common, whatever their values. */
+export function withoutValue(request: RequestId): string {
+  return request.slice(0, 24)
 }
 
 /** The replica id of the peer whose caller made a write. */

@@ -301,3 +301,9 @@ export const reapedRememberedMax = 16_384
 export const tombstoneGraceMsDefault: number = 24 * 3_600_000
 /** Least `tombstoneGraceMs`: what is under way must have arrived by then. */
 export const tombstoneGraceMsMin = 60_000
+
+/** Concurrent deletes of a key that are kept apart. The next delete supersedes them all, so that they never fill the key. */
+export const tombstoneSiblingsMax = 32
+
+/** Requests that were given up, and whose late replies still tell the round trip. The oldest are forgotten. */
+export const lateRepliesMax = 256

@@ -81,7 +81,7 @@ export interface PeerOptions {
 
 /** Options that every request takes. */
 export interface RequestOptions {
-  /** Longest wait in milliseconds, 1..600,000. @default the peer's `timeoutMs` */
+  /** Longest wait in milliseconds, 1..600,000. An `update` or `delete` reads and then writes: each step may take so long. @default the peer's `timeoutMs` */
   readonly timeoutMs?: number
   /** Ends the wait early. */
   readonly signal?: AbortSignal

@@ -56,9 +56,11 @@ export class Calls {
     return this.#operations
   }
 
-  /** An operation may begin where there are fewer than the most. Otherwise the call that has waited longest for its turn is refused in its favour. */
-  mustHaveRoom(): void {
-    if (this.#operations >= requestsInFlightMax && !this.#queue.refuseOldest()) throw this.#overloaded(tooMany)
+  /** An operation may begin where there are fewer than the most. Otherwise the call that has waited longest for its turn, here or among `others`, is refused in its favour. */
+  mustHaveRoom(others?: { refuseOldest(error: StoreError): boolean }): void {
+    if (this.#operations < requestsInFlightMax || this.#queue.refuseOldest()) return
+    const error = this.#overloaded(tooMany)
+    if (others?.refuseOldest(error) !== true) throw error
   }
 
   /** An operation begins; {@link ended} must follow. */

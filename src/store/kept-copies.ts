@@ -10,7 +10,8 @@ import { toMapKey } from '../core/bytes.ts'
 import { Reader, Writer } from '../core/codec.ts'
 import { isStoreError } from '../core/errors.ts'
 import { commitBytesMax, keptRowBytesMin } from '../core/limits.ts'
-import { isDeleted, mergeRecords, recordHash, type WholeRecord } from '../core/versions/record.ts'
+import { partsOf } from '../core/ring/two-part-key.ts'
+import { emptyRecord, isDeleted, mergeRecords, recordHash, type WholeRecord } from '../core/versions/record.ts'
 import { readWholeRecord, writeRecord } from '../core/versions/record-codec.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Storage, StorageOperation } from '../ports/storage.ts'
@@ -40,6 +41,8 @@ export class KeptCopies {
   readonly #bytesMax: number
   /** The copy used longest ago first. */
   #entries = new Map<string, Entry>()
+  /** Keys of the items of each list, but for those that were not there. */
+  readonly #lists = new Map<string, Map<string, Uint8Array>>()
   #bytes = 0
   readonly #unwritten = new Map<string, Unwritten>()
   #writing: Promise<void> | undefined
@@ -70,10 +73,9 @@ export class KeptCopies {
     }
   }
 
-  /** Keys of copies that are kept here and begin with `prefix`. */
-  keys(prefix: Uint8Array): readonly Uint8Array[] {
-    const start = toMapKey(prefix)
-    return [...this.#entries].flatMap(([name, { key }]) => (name.startsWith(start) ? [key] : []))
+  /** Keys of the items of a list that are kept here. Complete once {@link load} has ended. */
+  items(list: Uint8Array): Iterable<Uint8Array> {
+    return this.#lists.get(toMapKey(list))?.values() ?? []
   }
 
   /** Keeps `record` in the place of what was kept of the key. */
@@ -82,17 +84,26 @@ export class KeptCopies {
     const known = this.#entries.get(mapKey)
     const usedMs = this.#clock.wallMs()
     const hash = recordHash(record)
-    if (known?.hash === hash && Math.abs(usedMs - known.usedMs) < usedEveryMs) {
-      this.#entries.delete(mapKey)
-      this.#entries.set(mapKey, known)
-      return
-    }
+    if (known?.hash === hash && Math.abs(usedMs - known.usedMs) < usedEveryMs) return this.touch(key)
     const value = encodeKept(usedMs, record)
     if (value === undefined || accounted(key, value) > this.#bytesMax) return this.forget(key)
     this.#remove(mapKey)
     this.#add(mapKey, { key, bytes: accounted(key, value), usedMs, hash })
     this.#write(mapKey, { key, value })
     this.#evict(this.#bytes - this.#bytesMax)
+  }
+
+  /** A copy was used: it is evicted last. */
+  touch(key: Uint8Array): void {
+    const mapKey = toMapKey(key)
+    const entry = this.#entries.get(mapKey)
+    this.#entries.delete(mapKey)
+    if (entry !== undefined) this.#entries.set(mapKey, entry)
+  }
+
+  /** True when there is a copy of the key, as far as {@link load} has found out. */
+  has(key: Uint8Array): boolean {
+    return this.#entries.size > 0 && this.#entries.has(toMapKey(key))
   }
 
   /** Adds what `record` tells to what is kept of the key. */
@@ -111,7 +122,7 @@ export class KeptCopies {
   /** The replica gave up its copy: it becomes a kept one, where that takes the place of no other. A delete is news only of a key that is kept. */
   dropped(key: Uint8Array, record: WholeRecord): void {
     const isNews = !isDeleted(record) && this.hasRoom(keptRowBytesMin)
-    if (isNews || this.#entries.has(toMapKey(key))) void this.add(key, record)
+    if (isNews || this.has(key)) void this.add(key, record)
   }
 
   /** True when so many bytes take the place of no other copy. */
@@ -186,17 +197,25 @@ export class KeptCopies {
 
   /** False when there is certainly no copy of the key. */
   mayHave(key: Uint8Array): boolean {
-    return this.#bytesMax > 0 && (!this.#isLoaded || (this.#entries.size > 0 && this.#entries.has(toMapKey(key))))
+    return this.#bytesMax > 0 && (!this.#isLoaded || this.has(key))
   }
 
   #add(mapKey: string, entry: Entry): void {
     this.#entries.set(mapKey, entry)
     this.#bytes += entry.bytes
+    const list = listOf(entry)
+    if (list !== undefined) this.#lists.set(list, (this.#lists.get(list) ?? new Map<string, Uint8Array>()).set(mapKey, entry.key))
   }
 
   #remove(mapKey: string): void {
-    this.#bytes -= this.#entries.get(mapKey)?.bytes ?? 0
+    const entry = this.#entries.get(mapKey)
+    if (entry === undefined) return
+    this.#bytes -= entry.bytes
     this.#entries.delete(mapKey)
+    const list = listOf(entry) ?? ''
+    const items = this.#lists.get(list)
+    items?.delete(mapKey)
+    if (items?.size === 0) this.#lists.delete(list)
   }
 
   /** Gives up at least `bytes` bytes, as far as there are any. */
@@ -245,6 +264,11 @@ export class KeptCopies {
     }
     return batch
   }
+}
+
+function listOf({ key, hash }: Entry): string | undefined {
+  const list = partsOf(key)?.[0]
+  return list === undefined || hash === recordHash(emptyRecord) ? undefined : toMapKey(list)
 }
 
 function operationOf({ key, value }: Unwritten): StorageOperation {

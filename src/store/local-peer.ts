@@ -134,7 +134,7 @@ export class LocalPeer implements Peer {
     return watchKey({
       clock: this.#parts.clock,
       signal: signalOf('watch', options),
-      read: shown => this.#requests.peek(bytes, shown),
+      read: (shown, timeoutMs) => this.#requests.peek(bytes, shown, timeoutMs),
       kept: () => this.#requests.kept(bytes),
       change: reading => this.#requests.change(bytes, reading),
       isCutOff: () => this.#parts.isolation.isThere,
@@ -257,7 +257,8 @@ export class LocalPeer implements Peer {
     const { driver, events, options, ringPeer } = this.#parts
     const isWaitedFor = (peer: PeerId): boolean => peer !== ringPeer.self && ringPeer.isDurable(peer) && !ringPeer.isReachable(peer)
     const peers = ringPeer.ring().members.flatMap(({ peerId }) => (isWaitedFor(peerId) ? [peerId] : []))
-    if (peers.length > 0)
+    // A client has nothing to hand over.
+    if (peers.length > 0 && options.weight > 0)
       options.logger.warn('leaving waits for members that do not answer: start them, or evict those that are gone for good', { peers })
     return departureOf(events, failed => driver.begin((now, effects) => ringPeer.leave(now, effects), failed))
   }

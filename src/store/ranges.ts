@@ -1,15 +1,16 @@
 /** Reads the items of a list in order: from their owners, a page at a time, or from what this device keeps of them. */
 import { concatBytes, toMapKey } from '../core/bytes.ts'
+import { sha256 } from '../core/hash.ts'
 import { itemKey, listPrefix, partsOf } from '../core/ring/two-part-key.ts'
 import { rangeRowsMax } from '../core/limits.ts'
-import { isDeleted, type StoredRecord } from '../core/versions/record.ts'
+import { emptyRecord, isDeleted, type StoredRecord } from '../core/versions/record.ts'
 import { isWhole, toldWhole } from '../core/versions/record-values.ts'
 import type { RangeOutcome } from '../protocol/machine/effect.ts'
 import type { RangeCall } from '../protocol/requests/range-reads.ts'
 import { ownersOf } from '../protocol/partition/routing.ts'
 import { keyOfRow, rowKey } from '../protocol/machine/storage-layout.ts'
 import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from './options.ts'
-import type { ReadParts, Reading, Reads } from './reads.ts'
+import { type OwnItem, type Reading, type ReadParts, type Reads } from './reads.ts'
 
 /** Items that were found, and where the next ones begin. */
 export interface RangeReading {
@@ -24,6 +25,8 @@ export interface RangeReading {
 
 type Bounds = Pick<RangeCall, 'from' | 'before'>
 
+type Item = RangeOutcome['entries'][number] & Partial<OwnItem>
+
 export class Ranges {
   readonly #parts: ReadParts
   readonly #reads: Reads
@@ -33,8 +36,19 @@ export class Ranges {
     this.#reads = reads
   }
 
-  /** Items that were deleted are passed over. The more there are, the larger the pages: a queue begins with all that was ever taken from it. */
   async read(range: CheckedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
+    const reading = await this.#read(range, asked)
+    if (reading.status === 'ok' && reading.from === 'owners' && reading.next === undefined) {
+      const { kept } = this.#parts
+      kept.keep(markOf(range), emptyRecord)
+      // The mark must be evicted before the items: without them it would say that the range is empty.
+      for (const { key } of reading.items) kept.touch(key)
+    }
+    return reading
+  }
+
+  /** Items that were deleted are passed over. The more there are, the larger the pages: a queue begins with all that was ever taken from it. */
+  async #read(range: CheckedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
     const isFirm = mustBeMet(asked, 'r')
     const anyItem = itemKey(range.list, ZERO)
     const request = isFirm ? asked : { ...asked, r: this.#reads.quorum(anyItem, asked.r) }
@@ -44,6 +58,7 @@ export class Ranges {
     const leftMs = (): number => Math.max(Math.ceil(endsAtMs - this.#parts.clock.monotonicMs()), 1)
     const first = boundsOf(range)
     let bounds = first
+    const own = await this.#reads.ownItems(range.list)
     /** The owners do not answer any more. What they have told is a page, and the next one begins where they stopped. */
     const unmet = async ({ replied: some, r, n }: Pick<Reading, 'replied' | 'r' | 'n'>): Promise<RangeReading> => {
       if (bounds !== first) return { status: 'ok', from: 'owners', items, next: startOf(range, bounds), replied: replied ?? [], r, n }
@@ -57,17 +72,23 @@ export class Ranges {
       const outcome = canAsk ? await this.#page(range, bounds, limit, { ...request, timeoutMs: leftMs() }) : undefined
       if (outcome?.status !== 'ok')
         return unmet(outcome ?? { replied: [], r: request.r, n: ownersOf(this.#parts.ringPeer, anyItem).length })
-      const { entries, isEnd, r, n } = outcome
+      const { isEnd, r, n } = outcome
+      const entries = withOwnItems(outcome, own, bounds, range.reverse)
       replied = inBoth(replied, outcome.replied)
       const answer = { status: 'ok', from: this.#reads.sourceOf(anyItem), items, r, n } as const
-      for (const [index, { key, record }] of entries.entries()) {
-        const reading = await this.#reading(key, record, outcome, { ...request, timeoutMs: leftMs() })
+      for (const [index, entry] of entries.entries()) {
+        const { key } = entry
+        const reading = await this.#reading(entry, outcome, { ...request, timeoutMs: leftMs() })
         if (isUnknown(reading)) return unmet(reading)
         bounds = beyond(range, bounds, key)
         replied = inBoth(replied, reading.replied)
         if (isThere(reading.record)) items.push({ key, item: itemOf(key), reading })
         if (items.length < range.limit) continue
-        const isLast = isEnd && !entries.slice(index + 1).some(entry => isThere(entry.record))
+        const isLast =
+          isEnd &&
+          !entries
+            .slice(index + 1)
+            .some(later => isThere(this.#reads.withOwn(later.key, toldWhole(later.record), later.owed)) || !isWhole(later.record))
         return { ...answer, replied, next: isLast ? undefined : nextOf(range, key) }
       }
       if (isEnd) return { ...answer, replied, next: undefined }
@@ -90,28 +111,25 @@ export class Ranges {
   }
 
   /** Values that did not fit into the page are read by themselves. */
-  async #reading(key: Uint8Array, record: StoredRecord, { replied, r, n }: RangeOutcome, request: CheckedRequestOptions): Promise<Reading> {
+  async #reading({ key, record, owed, isHere }: Item, { replied, r, n }: RangeOutcome, request: CheckedRequestOptions): Promise<Reading> {
     if (!isWhole(record)) return this.#reads.read(key, request)
-    const reading: Reading = { kind: 'get', status: 'ok', record: toldWhole(record), replied, r, n, from: 'owners' }
-    this.#reads.met(key, reading.record)
-    return reading
+    return { kind: 'get', status: 'ok', record: this.#reads.met(key, record, owed, isHere), replied, r, n, from: 'owners' }
   }
 
   /**
-   * What this device knows of a range, where the owners do not answer. A range of which it knows nothing is not taken for an empty one, and one that takes
+   * What this device knows of a range, where the owners do not answer. Only a range that was read to its end can be empty, and one that takes
    * longer than `untilMs` is shown up to there.
    */
   async #kept(range: CheckedRange, unknown: RangeReading, untilMs: number): Promise<RangeReading> {
     const isLate = (): boolean => this.#parts.clock.monotonicMs() > untilMs
-    const { from, before } = boundsOf(range)
+    const { kept } = this.#parts
     const prefix = listPrefix(range.list)
-    const keys = new Map(this.#parts.kept.keys(prefix).map(key => [toMapKey(key), key]))
+    const keys = new Map([...kept.items(range.list)].map(key => [toMapKey(key), key]))
     for await (const { key } of this.#parts.storage.scan({ prefix: rowKey(prefix) })) {
       keys.set(toMapKey(key.subarray(1)), keyOfRow(key).slice())
       if (isLate()) return unknown
     }
-    const [first, end] = [from, before].map(bound => (bound === undefined ? undefined : toMapKey(bound)))
-    const inside = [...keys.keys()].sort().filter(name => (first === undefined || name >= first) && (end === undefined || name < end))
+    const inside = [...keys.keys()].sort().filter(isWithin(boundsOf(range)))
     const items: RangeReading['items'][number][] = []
     let next: Uint8Array | undefined
     for (const name of range.reverse ? inside.reverse() : inside) {
@@ -124,13 +142,40 @@ export class Ranges {
       }
       items.push({ key, item: itemOf(key), reading })
     }
-    return inside.length === 0 ? unknown : { ...unknown, status: 'ok', items, next }
+    const wasRead = [range, { list: range.list, from: undefined, to: undefined }].some(read => kept.has(markOf(read)))
+    return items.length > 0 || wasRead ? { ...unknown, status: 'ok', items, next } : unknown
   }
 }
 
 const ZERO = Uint8Array.of(0)
 /** Time for what is kept here, where the owners used up that of the caller. */
 const keptMs = 500
+
+/** Key of the kept copy which says that a range was read to its end. */
+function markOf({ list, from, to }: Pick<CheckedRange, 'list' | 'from' | 'to'>): Uint8Array {
+  return concatBytes(ZERO, sha256(concatBytes(...[list, from, to].map(part => listPrefix(part ?? new Uint8Array(0))))))
+}
+
+function isWithin({ from, before }: Bounds): (name: string) => boolean {
+  const [first, end] = [from, before].map(bound => (bound === undefined ? undefined : toMapKey(bound)))
+  return name => (first === undefined || name >= first) && (end === undefined || name < end)
+}
+
+/** A page with the items in its span that only this device knows: they have not reached the owners yet, or were deleted and forgotten there. */
+function withOwnItems(
+  { entries, isEnd }: RangeOutcome,
+  own: ReadonlyMap<string, OwnItem>,
+  bounds: Bounds,
+  reverse: boolean
+): readonly Item[] {
+  const items = new Map<string, Item>(entries.map(entry => [toMapKey(entry.key), entry]))
+  const isInside = isWithin(bounds)
+  for (const [name, item] of own) if (isInside(name)) items.set(name, { record: emptyRecord, ...items.get(name), ...item })
+  const names = [...items.keys()].sort()
+  if (reverse) names.reverse()
+  const end = isEnd ? names.length : names.indexOf(toMapKey(entries.at(-1)?.key ?? ZERO)) + 1
+  return names.slice(0, end).flatMap(name => items.get(name) ?? [])
+}
 
 function boundsOf({ list, from, to }: CheckedRange): Bounds {
   return { from: from === undefined ? undefined : itemKey(list, from), before: to === undefined ? undefined : itemKey(list, to) }

@@ -6,6 +6,7 @@
  */
 import { toMapKey } from '../core/bytes.ts'
 import { keptReadsMax, readBytesMax } from '../core/limits.ts'
+import { listPrefix, partsOf } from '../core/ring/two-part-key.ts'
 import { emptyRecord, mergeRecords, valueBytes, type StoredRecord, type WholeRecord } from '../core/versions/record.ts'
 import { isWhole, siblingsAlone, siblingsFrom } from '../core/versions/record-values.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -41,6 +42,11 @@ export interface Reading extends GetOutcome {
   readonly from: 'owners' | 'kept'
 }
 
+export interface OwnItem {
+  readonly key: Uint8Array
+  readonly owed: WholeRecord | undefined
+}
+
 export class Reads {
   readonly #parts: ReadParts
   #recent = new RecentWrites()
@@ -66,9 +72,9 @@ export class Reads {
     // An owner may lack what waits here for it. It may reach it, and leave this peer, while the owners are asked.
     const owed = this.#parts.ringPeer.owes(key) ? await this.#ownCopy(key) : undefined
     const outcome = await this.#ask(key, request, known)
-    const record = this.#withOwn(key, outcome.record, owed)
+    const record = this.withOwn(key, outcome.record, owed)
     const from = this.sourceOf(key)
-    if (outcome.status === 'ok' && from === 'owners') this.#keep(key, record)
+    if (outcome.status === 'ok' && from === 'owners') this.#keep(key, record, outcome.isHere)
     const reading: Reading = { ...outcome, record, from }
     if (outcome.status === 'ok' || outcome.status === 'too-large' || isFirm) return reading
     // Some values of a large key did not come: what others said of it is not shown in part.
@@ -82,13 +88,25 @@ export class Reads {
     if (outcome.record.siblings.length > 0) records.push(outcome.record)
     if (records.length === 0) return undefined
     this.#parts.metrics.count('get.kept')
-    const record = this.#withOwn(key, ...records)
+    const record = this.withOwn(key, ...records)
     return { ...outcome, status: 'ok', record, from: 'kept' }
   }
 
-  /** The owners said what a key has, in answer to another question. */
-  met(key: Uint8Array, record: WholeRecord): void {
-    this.#keep(key, record)
+  /** The items of a list that this device has shown or written, each with the copy that it still owes to an owner. To be read before the owners are asked. */
+  async ownItems(list: Uint8Array): Promise<ReadonlyMap<string, OwnItem>> {
+    const { kept, ringPeer } = this.#parts
+    await kept.load()
+    const items = new Map<string, OwnItem>()
+    for (const key of [...kept.items(list), ...this.#ownWrites().keys(listPrefix(list))])
+      items.set(toMapKey(key), { key, owed: ringPeer.owes(key) ? await this.#ownCopy(key) : undefined })
+    return items
+  }
+
+  /** The owners said what an item of a list has. Returns that with this device's own writes, and keeps it. */
+  met(key: Uint8Array, told: WholeRecord, owed: WholeRecord | undefined, isHere: boolean | undefined): WholeRecord {
+    const record = this.withOwn(key, told, owed)
+    if (this.sourceOf(key) === 'owners') this.#keep(key, record, isHere)
+    return record
   }
 
   /** False where nobody can be asked what a key has: this peer has met nobody, or has no connection and none is about to open. */
@@ -115,7 +133,7 @@ export class Reads {
     const { clock, kept } = this.#parts
     this.#ownWrites().note(clock.monotonicMs(), key, written)
     if (this.#isHeld(key)) kept.forget(key)
-    else void kept.add(key, this.#withOwn(key, written))
+    else void kept.add(key, this.withOwn(key, written))
   }
 
   /** The replica here has something new of a key. */
@@ -156,7 +174,7 @@ export class Reads {
   }
 
   /** The records together with what was written here a moment ago. */
-  #withOwn(key: Uint8Array, ...records: readonly (WholeRecord | undefined)[]): WholeRecord {
+  withOwn(key: Uint8Array, ...records: readonly (WholeRecord | undefined)[]): WholeRecord {
     let merged = emptyRecord
     for (const record of records) if (record !== undefined) merged = mergeRecords(merged, record)
     return this.#ownWrites().merged(this.#parts.clock.monotonicMs(), key, merged)
@@ -171,8 +189,8 @@ export class Reads {
   }
 
   /** What the owners said is kept, unless the replica here holds it. It holds nothing of a key that is not there. */
-  #keep(key: Uint8Array, record: WholeRecord): void {
-    if (record.siblings.length > 0 && this.#isHeld(key)) this.#parts.kept.forget(key)
+  #keep(key: Uint8Array, record: WholeRecord, isHere = false): void {
+    if (isHere && record.siblings.length > 0 && this.#isHeld(key)) this.#parts.kept.forget(key)
     else this.#parts.kept.keep(key, record)
   }
 
@@ -181,6 +199,8 @@ export class Reads {
     const { ringPeer } = this.#parts
     const ring = ringPeer.ring()
     const isOwner = ring.isOwner(ringPeer.self, partitionOfKey(ring, key))
+    // An item that other owners lack is kept as well: a read of its list finds it there.
+    if (partsOf(key) !== undefined && ringPeer.owes(key)) return false
     return isOwner && ringPeer.status === 'up' && !ringPeer.isMoving && !ringPeer.isIncomplete(key)
   }
 

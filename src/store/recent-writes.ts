@@ -5,12 +5,13 @@
  * Only for a while, within which no delete is forgotten: merged later, a write could bring back what others have deleted since.
  */
 import { toMapKey } from '../core/bytes.ts'
-import { recentWriteBytesMax, recentWritesMax, tombstoneGraceMsMin } from '../core/limits.ts'
+import { recentWriteBytesMax, recentWritesMax, siblingsMax, tombstoneGraceMsMin } from '../core/limits.ts'
 import { mergeRecords, valueBytes, type WholeRecord } from '../core/versions/record.ts'
 
 const rememberedMs = tombstoneGraceMsMin / 2
 
 interface Write {
+  readonly key: Uint8Array
   readonly record: WholeRecord
   readonly bytes: number
   readonly untilMs: number
@@ -23,10 +24,12 @@ export class RecentWrites {
   /** Notes an acknowledged write: a record of its own, with what its writer had seen. */
   note(nowMs: number, key: Uint8Array, written: WholeRecord): void {
     const mapKey = toMapKey(key)
-    const record = this.#merged(nowMs, mapKey, written)
+    const merged = this.#merged(nowMs, mapKey, written)
+    // So many were accepted only because the earlier ones are superseded.
+    const record = merged.siblings.length > siblingsMax ? written : merged
     const bytes = key.length + valueBytes(record)
     this.#forget(mapKey)
-    this.#writes.set(mapKey, { record, bytes, untilMs: nowMs + rememberedMs })
+    this.#writes.set(mapKey, { key, record, bytes, untilMs: nowMs + rememberedMs })
     this.#bytes += bytes
     if (this.#isWithin(1)) return
     for (const oldest of this.#writes.keys()) {
@@ -38,6 +41,14 @@ export class RecentWrites {
   /** `record` with what was written here a moment ago. */
   merged(nowMs: number, key: Uint8Array, record: WholeRecord): WholeRecord {
     return this.#writes.size === 0 ? record : this.#merged(nowMs, toMapKey(key), record)
+  }
+
+  /** Keys that were written lately and begin with `prefix`. */
+  keys(prefix: Uint8Array): readonly Uint8Array[] {
+    const start = toMapKey(prefix)
+    const keys: Uint8Array[] = []
+    for (const [mapKey, { key }] of this.#writes) if (mapKey.startsWith(start)) keys.push(key)
+    return keys
   }
 
   #merged(nowMs: number, mapKey: string, record: WholeRecord): WholeRecord {

@@ -8,6 +8,7 @@ import { isStoreError, StoreError } from '../core/errors.ts'
 import { toHex, toMapKey } from '../core/bytes.ts'
 import { requestOf, type ReplicaId, type RequestId } from '../core/identifiers.ts'
 import { seenWritesMax } from '../core/limits.ts'
+import { compareDots } from '../core/versions/dot.ts'
 import { hybridTime } from '../core/versions/hybrid-clock.ts'
 import { nothingSeen, seenAfterPut, seenOf, writeOf, writeOfAnyValue, type Seen, type WholeRecord } from '../core/versions/record.ts'
 import type { Random } from '../ports/random.ts'
@@ -117,7 +118,9 @@ export class Requests {
     const seen = this.#open(bytes, context)
     this.#parts.calls.began()
     try {
-      return await this.#delete(bytes, seen, context === undefined || context === null, request)
+      const remove = (): Promise<DeleteResult> => this.#delete(bytes, seen, context === undefined || context === null, request)
+      // A forced delete removes what it reads, as an update does.
+      return await (request.force ? this.#inTurn(bytes, request, remove) : remove())
     } finally {
       this.#parts.calls.ended()
     }
@@ -127,21 +130,20 @@ export class Requests {
     const bytes = keyBytes(key)
     if (typeof change !== 'function')
       throw new StoreError('ERR_OPTIONS', `update needs a function that makes the new value of the old ones, got ${kindOf(change)}.`)
-    const request = this.#check('update', options)
+    const request = this.#check('update', options, this.#turns.isTaken(bytes))
     this.#parts.calls.began()
     try {
-      const timeoutMs = request.named.has('timeoutMs') ? request.timeoutMs : undefined
-      return await this.#turns.run(bytes, { signal: request.signal, timeoutMs }, () => this.#update(bytes, change, request))
+      return await this.#inTurn(bytes, request, () => this.#update(bytes, change, request))
     } finally {
       this.#parts.calls.ended()
     }
   }
 
   /** What is known of a key at the moment; `undefined` when nothing is, or not yet. Values in `shown` do not travel again. */
-  async peek(key: Uint8Array, shown: WholeRecord | undefined): Promise<Reading | undefined> {
-    const request = this.#check('get', { timeoutMs: Math.min(this.#parts.options.timeoutMs, 2000) })
+  async peek(key: Uint8Array, shown: WholeRecord | undefined, timeoutMs: number): Promise<Reading | undefined> {
+    const request = this.#check('get', { timeoutMs })
     const reading = await this.#reads.read(key, request, shown)
-    return reading.status === 'ok' ? reading : undefined
+    return reading.status === 'ok' || reading.status === 'too-large' ? reading : undefined
   }
 
   /** What this peer keeps of a key. */
@@ -159,6 +161,10 @@ export class Requests {
     )
   }
 
+  #inTurn<Result>(key: Uint8Array, { named, signal, timeoutMs }: CheckedRequestOptions, action: () => Promise<Result>): Promise<Result> {
+    return this.#turns.run(key, { signal, timeoutMs: named.has('timeoutMs') ? timeoutMs : undefined }, action)
+  }
+
   async #delete(key: Uint8Array, seen: Seen, isBlind: boolean, request: CheckedRequestOptions): Promise<DeleteResult> {
     const current = await this.#reads.read(key, request)
     const found = this.#result(key, current)
@@ -170,7 +176,8 @@ export class Requests {
     if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
     if (!existed) return { existed: false, durable: true, context: found.context }
     if (isBlind && !request.force && !isRepeated) throw contextRequired()
-    const covered = request.force ? seenOf(record, seen) : seen
+    // A repetition must not take what was written since for seen.
+    const covered = request.force && !isRepeated ? seenOf(record, seen) : seen
     const { durable, context } = this.#written(key, covered, await this.#put(key, covered, undefined, request))
     return { existed: true, durable, context }
   }
@@ -196,11 +203,15 @@ export class Requests {
   async #repeated(key: Uint8Array, request: CheckedRequestOptions): Promise<PutResult | undefined> {
     if (request.requestId === undefined) return undefined
     const outcome = await this.#reads.read(key, request)
-    const { current } = writeOfAnyValue(outcome.record, request.requestId) ?? {}
-    if (current === undefined) return undefined
+    const earlier = writeOfAnyValue(outcome.record, request.requestId)
+    if (earlier?.current === undefined) return undefined
+    const { current, dot } = earlier
     // A coordinator that has not met it must not let it replace what its writer had not seen.
     const seen = { ...nothingSeen, writes: current.superseded.slice(0, seenWritesMax) }
-    return this.#written(key, seen, await this.#put(key, seen, current.value, { ...request, requestId: current.request }))
+    const written = await this.#put(key, seen, current.value, { ...request, requestId: current.request })
+    const own = current.superseded.find(write => compareDots(write.dot, dot) === 0)
+    // The caller has not seen a later value: its context covers its own write only.
+    return own === undefined ? this.#written(key, seen, written) : this.#written(key, nothingSeen, { ...written, ...own })
   }
 
   async #updateOnce(key: Uint8Array, change: UpdateChange, request: CheckedRequestOptions): Promise<PutResult> {
@@ -209,14 +220,15 @@ export class Requests {
     const changed = change(values, siblings)
     const stored = changed === undefined ? undefined : valueBytes(changed)
     const seen = seenOf(outcome.record)
-    return this.#written(key, seen, await this.#put(key, seen, stored, request))
+    return this.#written(key, seen, await this.#put(key, seen, stored, request, request.requestId !== undefined))
   }
 
-  #check(kind: 'get' | 'range' | 'put' | 'delete' | 'update', options: unknown): CheckedRequestOptions {
+  #check(kind: 'get' | 'range' | 'put' | 'delete' | 'update', options: unknown, wouldWait = false): CheckedRequestOptions {
     this.#parts.mustRun()
     const request = checkRequestOptions(this.#parts.options, kind, options)
     if (options !== undefined) this.#warnOfGap(request)
-    this.#parts.calls.mustHaveRoom()
+    // Updates that wait for a busy key must not keep calls of other keys out.
+    this.#parts.calls.mustHaveRoom(wouldWait ? undefined : this.#turns)
     return request
   }
 
@@ -228,7 +240,13 @@ export class Requests {
     logger.warn('a read may miss the latest write: r and w together are not more than the number of owners', { r, w, owners: replicas })
   }
 
-  async #put(key: Uint8Array, seen: Seen, value: Uint8Array | undefined, options: CheckedRequestOptions): Promise<PutOutcome> {
+  async #put(
+    key: Uint8Array,
+    seen: Seen,
+    value: Uint8Array | undefined,
+    options: CheckedRequestOptions,
+    isUpdate = false
+  ): Promise<PutOutcome> {
     const { calls, driver, ringPeer, metrics, isolation } = this.#parts
     const { timeoutMs, sloppy, signal } = options
     // Where others are expected to keep the data, a device takes its user's writes also when they cannot be reached.
@@ -237,23 +255,23 @@ export class Requests {
     const w = mayStandAlone && isolation.isLasting ? 1 : counted
     const bytes = key.length + (value?.length ?? 0)
     const request = requestOf(options.requestId ?? this.#nextRequest(), value)
-    const put = { key, seen, value, request, w, sloppy, timeoutMs }
+    const put = { key, seen, value, request, w, sloppy, timeoutMs, isUpdate }
     metrics.count('put.started')
     const outcome = (await calls.run({ kind: 'write', request, signal, bytes, timeoutMs }, (call, failed, leftMs) =>
       driver.begin((now, effects) => ringPeer.put(now, call, { ...put, timeoutMs: leftMs }, effects), failed)
     )) as PutOutcome
     if (outcome.status === 'ok' || (mayStandAlone && outcome.status === 'quorum' && outcome.acknowledged.length > 0)) {
       // A repetition is answered with the write that it repeats, which may have superseded less than its context says.
-      if (options.requestId === undefined) this.#noteWrite(put, outcome)
+      if (options.requestId === undefined || outcome.wallTime > 0) this.#noteWrite(put, outcome)
       return { ...outcome, status: 'ok', w: Math.min(counted, Math.max(outcome.n, 1)) }
     }
     metrics.count(`put.refused.${outcome.status}`)
     throw putError(outcome, outcome.status === 'too-many-siblings' ? await this.#toMerge(key, options) : {})
   }
 
-  #noteWrite({ key, seen, value }: PutCall, { dot, stamp, request }: PutOutcome): void {
+  #noteWrite({ key, seen, value }: PutCall, { dot, stamp, request, wallTime: told }: PutOutcome): void {
     if (dot === undefined) return
-    const wallTime = hybridTime(this.#parts.clock.wallMs(), [])
+    const wallTime = told > 0 ? told : hybridTime(this.#parts.clock.wallMs(), [])
     const sibling = { dot, request, wallTime, clusterMs: 0, value, superseded: seen.writes }
     this.#reads.wrote(key, { context: afterPut(seen.context, dot, stamp), siblings: [sibling] })
   }

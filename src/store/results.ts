@@ -130,7 +130,7 @@ export function rangeError(replied: readonly string[], r: number, n: number, isF
 
 const mergeFirst = 'details.values holds the first of them: merge these, write the result with details.context, and read again.'
 const notKnownYet =
-  'Whether this key has a value is not known yet: its owners cannot be reached, and it was never read on this device. Show that it is loading, and try again. Or put without a context, which writes beside whatever is there (with w: 1 where only this peer is left).'
+  'Whether this key has a value is not known yet: its owners cannot be reached, and this peer keeps no copy of it. Show that it is loading, and try again. Or put without a context, which writes beside whatever is there (with w: 1 where only this peer is left).'
 
 const tooBusy =
   'The peers that store this key have too much to do at the moment. Try again in a few seconds, and not more often than before.'
@@ -182,5 +182,9 @@ function quorumMessage({ acknowledged, w, mayHaveHappened }: PutOutcome): string
     : 'nothing was written'
   const stored =
     acknowledged.length < w ? `${counted(acknowledged.length, 'peer')} stored it in time` : 'not all that had to confirm it did so in time'
-  return `This write needs ${counted(w, 'peer')} to store it (W), and ${stored}: ${known}. Try again, or write with a smaller w. members() shows who is away; evict who will not come back.`
+  const advice =
+    w > 1 && acknowledged.length > 0
+      ? 'Try again, or write with a smaller w.'
+      : 'Try again. A peer of weight 0 stores nothing itself, so it cannot write offline.'
+  return `This write needs ${counted(w, 'peer')} to store it (W), and ${stored}: ${known}. ${advice} members() shows who is away; evict who will not come back.`
 }

@@ -14,10 +14,13 @@ export interface TurnPatience {
   readonly timeoutMs: number | undefined
 }
 
+/** What lets each waiting update go on, with what refuses it. */
+type Queue = Map<() => void, (error: StoreError) => void>
+
 export class Turns {
   readonly #clock: Clock
   /** Updates that wait for each busy key, in order. */
-  readonly #queues = new Map<string, Set<() => void>>()
+  readonly #queues = new Map<string, Queue>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -31,7 +34,7 @@ export class Turns {
   async run<Result>(key: Uint8Array, patience: TurnPatience, action: () => Promise<Result>): Promise<Result> {
     const mapKey = toMapKey(key)
     const queue = this.#queues.get(mapKey)
-    if (queue === undefined) this.#queues.set(mapKey, new Set())
+    if (queue === undefined) this.#queues.set(mapKey, new Map())
     else await this.#turn(queue, patience)
     try {
       return await action()
@@ -40,7 +43,22 @@ export class Turns {
     }
   }
 
-  async #turn(queue: Set<() => void>, { signal, timeoutMs }: TurnPatience): Promise<void> {
+  /** True while an update of the key would have to wait. */
+  isTaken(key: Uint8Array): boolean {
+    return this.#queues.has(toMapKey(key))
+  }
+
+  /** Refuses the first update that waits; false when none does. */
+  refuseOldest(error: StoreError): boolean {
+    for (const queue of this.#queues.values()) {
+      const [refuse] = queue.values()
+      refuse?.(error)
+      if (refuse !== undefined) return true
+    }
+    return false
+  }
+
+  async #turn(queue: Queue, { signal, timeoutMs }: TurnPatience): Promise<void> {
     if (signal?.aborted === true) throw aborted(undefined, signal)
     const over = new AbortController()
     try {
@@ -49,7 +67,7 @@ export class Turns {
           queue.delete(resolve)
           reject(error)
         }
-        queue.add(resolve)
+        queue.set(resolve, giveUp)
         signal?.addEventListener('abort', () => giveUp(aborted(undefined, signal)), { once: true, signal: over.signal })
         if (timeoutMs === undefined) return
         const cancel = this.#clock.schedule(timeoutMs, () => giveUp(tooLate(timeoutMs)))
@@ -62,7 +80,7 @@ export class Turns {
 
   #end(mapKey: string): void {
     const queue = this.#queues.get(mapKey)
-    const [next] = queue ?? []
+    const [next] = queue?.keys() ?? []
     if (next === undefined) this.#queues.delete(mapKey)
     else queue?.delete(next)
     next?.()

@@ -18,12 +18,14 @@ const watchCheckMs = 60_000
 const confirmMs = [100, 1000] as const
 /** Time after which a reader that has seen nothing yet is shown what this peer keeps. */
 const firstPatienceMs = 100
+/** A read may take three times as long as the one before, within these bounds: nobody names a time for a watch, and a link may be slow. */
+const readTimeoutMs = { least: 4000, most: 300_000 } as const
 
 export interface WatchParts {
   readonly clock: Clock
   readonly signal: AbortSignal | undefined
   /** What is known of the key, `undefined` when nothing is. Of what was `shown` before, values do not travel again. */
-  read(shown: WholeRecord | undefined): Promise<Reading | undefined>
+  read(shown: WholeRecord | undefined, timeoutMs: number): Promise<Reading | undefined>
   /** The same without asking others. */
   kept(): Promise<Reading | undefined>
   /** What was read as the reader sees it. */
@@ -91,7 +93,14 @@ async function* readings(
   shown: () => Reading | undefined,
   hasEnded: () => boolean
 ): AsyncGenerator<Reading | undefined, void, undefined> {
-  let reading = readOnce(() => parts.read(undefined))
+  let timeoutMs: number = readTimeoutMs.least
+  const read = async (): Promise<Reading | undefined> => {
+    const startMs = parts.clock.monotonicMs()
+    const found = await readOnce(() => parts.read(shown()?.record, timeoutMs))
+    timeoutMs = Math.ceil(Math.min(Math.max(3 * (parts.clock.monotonicMs() - startMs), readTimeoutMs.least), readTimeoutMs.most))
+    return found
+  }
+  let reading = read()
   let pausesMs: number[] = [...confirmMs]
   if (await isLate(reading, parts.clock)) yield await readOnce(() => parts.kept())
   while (!hasEnded()) {
@@ -108,7 +117,7 @@ async function* readings(
     while (!news.isThere && !isToAsk()) await news.within(watchPollMs, parts.clock)
     if (news.isThere) pausesMs = [...confirmMs]
     news.forget()
-    reading = readOnce(() => parts.read(shown()?.record))
+    reading = read()
   }
 }
 

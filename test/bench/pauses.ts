@@ -121,7 +121,8 @@ step('the first write', effects => {
     value: encodeUtf8('milk'),
     request,
     w: 2,
-    sloppy: true
+    sloppy: true,
+    isUpdate: false
   }
   peer.put(clock(), 2, { ...put, timeoutMs: 5000 }, effects)
 })

@@ -703,5 +703,37 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/kept-copies.ts',
     find: 'this.#write(mapKey, { key, value })',
     replace: 'this.#unwritten.delete(mapKey)'
+  },
+  {
+    name: 'empty-list-by-guess',
+    breaks: 'offline, a list that was never read is shown as empty',
+    file: 'store/ranges.ts',
+    find: 'items.length > 0 || wasRead',
+    replace: 'inside.length > 0 || wasRead',
+    foundBy: 'scenarios/offline-lists.test.ts'
+  },
+  {
+    name: 'stale-replica-trusted',
+    breaks: 'an owner keeps nothing of what its stale replica lacks',
+    file: 'store/reads.ts',
+    find: 'if (isHere && record',
+    replace: 'if (record',
+    foundBy: 'scenarios/offline-lists.test.ts'
+  },
+  {
+    name: 'deletes-pile-up',
+    breaks: 'concurrent deletes fill a key',
+    file: 'protocol/replica/replica-operation.ts',
+    find: 'dots.length < tombstoneSiblingsMax',
+    replace: 'dots.length >= 0',
+    foundBy: 'scenarios/callers-habits.test.ts'
+  },
+  {
+    name: 'late-replies-not-measured',
+    breaks: 'a wait that is too short for a link never grows',
+    file: 'protocol/membership/reply-times.ts',
+    find: 'this.#givenUp.set(id, sentAtMs)',
+    replace: 'void id',
+    foundBy: 'scenarios/slow-links.test.ts'
   }
 ]

@@ -120,6 +120,7 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     request,
     w: fc.integer({ min: 1, max: 16 }),
     sloppy: fc.boolean(),
+    isUpdate: fc.boolean(),
     timeoutMs: fc.integer({ min: 1, max: 600_000 })
   }),
   'put-result': fc.record({
@@ -131,7 +132,8 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     hinted: peers,
     siblings: fc.nat(),
     n: fc.nat({ max: 16 }),
-    stamp: fc.nat()
+    stamp: fc.nat(),
+    wallTime: fc.nat()
   }),
   replicate: fc.record({ type: fc.constant('replicate'), id, key, record, hintFor: peers }),
   replicated: fc.record({ type: fc.constant('replicated'), id, status }),

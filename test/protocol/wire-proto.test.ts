@@ -60,9 +60,21 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     request,
     w: 2,
     sloppy: true,
+    isUpdate: true,
     timeoutMs: 5000
   },
-  'put-result': { type: 'put-result', id: 300, status: 'ok', dot, acknowledged: [ada, ben], hinted: [ben], siblings: 2, n: 3, stamp: 5 },
+  'put-result': {
+    type: 'put-result',
+    id: 300,
+    status: 'ok',
+    dot,
+    acknowledged: [ada, ben],
+    hinted: [ben],
+    siblings: 2,
+    n: 3,
+    stamp: 5,
+    wallTime: 7
+  },
   replicate: { type: 'replicate', id: 2, key, record, hintFor: [ada] },
   replicated: { type: 'replicated', id: 2, status: 'overloaded' },
   fetch: { type: 'fetch', id: 3, key, from: dot, known: new Uint8Array(8).fill(7), waitMs: 60_000 },

@@ -39,3 +39,20 @@ export function hintsLeft(cluster: Cluster): number {
 export function isDigest(message: Message): boolean {
   return message.type === 'view-summary' && message.branches.length === 8
 }
+
+/** A peer that is not durable joins, and has all that it owns. */
+export async function addTab(cluster: Cluster, weight: number): Promise<PeerId> {
+  const tab = cluster.add({ durable: false, weight })
+  await cluster.settle()
+  await cluster.run(2000)
+  return tab
+}
+
+/** A peer loses its network, and has noticed. */
+export async function cutOff(cluster: Cluster, peer: PeerId): Promise<void> {
+  cluster.partition(
+    [peer],
+    cluster.peers.filter(other => other !== peer)
+  )
+  await cluster.run(30_000)
+}

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import type { Line } from '../../src/simulation/cluster/lines.ts'
-import { ada, ben, clusterOf, cyd, hintsLeft } from './cast.ts'
+import { ada, addTab, ben, clusterOf, cyd, hintsLeft } from './cast.ts'
 
 const megabyte = 'm'.repeat(1024 * 1024)
 /** In the order in which they answered. */
@@ -67,4 +67,42 @@ test('peers near each other serve their callers in the usual time while a third 
     expect((await cluster.put(ben, `key-${number}`, 'x'.repeat(50_000))).status).toBe('ok')
     expect((await cluster.get(cyd, `key-${number}`)).status).toBe('ok')
   }
+})
+
+describe('a device that owns nothing', () => {
+  test('reads 1 MiB over 4 Mbit/s again and again with the default options: one owner sends it', async () => {
+    const cluster = await clusterOf(3)
+    const tab = await addTab(cluster, 0)
+    for (const list of ['a', 'b', 'c']) await cluster.ask(ada, peer => peer.put([list, 'photo'], null, megabyte))
+    cluster.network.lines.set(tab, lineOf(4, 40))
+    for (const list of ['a', 'b', 'c']) {
+      expect((await cluster.ask(tab, peer => peer.get([list, 'photo']))).from).toBe('owners')
+      expect((await cluster.ask(tab, peer => peer.range(list))).from).toBe('owners')
+    }
+  })
+
+  test.each([
+    ['1 MiB over 1 Mbit/s', megabyte, lineOf(1)],
+    ['a word over a round trip of 2.5 s', 'word', lineOf(100, 2500)]
+  ])('watches %s', async (_what, value, line) => {
+    const cluster = await clusterOf(3)
+    const tab = await addTab(cluster, 0)
+    await cluster.put(ada, 'key', value)
+    cluster.network.lines.set(tab, line)
+    const lengths: number[] = []
+    cluster.peer(tab).call(async peer => {
+      for await (const { values } of peer.watch('key')) lengths.push(...values.map(({ length }) => length))
+    })
+    await cluster.run(90_000)
+    expect(lengths[0]).toBe(value.length)
+  })
+})
+
+test.each([2500, 6000])('hints go home over a round trip of %i ms that no request has measured', async roundTripMs => {
+  const cluster = await clusterWith(3, lineOf(10, roundTripMs))
+  cluster.crash(ada)
+  await cluster.put(ben, 'key', 'v')
+  cluster.start(ada)
+  await cluster.settle(300_000)
+  expect(hintsLeft(cluster)).toBe(0)
 })

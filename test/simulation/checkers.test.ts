@@ -36,6 +36,7 @@ function acknowledgement(acknowledged: readonly PeerId[], w: number): PutAnswer 
     mayHaveHappened: true,
     dot,
     stamp: 1,
+    wallTime: 0,
     coordinator: peer,
     acknowledged,
     hinted: [],

@@ -51,7 +51,7 @@ function check(name: string, isGood: boolean): void {
   else failedChecks.push(name)
 }
 
-async function runFailedSeeds(pool: WorkerPool): Promise<readonly ReportedRun[]> {
+async function runFailedSeeds(pool: WorkerPool): Promise<{ totals: SimulationTotals; failures: readonly ReportedRun[] }> {
   const finding = [...new Set(Object.values(findingSeeds))].map(seed => ({ seed, operations }))
   const runs = [...failedSeeds.map(({ found: _found, ...options }) => options), ...finding]
   // One job for each, so that all cores have work.
@@ -64,7 +64,7 @@ async function runFailedSeeds(pool: WorkerPool): Promise<readonly ReportedRun[]>
     )
   const isFinding = ({ options }: ReportedRun): boolean => finding.some(run => JSON.stringify(run) === JSON.stringify(options))
   check('the seeds that find planted bugs', !reported.some(isFinding))
-  return reported
+  return { totals: results.map(result => result.totals).reduce(addTotals), failures: reported }
 }
 
 async function runRange(pool: WorkerPool, range: SeedRange): Promise<{ totals: SimulationTotals; failures: readonly ReportedRun[] }> {
@@ -116,8 +116,8 @@ const [first = 1, last = first] = seeds.split('..').map(Number)
 const pool = new WorkerPool(availableParallelism())
 const once = await runFailedSeeds(pool)
 const { totals, failures } = await runRange(pool, { first, last })
-checkCoverage(totals)
-await tellFailures(pool, [...once, ...failures])
+checkCoverage(addTotals(totals, once.totals))
+await tellFailures(pool, [...once.failures, ...failures])
 await pool.close()
 for (const name of failedChecks) console.log(`failed: ${name}`)
 console.log(`${passed} passed, ${failedChecks.length} failed`)

@@ -25,7 +25,7 @@ import type { Dot } from './dot.ts'
 import { compareDots } from './dot.ts'
 import { assert } from '../errors.ts'
 import { sha256 } from '../hash.ts'
-import { areOfOneRequest, type RequestId } from '../identifiers.ts'
+import { withoutValue, type RequestId } from '../identifiers.ts'
 import { contextActorsMax, seenWritesMax, supersededWritesMax } from '../limits.ts'
 
 /** What is known of a value that is not in memory: it has a row of its own on the disk, or another peer has it. */
@@ -180,7 +180,7 @@ export interface EarlierWrite<Value extends ValueSize = ValueSize> {
 /** The same for a request that was made for an unknown value. */
 export function writeOfAnyValue<Value extends ValueSize>(record: StoredRecord<Value>, request: RequestId): EarlierWrite<Value> | undefined {
   const writes = record.siblings.flatMap(sibling => [sibling, ...sibling.superseded])
-  const found = writes.find(write => areOfOneRequest(write.request, request))
+  const found = writes.find(write => withoutValue(write.request) === withoutValue(request))
   return found === undefined ? undefined : writeOf(record, found.request)
 }
 

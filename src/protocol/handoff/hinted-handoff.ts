@@ -162,7 +162,7 @@ export class HintedHandoff {
 
   handedOff(now: Instant, from: PeerId, message: MessageOf<'handed-off'>, effects: Effect[]): void {
     const delivery = this.#deliveries.get(message.id)
-    if (delivery === undefined || delivery.target !== from) return
+    if (delivery?.target !== from) return this.#parts.detector.times.repliedLate(now, from, message.id)
     this.#finish(delivery)
     const stored = new Set(message.stored)
     const lacking = new Set(message.copies.map(({ key }) => toMapKey(key)))
@@ -206,6 +206,7 @@ export class HintedHandoff {
         continue
       }
       if (delivery !== undefined) {
+        this.#parts.detector.times.gaveUp(delivery.id, delivery.sentAtMs ?? now.ms)
         this.#finish(delivery)
         this.#pause(now, due.target)
       }

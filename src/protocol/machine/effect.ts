@@ -28,6 +28,8 @@ export interface GetOutcome {
   /** `too-large`: the record has more than a read returns; `unfinished`: not all of its values came in time. Then it is the part that did. */
   readonly status: 'ok' | 'quorum' | 'overloaded' | 'too-large' | 'unfinished'
   readonly record: WholeRecord
+  /** True when this peer's own replica answered with all of the record. */
+  readonly isHere?: boolean
   readonly replied: readonly PeerId[]
   readonly r: number
   readonly n: number
@@ -38,7 +40,7 @@ export interface RangeOutcome {
   readonly kind: 'range'
   readonly status: 'ok' | 'quorum'
   /** In order; deletes included, and values that did not fit left out. */
-  readonly entries: readonly KeyCopy[]
+  readonly entries: readonly (KeyCopy & Pick<GetOutcome, 'isHere'>)[]
   /** True when nothing of the range is left. */
   readonly isEnd: boolean
   readonly replied: readonly PeerId[]
@@ -55,6 +57,8 @@ export interface PutOutcome {
   readonly dot: Dot | undefined
   /** Stamp of the dot's actor (`causal-context.ts`): how late the write is among those of its key. */
   readonly stamp: number
+  /** Hybrid time of the write; 0 where the request had been carried out before. */
+  readonly wallTime: number
   readonly coordinator: PeerId | undefined
   readonly acknowledged: readonly PeerId[]
   readonly hinted: readonly PeerId[]

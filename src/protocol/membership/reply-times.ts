@@ -6,7 +6,7 @@
  * or are taken, the peer is not late, however slow the line is.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import { membersMax } from '../../core/limits.ts'
+import { lateRepliesMax, membersMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import type { Instant } from '../machine/instant.ts'
 
@@ -25,6 +25,8 @@ interface ReplyTime {
 
 export class ReplyTimes {
   readonly #peers = new RecentMap<PeerId, ReplyTime>(membersMax)
+  /** When requests that were given up had been sent, by id. */
+  readonly #givenUp = new RecentMap<number, number>(lateRepliesMax)
 
   /** When the reply to something sent at `sentAtMs` is overdue, if the peer needs `workMs` for it. */
   dueMs(peer: PeerId, sentAtMs: number, workMs: number): number {
@@ -44,6 +46,17 @@ export class ReplyTimes {
     }
     time.variationMs += (Math.abs(tookMs - time.smoothedMs) - time.variationMs) / 4
     time.smoothedMs += (tookMs - time.smoothedMs) / 8
+  }
+
+  /** A request is not waited for any more. */
+  gaveUp(id: number, sentAtMs: number): void {
+    this.#givenUp.set(id, sentAtMs)
+  }
+
+  /** A reply came too late. It is measured all the same: else a wait that is too short for the link would never grow. */
+  repliedLate(now: Instant, peer: PeerId, id: number): void {
+    const sentAtMs = this.#givenUp.take(id)
+    if (sentAtMs !== undefined) this.replied(now, peer, sentAtMs)
   }
 
   /** Part of a large message arrived from a peer, or was taken by it. */

@@ -93,7 +93,7 @@ export class Comparisons {
 
   receive(now: Instant, from: PeerId, message: MessageOf<'compared'>, effects: Effect[]): void {
     const comparison = this.#comparisons.get(from)
-    if (comparison?.asked !== message.id) return
+    if (comparison?.asked !== message.id) return this.#parts.detector.times.repliedLate(now, from, message.id)
     this.#parts.detector.times.replied(now, from, comparison.askedAtMs)
     comparison.asked = 0
     if (!message.isOwner) return this.#end(now, comparison, 'refused', effects)
@@ -122,8 +122,11 @@ export class Comparisons {
   }
 
   wake(now: Instant, effects: Effect[]): void {
-    for (const comparison of [...this.#comparisons.values()])
-      if (this.#dueMs(comparison) <= now.ms) this.#end(now, comparison, 'silent', effects)
+    for (const comparison of [...this.#comparisons.values()]) {
+      if (this.#dueMs(comparison) > now.ms) continue
+      this.#parts.detector.times.gaveUp(comparison.asked, comparison.askedAtMs)
+      this.#end(now, comparison, 'silent', effects)
+    }
   }
 
   #dueMs({ peer, asked, askedAtMs }: Comparison): number {

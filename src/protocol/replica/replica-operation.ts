@@ -2,11 +2,11 @@
  * The two changes that writes make to a replica's row: a dot is minted for one that is coordinated here, and a record from elsewhere is merged in.
  */
 import { toMapKey } from '../../core/bytes.ts'
-import { covers, mayFollow, withDot, type CausalContext } from '../../core/versions/causal-context.ts'
+import { covers, mayFollow, withDot, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
-import { actorOf, type PeerId, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
-import { keysMaxDefault, recordBytesMax, rememberedRequestsMax, siblingsMax } from '../../core/limits.ts'
+import { actorOf, withoutValue, type PeerId, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
+import { keysMaxDefault, recordBytesMax, rememberedRequestsMax, siblingsMax, tombstoneSiblingsMax } from '../../core/limits.ts'
 import {
   deltaOf,
   emptyRecord,
@@ -17,6 +17,7 @@ import {
   type EarlierWrite,
   type Seen,
   type StoredRecord,
+  type SupersededWrite,
   type ValueSize,
   type WholeRecord
 } from '../../core/versions/record.ts'
@@ -50,7 +51,7 @@ export class ReplicaOperations {
   #replicaId: ReplicaId
   readonly #keysMax: number
   /** Dots of the latest writes that were minted or merged here, by key and request. A record names only some of those that it superseded. */
-  readonly #met = new RecentMap<string, Dot>(rememberedRequestsMax)
+  readonly #met = new RecentMap<string, SupersededWrite>(rememberedRequestsMax)
 
   constructor(parts: ReplicaOperationsParts, replicaId: ReplicaId, keysMax: number = keysMaxDefault) {
     this.#parts = parts
@@ -112,23 +113,25 @@ export class ReplicaOperations {
     const dot: Dot = { actor: actorOf(this.#replicaId, mint.epoch), counter: mint.minted }
     const beside = record.siblings.filter(held => !covers(write.seen.context, held.dot)).map(({ wallTime }) => wallTime)
     const times = { wallTime: hybridTime(now.wallMs, beside), clusterMs: this.#parts.time.ofWrite(now) }
-    const { request, value, seen } = write
+    const { request, value } = write
+    const seen = value === undefined ? withTombstones(write.seen, record) : write.seen
     const delta = deltaOf(record, seen, { dot, request, ...times, value })
     const merged = mergeRecords(record, delta)
     if (crowded(merged, record)) return refuse(row, now, 'too-many-siblings', write, effects)
     this.#meet(write.key, delta)
-    const then = write.minted(now, { dot, record: merged, delta }, effects)
+    const then = write.minted(now, { dot, record: merged, delta, wallTime: times.wallTime }, effects)
     return { row: { ...mint, record: merged }, operations: write.hints(merged), then }
   }
 
   #meet(key: Uint8Array, { siblings }: StoredRecord): void {
-    for (const { request, dot } of siblings) this.#met.set(nameOf(key, request), dot)
+    for (const { request, dot } of siblings) this.#met.set(nameOf(key, request), { request, dot })
   }
 
   /** What the request wrote, where the record does not name it any more. A dot that the record does not know was never durable here: its write had failed. */
-  #metBefore({ context }: StoredRecord, { key, request }: Mint): EarlierWrite | undefined {
-    const dot = this.#met.get(nameOf(key, request))
-    return dot === undefined || !covers(context, dot) ? undefined : { dot, current: undefined }
+  #metBefore({ context }: StoredRecord, { key, request, isUpdate }: Mint): EarlierWrite | undefined {
+    const met = this.#met.get(nameOf(key, request))
+    const isSame = met !== undefined && (isUpdate || met.request === request)
+    return isSame && covers(context, met.dot) ? { dot: met.dot, current: undefined } : undefined
   }
 
   /**
@@ -178,6 +181,8 @@ export interface MintedWrite {
   readonly record: StoredRecord
   /** The write alone. */
   readonly delta: WholeRecord
+  /** Its hybrid time; 0 for a repetition. */
+  readonly wallTime: number
 }
 
 /** A write to be given a dot. */
@@ -185,6 +190,8 @@ export interface Mint {
   readonly from: PeerId
   readonly key: Uint8Array
   readonly request: RequestId
+  /** See the message `forward-put`. */
+  readonly isUpdate: boolean
   /** What its writer has read. */
   readonly seen: Seen
   /** `undefined` deletes. */
@@ -226,13 +233,13 @@ function repeat(
   const record = withEvent(row.record, dot)
   const told = valueBytes(record) <= partBytesMax ? record : current && siblingsAlone([current])
   if (told === undefined || !isWhole(told)) return undefined
-  const then = write.minted(now, { dot, record, delta: withEvent(told, dot) }, effects)
+  const then = write.minted(now, { dot, record, delta: withEvent(told, dot), wallTime: 0 }, effects)
   return { row: record === row.record ? row : { ...row, record }, operations: write.hints(record), then }
 }
 
 /** Callers may use one request id for several keys: each of these writes counts. */
 function nameOf(key: Uint8Array, request: RequestId): string {
-  return request + toMapKey(key)
+  return withoutValue(request) + toMapKey(key)
 }
 
 function withEvent<Value extends ValueSize>(record: StoredRecord<Value>, dot: Dot): StoredRecord<Value> {
@@ -240,11 +247,17 @@ function withEvent<Value extends ValueSize>(record: StoredRecord<Value>, dot: Do
   return covers(context, dot) ? record : { context: withDot(context, dot), siblings }
 }
 
+/** A delete supersedes concurrent deletes once they are many: they all say the same. */
+function withTombstones(seen: Seen, { siblings }: StoredRecord): Seen {
+  const dots = siblings.flatMap(({ dot, value }) => (value === undefined ? [dot] : []))
+  return dots.length < tombstoneSiblingsMax ? seen : { ...seen, context: withDots(seen.context, dots) }
+}
+
 /** True when a put would leave more than the limits allow and is not itself a reduction. */
 function crowded(after: StoredRecord, before: StoredRecord): boolean {
-  const siblings = maximalSiblings(after)
-  if (siblings.length > siblingsMax && siblings.length > maximalSiblings(before).length) return true
-  return siblings.length > 1 && valueBytes(after) > recordBytesMax && valueBytes(after) > valueBytes(before)
+  const values = (record: StoredRecord): number => maximalSiblings(record).filter(({ value }) => value !== undefined).length
+  if (after.siblings.length > siblingsMax && values(after) > Math.max(siblingsMax, values(before))) return true
+  return maximalSiblings(after).length > 1 && valueBytes(after) > recordBytesMax && valueBytes(after) > valueBytes(before)
 }
 
 function refuse(

@@ -1,9 +1,10 @@
 /**
- * What a get has gathered. Replies of small records are whole; of a large one a reply has the dots of all siblings, and the values that fit into a message. The
- * others are asked for afterwards, a message at a time and each from one peer: a large record travels once, and is in memory once.
+ * What a get has gathered. Replies of small records are whole; of a large one a reply has the dots of all siblings. The
+ * values are asked for afterwards, a message at a time and each from one peer: a large record travels once, and is in memory once.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { readBytesMax } from '../../core/limits.ts'
+import { covers } from '../../core/versions/causal-context.ts'
 import { compareDots, type Dot } from '../../core/versions/dot.ts'
 import { emptyRecord, type Sibling, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
 import {
@@ -116,4 +117,9 @@ export function hasEvent(reply: StoredRecord | undefined, dot: Dot): boolean {
 export function standingOf({ status, hasGaps }: MessageOf<'fetched'>, isAskedAsOwner: boolean): Standing {
   if (status === 'not-owner') return isAskedAsOwner ? 'not-owner' : 'fallback'
   return hasGaps ? 'lacking' : 'whole'
+}
+
+/** True when a reply has all siblings of the merged record. */
+export function hasAll(reply: StoredRecord | undefined, merged: StoredRecord): boolean {
+  return reply !== undefined && merged.siblings.every(({ dot }) => covers(reply.context, dot))
 }

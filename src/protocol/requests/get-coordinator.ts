@@ -15,7 +15,7 @@ import { acknowledge, ask, askAgain, fail, isShort, quorumTally, wasAsked, type 
 import { isDeleted, recordHashBytes, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
 import { isWhole, sizesOnly } from '../../core/versions/record-values.ts'
 import { sendBulk, sendRequest, type Effect, type GetOutcome } from '../machine/effect.ts'
-import { Gathering, hasEvent, standingOf, type Reply, type Standing } from './gathering.ts'
+import { Gathering, hasAll, hasEvent, standingOf, type Reply, type Standing } from './gathering.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import type { Instant } from '../machine/instant.ts'
 import type { MessageOf } from '../wire/messages.ts'
@@ -377,6 +377,7 @@ export class GetCoordinator {
         kind: 'get',
         status,
         record: gathering.answer().record,
+        isHere: hasAll(replies.get(this.#parts.routing.self)?.record, gathering.record),
         replied: [...replies.keys()],
         r,
         n: rings.next.owners(partition).length

@@ -43,22 +43,13 @@ export interface CoordinatedPut extends PutCall {
   done(now: Instant, result: CoordinatedResult, effects: Effect[]): void
 }
 
-export interface CoordinatedResult {
-  readonly status: PutStatus
-  readonly dot: Dot | undefined
-  /** Stamp of the dot's actor. */
-  readonly stamp: number
-  readonly acknowledged: readonly PeerId[]
-  readonly hinted: readonly PeerId[]
-  readonly siblings: number
-  /** Owners that the key had for the coordinator; 0 when it did not get that far. */
-  readonly n: number
-}
+export type CoordinatedResult = Omit<MessageOf<'put-result'>, 'type' | 'id'>
 
 /** What comes of a put of which nothing was written. */
 export const nothingWritten: Omit<CoordinatedResult, 'status'> = {
   dot: undefined,
   stamp: 0,
+  wallTime: 0,
   acknowledged: [],
   hinted: [],
   siblings: 0,
@@ -82,6 +73,7 @@ interface Coordination {
   tally: QuorumTally
   dot: Dot | undefined
   stamp: number
+  wallTime: number
   delta: WholeRecord | undefined
   /** True while the peer that forwarded the write is taken to have its value, which is large, and need not travel back. */
   hasOwnValue: boolean
@@ -144,6 +136,12 @@ export class PutCoordinator {
     return { lastMs: this.#lastMs, openSinceMs: this.#active.values().next().value?.startedClusterMs ?? this.#parts.time.at(now) }
   }
 
+  /** True while the oldest put has waited for the disk here until its time was half over. */
+  isStalled(now: Instant): boolean {
+    const oldest = this.#active.values().next().value
+    return oldest !== undefined && this.#isBeingWritten(oldest) && now.ms > (oldest.startedMs + oldest.deadlineMs) / 2
+  }
+
   start(now: Instant, put: CoordinatedPut, effects: Effect[]): void {
     const { routing, tokens, operations, replica } = this.#parts
     const ring = routing.ring()
@@ -166,6 +164,7 @@ export class PutCoordinator {
       tally: quorumTally(needed),
       dot: undefined,
       stamp: 0,
+      wallTime: 0,
       delta: undefined,
       hasOwnValue: put.from !== routing.self && (put.value?.length ?? 0) > valueBytesReturnedMax,
       isTold: false,
@@ -298,9 +297,10 @@ export class PutCoordinator {
   #joinEarlier(now: Instant, put: CoordinatedPut, name: string, needed: number, effects: Effect[]): boolean {
     const remembered = this.#remembered.get(name)
     const underway = this.#byRequest.get(name)
+    const repeated: CoordinatedPut['done'] = (at, result, out) => put.done(at, { ...result, wallTime: 0 }, out)
     const enoughOf = (n: number): number => Math.max(needed, Math.min(put.w, n))
-    if (remembered !== undefined && remembered.acknowledged.length >= enoughOf(remembered.n)) put.done(now, remembered, effects)
-    else if (underway?.settled === false && underway.tally.needed === enoughOf(underway.owners.length)) underway.done.push(put.done)
+    if (remembered !== undefined && remembered.acknowledged.length >= enoughOf(remembered.n)) repeated(now, remembered, effects)
+    else if (underway?.settled === false && underway.tally.needed === enoughOf(underway.owners.length)) underway.done.push(repeated)
     else return false
     return true
   }
@@ -328,10 +328,12 @@ export class PutCoordinator {
       from: put.from,
       key: put.key,
       request: put.request,
+      isUpdate: put.isUpdate,
       seen: put.seen,
       value: put.value,
       hints: record => hints.store(own, put.key, record),
-      minted: (now, { dot, record, delta }, effects) => {
+      minted: (now, { dot, record, delta, wallTime }, effects) => {
+        coordination.wallTime = wallTime
         coordination.dot = dot
         coordination.stamp = stampOf(record.context, dot.actor)
         coordination.delta = delta
@@ -472,9 +474,9 @@ export class PutCoordinator {
   #settle(now: Instant, coordination: Coordination, status: PutStatus, effects: Effect[]): void {
     if (coordination.settled) return
     coordination.settled = true
-    const { tally, owners, everOwners, dot, stamp, siblings } = coordination
+    const { tally, owners, everOwners, dot, stamp, wallTime, siblings } = coordination
     const hinted = tally.acknowledged.filter(peer => !everOwners.has(peer))
-    const result = { status, dot, stamp, acknowledged: tally.acknowledged, hinted, siblings, n: owners.length }
+    const result = { status, dot, stamp, wallTime, acknowledged: tally.acknowledged, hinted, siblings, n: owners.length }
     if (status === 'ok') this.#remembered.set(coordination.name, result)
     for (const done of coordination.done.splice(0)) done(now, result, effects)
     if (dot === undefined && !this.#isBeingWritten(coordination)) this.#end(coordination)

@@ -143,18 +143,20 @@ export class PutRequests {
     const { put } = pending
     const ring = routing.ring()
     const partition = partitionOfKey(ring, put.key)
-    const chosen = this.#coordinatorOf(partition, !put.sloppy, pending.tried)
+    const chosen = this.#coordinatorOf(now, partition, !put.sloppy, pending.tried)
     if (chosen === undefined) return this.#exhausted(now, pending, effects)
     pending.tried.add(chosen)
     if (chosen === routing.self) this.#coordinate(now, pending, effects)
     else this.#forward(now, pending, chosen, effects)
   }
 
-  /** A peer that is back from a long absence coordinates only where nobody else does. */
-  #coordinatorOf(partition: number, isStrict: boolean, tried: ReadonlySet<PeerId>): PeerId | undefined {
-    const { routing } = this.#parts
-    const others = routing.isClosed() ? nextCoordinator(routing, partition, isStrict, new Set([...tried, routing.self])) : undefined
-    return others ?? nextCoordinator(routing, partition, isStrict, tried)
+  /** A peer that is back from a long absence coordinates only where nobody else does, and one whose disk hangs where no durable peer does. */
+  #coordinatorOf(now: Instant, partition: number, isStrict: boolean, tried: ReadonlySet<PeerId>): PeerId | undefined {
+    const { routing, coordinator } = this.#parts
+    const isUnfit = routing.isClosed() || coordinator.isStalled(now)
+    const other = isUnfit ? nextCoordinator(routing, partition, isStrict, new Set([...tried, routing.self])) : undefined
+    if (other !== undefined && (routing.isClosed() || routing.isDurable(other))) return other
+    return nextCoordinator(routing, partition, isStrict, tried)
   }
 
   #exhausted(now: Instant, pending: PendingPut, effects: Effect[]): void {
@@ -183,7 +185,7 @@ export class PutRequests {
   }
 
   #forward(now: Instant, pending: PendingPut, to: PeerId, effects: Effect[]): void {
-    const { key, seen, value, request, w, sloppy } = pending.put
+    const { key, seen, value, request, w, sloppy, isUpdate } = pending.put
     const id = this.#parts.tokens.next()
     const timeoutMs = Math.max(Math.floor(pending.deadlineMs - now.ms - waits.replyMarginMs), 1)
     const forward = { peer: to, sentAtMs: now.ms, untilMs: (now.ms + pending.deadlineMs) / 2 }
@@ -194,7 +196,7 @@ export class PutRequests {
       kind: 'send',
       to,
       lane: 'request',
-      message: { type: 'forward-put', id, key, seen, value, request, w, sloppy, timeoutMs }
+      message: { type: 'forward-put', id, key, seen, value, request, w, sloppy, timeoutMs, isUpdate }
     })
   }
 
@@ -258,7 +260,7 @@ export class PutRequests {
     effects: Effect[]
   ): void {
     const { request, w } = pending.put
-    const { status, dot, stamp, coordinator, acknowledged, hinted, siblings } = result
+    const { status, dot, stamp, wallTime, coordinator, acknowledged, hinted, siblings } = result
     // The coordinator counted by its own ring, which may differ from this peer's by now.
     const n = result.n > 0 ? result.n : ownersOf(this.#parts.routing, pending.put.key).length
     effects.push({
@@ -270,6 +272,7 @@ export class PutRequests {
         mayHaveHappened,
         dot,
         stamp,
+        wallTime,
         coordinator,
         acknowledged,
         hinted,

@@ -18,6 +18,7 @@ import type { Tokens } from '../machine/tokens.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
 import { ownersInBoth } from '../membership/rings.ts'
 import { firstReachable, partitionOfList, waits, type Routing } from '../partition/routing.ts'
+import { hasAll } from './gathering.ts'
 
 /** What a caller asks for: see the message `fetch-range`. */
 export interface RangeCall extends Pick<MessageOf<'fetch-range'>, 'list' | 'from' | 'before' | 'limit' | 'isBackwards'> {
@@ -114,7 +115,9 @@ export class RangeReads {
     const isMet = isMetIn(serving) && isMetIn(next)
     if (!isMet && now.ms < deadlineMs && this.#ask(now, id, pending, owners, effects)) return
     this.#pending.delete(id)
-    const page = isMet ? pageOf([...replies.values()], range) : { entries: [], isEnd: false }
+    const page = isMet
+      ? pageOf([...replies.values()], replies.get(this.#parts.routing.self)?.entries ?? [], range)
+      : { entries: [], isEnd: false }
     const outcome: RangeOutcome = {
       kind: 'range',
       status: isMet ? 'ok' : 'quorum',
@@ -155,6 +158,7 @@ export class RangeReads {
 /** What all answers together say of the stretch that each of them covers. */
 function pageOf(
   replies: readonly MessageOf<'fetched-range'>[],
+  own: readonly KeyCopy[],
   { limit, isBackwards }: RangeCall
 ): Pick<RangeOutcome, 'entries' | 'isEnd'> {
   const copies = new Map<string, KeyCopy>()
@@ -166,5 +170,9 @@ function pageOf(
   const end = isBackwards ? ends.at(-1) : ends[0]
   const names = [...copies.keys()].sort().filter(name => end === undefined || (isBackwards ? name >= end : name <= end))
   const page = (isBackwards ? names.reverse() : names).slice(0, limit)
-  return { entries: page.flatMap(name => copies.get(name) ?? []), isEnd: end === undefined && page.length === names.length }
+  const here = new Map(own.map(({ key, record }) => [toMapKey(key), record]))
+  const entries = page
+    .flatMap(name => copies.get(name) ?? [])
+    .map(copy => ({ ...copy, isHere: hasAll(here.get(toMapKey(copy.key)), copy.record) }))
+  return { entries, isEnd: end === undefined && page.length === names.length }
 }

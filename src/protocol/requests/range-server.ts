@@ -12,7 +12,7 @@ import type { ReplicaFailure } from '../replica/row-operation.ts'
 import type { Gaps } from '../handoff/gaps.ts'
 import { decodeRow, keyOfRow, rowKey } from '../machine/storage-layout.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
-import { bytesAtHand } from '../../core/versions/record-values.ts'
+import { bytesAtHand, sizesOnly } from '../../core/versions/record-values.ts'
 import { partitionOfList, type Routing } from '../partition/routing.ts'
 
 export interface RangeServerParts {
@@ -97,6 +97,8 @@ function refuse(to: PeerId, id: number, status: ReplicaFailure, effects: Effect[
   sendRequest(effects, to, { type: 'fetched-range', id, status, entries: [], isEnd: false, hasGaps: false })
 }
 
+/** An item that is larger than a page is read by itself, from one owner. */
 function copyOf({ key, value }: ScannedRow): KeyCopy {
-  return { key: keyOfRow(key), record: decodeRow(value).record }
+  const { record } = decodeRow(value)
+  return { key: keyOfRow(key), record: value.length > rangeBytesMax ? sizesOnly(record) : record }
 }

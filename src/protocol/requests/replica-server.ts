@@ -24,6 +24,9 @@ import { bytesAtHand, excerpt, isWhole, siblingsFrom, sizesOnly, withValues } fr
 import type { LocalRow } from '../machine/storage-layout.ts'
 import type { ValuesRead } from '../replica/value-rows.ts'
 
+/** The first answer to a get has the values up to this fraction of a part: 32 KiB. */
+const firstAnswersInPart = 32
+
 export interface ReplicaServerParts {
   readonly routing: Routing
   readonly tokens: Tokens
@@ -75,8 +78,12 @@ export class ReplicaServer {
   #read(now: Instant, from: PeerId, fetch: MessageOf<'fetch'>, answer: MessageOf<'fetched'>, effects: Effect[], isAgain = false): void {
     const { replica, admission } = this.#parts
     const { partBytesMax } = replica.values
-    const isKnown = (record: StoredRecord): boolean => fetch.known !== undefined && equalBytes(recordHashBytes(record), fetch.known)
-    const told = (record: StoredRecord): StoredRecord => (isKnown(record) ? sizesOnly(record) : excerpt(record, fetch.from, partBytesMax))
+    // All owners are asked at once, and a slow line must not carry a large value three times: the reader asks one of them for it.
+    const firstBytesMax =
+      fetch.from === undefined && from !== this.#parts.routing.self ? partBytesMax / firstAnswersInPart : Number.POSITIVE_INFINITY
+    const isBrief = (record: StoredRecord): boolean =>
+      valueBytes(record) > firstBytesMax || (fetch.known !== undefined && equalBytes(recordHashBytes(record), fetch.known))
+    const told = (record: StoredRecord): StoredRecord => (isBrief(record) ? sizesOnly(record) : excerpt(record, fetch.from, partBytesMax))
     const done = (at: Instant, own: StoredRecord | undefined, out: Effect[]): void => {
       // One that is answered from memory waits for nothing, and says nothing.
       if (at !== now) admission.served(at, at.ms - now.ms)
@@ -87,7 +94,7 @@ export class ReplicaServer {
     const fail = (_now: Instant, failure: ReplicaFailure, out: Effect[]): void => reply(out, from, { ...answer, status: failure })
     const read = (at: Instant, row: LocalRow | undefined, out: Effect[]): void => {
       const copy = row?.record
-      if (copy === undefined || isKnown(copy) || isWhole(excerpt(copy, undefined, partBytesMax))) return done(at, copy, out)
+      if (copy === undefined || isBrief(copy) || isWhole(excerpt(copy, undefined, partBytesMax))) return done(at, copy, out)
       // Of a large copy as many values as a message takes.
       const valuesRead: ValuesRead = (later, siblings, more) => {
         if (siblings !== undefined) done(later, withValues(sizesOnly(copy), siblings), more)

@@ -123,7 +123,9 @@ export const messages = {
     request: hex<RequestId>(5, identifierBytes.request),
     w: needed(uint(6, replicasMax)),
     sloppy: bool(7),
-    timeoutMs: uint(8, timeoutMsMax)
+    timeoutMs: uint(8, timeoutMsMax),
+    /** An update with an id of the caller: it counts once, though a repetition makes another value. */
+    isUpdate: bool(9)
   }),
   'put-result': message(2, {
     id: id(),
@@ -135,7 +137,9 @@ export const messages = {
     /** Owners that the key had for the coordinator. */
     n: uint(7, replicasMax),
     /** That of the dot's actor in the coordinator's record: how late the write is among those of the key. */
-    stamp: uint(8)
+    stamp: uint(8),
+    /** Hybrid time of the write; 0 where the request had been carried out before. */
+    wallTime: uint(9)
   }),
   /** A record to be merged into the receiver's copy, and acknowledged when durable. A large value that the receiver forwarded itself is not sent back. */
   replicate: message(3, {
@@ -149,7 +153,7 @@ export const messages = {
   fetch: message(5, {
     id: id(),
     key: key(2),
-    /** Of a large record the answer has the values from this event on, as far as they fit. Absent: from the first. */
+    /** Of a large record the answer has the values from this event on, as far as they fit. Absent: the values of a small record only. */
     from: dot(3),
     /** Hash of the record that the reader has, empty for none. Who has the same one answers without its values. */
     known: optionalBytes(4, 8),

@@ -223,6 +223,7 @@ function unanswered(request: RequestId, context: Seen): PutAnswer {
     mayHaveHappened: true,
     dot: undefined,
     stamp: 0,
+    wallTime: 0,
     coordinator: undefined,
     acknowledged: [],
     hinted: [],

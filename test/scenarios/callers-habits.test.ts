@@ -1,0 +1,88 @@
+/** Ways in which apps call the store: with ids of their own, without reading first, and many times at once. */
+import { describe, expect, test } from 'vitest'
+import { requestsInFlightMax, siblingsMax, supersededWritesMax } from '../../src/core/limits.ts'
+import type { UpdateChange } from '../../src/store/api.ts'
+import { json } from '../../src/store/json-codec.ts'
+import { ada, addTab, ben, clusterOf, cutOff, cyd } from './cast.ts'
+
+const requestId = 'a'.repeat(32)
+const increment: UpdateChange = (_values, siblings) => `${Math.max(0, ...siblings.map(({ text }) => Number(text ?? 0))) + 1}`
+
+describe("a write with the caller's own request id", () => {
+  test('is kept on the device', async () => {
+    const cluster = await clusterOf(3)
+    const tab = await addTab(cluster, 0)
+    await cluster.put(ada, 'count', '1')
+    await cluster.ask(tab, peer => peer.update('count', increment, { requestId }))
+    await cutOff(cluster, tab)
+    expect((await cluster.ask(tab, peer => peer.get('count'))).texts).toEqual(['2'])
+  })
+
+  test.each(['update', 'delete'])('%s: when it is repeated, its context covers nothing that was written since', async call => {
+    const cluster = await clusterOf(3)
+    const write = (): Promise<{ readonly context: Uint8Array }> =>
+      cluster.ask<{ readonly context: Uint8Array }>(ada, peer =>
+        call === 'update' ? peer.update('key', () => 'first', { requestId }) : peer.delete('key', null, { force: true, requestId })
+      )
+    await cluster.put(ada, 'key', 'old')
+    await write()
+    await cluster.ask(ben, peer => peer.update('key', () => 'of ben'))
+    const { context } = await write()
+    await cluster.ask(ada, peer => peer.put('key', context, 'second'))
+    expect((await cluster.get(cyd, 'key')).values).toEqual(['of ben', 'second'])
+  })
+
+  test('an update counts once after more writes than a record names', async () => {
+    const cluster = await clusterOf(3)
+    const later = supersededWritesMax + 8
+    await cluster.ask(ada, peer => peer.update('count', increment, { requestId }))
+    for (let write = 0; write < later; write++) await cluster.ask(ben, peer => peer.update('count', increment))
+    await cluster.ask(cyd, peer => peer.update('count', increment, { requestId }))
+    expect((await cluster.get(cyd, 'count')).values).toEqual([`${later + 1}`])
+  })
+})
+
+test('a key that is created and deleted again and again without a read stays writable and small', async () => {
+  const cluster = await clusterOf(3)
+  for (let round = 0; round < 3 * siblingsMax; round++)
+    await cluster.ask(ada, async peer => peer.delete('lock', (await peer.put('lock', null, 'held')).context))
+  await cluster.settle()
+  const { values, siblings } = await cluster.ask(ben, peer => peer.get('lock'))
+  expect(values).toEqual([])
+  expect(siblings.length).toBeLessThan(siblingsMax)
+})
+
+test('updates that wait for one key make room for calls of other keys', async () => {
+  const cluster = await clusterOf(1)
+  const others = await cluster.ask(ada, peer => {
+    void Promise.allSettled(Array.from({ length: requestsInFlightMax + 10 }, () => peer.update('hot', increment)))
+    return Promise.allSettled([peer.get('other'), peer.update('third', increment)])
+  })
+  expect(others.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled'])
+})
+
+test('a forced delete comes after the updates that were called before it', async () => {
+  const cluster = await clusterOf(3)
+  await cluster.put(ada, 'count', '1')
+  await cluster.ask(ada, peer => Promise.all([peer.update('count', increment), peer.delete('count', null, { force: true })]))
+  expect((await cluster.get(ada, 'count')).values).toEqual([])
+})
+
+test('offline, the last write wins on a device whose clock was put right', async () => {
+  const cluster = await clusterOf(3)
+  const tab = await addTab(cluster, 0)
+  const options = { codec: json<number>(), merge: 'last-write-wins' } as const
+  for (const skewMs of [3e11, 0]) {
+    cluster.peer(tab).clock.wallSkewMs = skewMs
+    await cluster.ask(tab, peer => peer.collection('skew', options).put('ms', null, skewMs))
+  }
+  await cutOff(cluster, tab)
+  expect((await cluster.ask(tab, peer => peer.collection('skew', options).get('ms'))).value).toBe(0)
+})
+
+test("a server whose disk hangs lets others coordinate its callers' puts", async () => {
+  const cluster = await clusterOf(3)
+  cluster.peer(ada).storage.slowness = 50_000
+  await cluster.put(ada, 'the one that finds out', 'v')
+  expect(await cluster.put(ada, 'next', 'v')).toMatchObject({ status: 'ok' })
+})
