@@ -12,7 +12,7 @@ import type { PeerId } from '../core/identifiers.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Metrics } from '../ports/metrics.ts'
 import type { ScanRange, Storage, StorageRow } from '../ports/storage.ts'
-import { type CallOutcome, type Effect, type ProtocolEvent, type StorageFailure, type Then } from '../protocol/machine/effect.ts'
+import type { CallOutcome, Effect, ProtocolEvent, StorageFailure, Then } from '../protocol/machine/effect.ts'
 import type { Instant } from '../protocol/machine/instant.ts'
 import { readMessage, writeMessage } from '../protocol/wire/messages.ts'
 import type { RingPeer } from '../protocol/ring-peer.ts'
@@ -49,6 +49,7 @@ export class Driver {
   readonly #idle: (() => void)[] = []
   #storageCalls = 0
   #stepping = false
+  #isScheduling = false
   #stopped = false
   #wakeAtMs = Number.POSITIVE_INFINITY
   #cancelWake: () => void = () => undefined
@@ -72,7 +73,7 @@ export class Driver {
       for (const next of following) this.#take(next)
     }
     this.#stepping = false
-    this.#schedule()
+    if (!this.#isScheduling) void this.#schedule()
     return answer
   }
 
@@ -234,8 +235,11 @@ export class Driver {
     }
   }
 
-  /** Keeps one timer, for the earliest deadline. */
-  #schedule(): void {
+  /** Keeps one timer, for the earliest deadline. Steps come in batches, which share one look at the deadlines. */
+  async #schedule(): Promise<void> {
+    this.#isScheduling = true
+    await Promise.resolve()
+    this.#isScheduling = false
     const { peer, clock } = this.#parts
     const deadlineMs = peer.deadline()
     if (deadlineMs >= this.#wakeAtMs || this.#stopped) return

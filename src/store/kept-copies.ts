@@ -147,7 +147,8 @@ export class KeptCopies {
       read: keys => storage.read(keys),
       scan: range => storage.scan(range),
       status: () => storage.status(),
-      write: batch => this.#writeWithRoom(batch)
+      write: batch =>
+        this.#isLoaded && this.#entries.size === 0 && this.#writing === undefined ? storage.write(batch) : this.#writeWithRoom(batch)
     }
   }
 

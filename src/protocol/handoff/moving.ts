@@ -4,7 +4,7 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Completion, type CompletionParts } from './completion.ts'
-import { type Effect, type Timed } from '../machine/effect.ts'
+import type { Effect, Timed } from '../machine/effect.ts'
 import { Gaps, type GapsParts } from './gaps.ts'
 import type { Instant } from '../machine/instant.ts'
 import { MoveTally } from './move-tally.ts'

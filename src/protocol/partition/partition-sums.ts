@@ -22,6 +22,8 @@ export const summedKey: Uint8Array = metaKey('summed')
 export const quietMs = 5000
 /** Pause after the storage failed. */
 const retryAfterMs = 1000
+/** Partitions become quiet one by one; their sums share a flush. */
+const lookEveryMs = 1000
 
 const MARK_BYTES = 4
 const SUM_BYTES = 12
@@ -154,7 +156,7 @@ export class PartitionSums {
     const ready: number[] = []
     for (const [partition, open] of this.#open) {
       if (!this.#trie.isKnown(partition)) continue
-      if (open.quietAtMs > now.ms) this.#lookAtMs = Math.min(this.#lookAtMs, open.quietAtMs)
+      if (open.quietAtMs > now.ms) this.#lookAtMs = Math.min(this.#lookAtMs, Math.max(open.quietAtMs, now.ms + lookEveryMs))
       else if (!open.isSure) {
         open.quietAtMs = Number.POSITIVE_INFINITY
         this.#recount(partition, effects)
