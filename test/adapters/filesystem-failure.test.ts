@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { filesystemStorage } from '../../src/adapters/filesystem/filesystem-storage.ts'
 import { bytesOf, collect, del, put, textOf } from '../../src/conformance/storage-tools.ts'
 import { isStoreError } from '../../src/core/errors.ts'
@@ -22,7 +22,10 @@ beforeEach(async () => {
   folder = join(place, 'storage')
 })
 
-afterEach(async () => rm(place, { recursive: true }))
+afterEach(async () => {
+  vi.restoreAllMocks()
+  await rm(place, { recursive: true })
+})
 
 async function opened(path: string = folder): Promise<Storage> {
   const storage = filesystemStorage(path)
@@ -199,7 +202,7 @@ describe('a process without file descriptors', () => {
 })
 
 describe('damage on the disk', () => {
-  test('a log that is cut at any byte opens as it was after some whole write', async () => {
+  test('a log that a crash cut at any byte opens as it was after some whole write', async () => {
     const storage = await opened()
     const states = ['']
     for (let index = 0; index < 30; index++) {
@@ -207,6 +210,7 @@ describe('damage on the disk', () => {
       states.push((await collect(storage, ALL)).join('\n'))
     }
     await storage.close()
+    await rm(join(folder, 'rows', 'CLOSED'))
     const [log, size] = await newestLog(folder)
     const random = prng('cut')
     const reached = new Set<number>()
@@ -257,14 +261,15 @@ describe('damage on the disk', () => {
     expect(seen.intact).toBeGreaterThan(rows.length)
   })
 
-  test('a stretch of the log that cannot be read is counted', async () => {
+  test('a last record that cannot be read after a crash is counted', async () => {
     const storage = await opened()
     for (let index = 0; index < 200; index++) await storage.write([put(`row/${index}`, 'x'.repeat(1000))])
     await storage.close()
     const [log] = await newestLog(folder)
     const path = join(folder, 'rows', log)
     const bytes = await readFile(path)
-    bytes.writeUInt8(bytes.readUInt8(1000) ^ 1, 1000)
+    await rm(join(folder, 'rows', 'CLOSED'))
+    bytes.fill(0, bytes.length - 100)
     await writeFile(path, bytes)
     const damaged = await opened()
     expect(damaged.status().recovered).toBeGreaterThan(0)
@@ -339,16 +344,32 @@ describe('a folder that goes away while it is open', () => {
     await storage.close()
   })
 
-  test('its log is deleted: before long no write is acknowledged any more', async () => {
+  test.each([
+    ['deleted', false],
+    ['replaced', false],
+    ['deleted', true],
+    ['replaced', true]
+  ])('its log is %s (a new log: %s): the next write is not acknowledged', async (what, isNew) => {
     const storage = await opened()
+    await storage.write([put('a', '1')])
+    if (isNew) await storage.reclaim?.(undefined, 10)
+    const log = join(folder, 'rows', (await newestLog(folder))[0])
+    await rename(log, join(place, 'log'))
+    if (what === 'replaced') await cp(join(place, 'log'), log)
+    expect(await errorOf(storage.write([put('a', '2')]))).toMatchObject({ code: 'ERR_STORE_EVICTED', outcome: 'indeterminate' })
+    await storage.close()
+  })
+
+  test('tables that are deleted are missed a second later, and those that are merged are not', async () => {
+    let nowMs = performance.now()
+    vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 1000))
+    const storage = await opened()
+    for (let round = 0; round < 10; round++) {
+      await Promise.all([storage.reclaim?.(undefined, 10), storage.write([put('a', `${round}`)]), collect(storage, ALL)])
+    }
     const rows = join(folder, 'rows')
-    for (const name of await readdir(rows)) if (name.endsWith('.log')) await rm(join(rows, name))
-    const failure = await errorOf(
-      (async () => {
-        for (;;) await storage.write([put('a', '1')])
-      })()
-    )
-    expect(failure).toMatchObject({ code: 'ERR_STORE_EVICTED', outcome: 'indeterminate' })
+    for (const name of await readdir(rows)) if (name.endsWith('.ldb')) await rm(join(rows, name), { force: true })
+    await expect(storage.read([bytesOf('a')])).rejects.toMatchObject({ code: 'ERR_STORE_EVICTED' })
     await storage.close()
   })
 

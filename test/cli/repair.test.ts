@@ -67,3 +67,7 @@ test('it tells what it would save, does it when asked to, and the peer is the sa
   expect(found).toBe(told['keys'])
   await again.stop()
 })
+
+test('it says so when there is no such folder', async () => {
+  expect((await runCommand(['repair', '--data', join(place, 'nope')])).stderr).toContain('There is no folder')
+})

@@ -161,7 +161,12 @@ class FilesystemStorage implements Storage {
 
   async reclaim(after: Uint8Array | undefined, rowsMax: number): Promise<Uint8Array | undefined> {
     this.#lifecycle.assertOpen()
-    return this.#reading(engine => engine.compact(after, rowsMax))
+    return this.#reading(async engine => {
+      const next = await engine.compact(after, rowsMax)
+      // A compaction begins a new log, which has to be known before it can be missed.
+      this.#watch?.assertThere()
+      return next
+    })
   }
 
   status(): StorageStatus {
@@ -253,7 +258,7 @@ class FilesystemStorage implements Storage {
     const aside = overwritten.map(({ key }): StoredRow => [key, this.#damaged.get(keyText(key)) as Uint8Array])
     this.#isSuspect = true
     await engine.commit(plan.operations, plan.bytes, aside)
-    this.#watch?.assertThere()
+    this.#watch?.assertCommitted()
     this.#isSuspect = false
     for (const [key] of aside) this.#damaged.delete(keyText(key))
     this.#bytesUntilRoomCheck -= Math.max(ROOM_CHECK_BYTES / 256, plan.bytes - this.#bytes)
@@ -285,7 +290,8 @@ class FilesystemStorage implements Storage {
 
   async #openEngine(): Promise<LevelEngine> {
     // After a failed write: there may be nothing left to open, and nothing may be made in its place.
-    this.#watch?.assertThere()
+    if (this.#engine === undefined) this.#watch?.assertFolder()
+    else this.#watch?.assertThere()
     await this.#closeEngine()
     this.#sizes.clear()
     const hasRows = this.#claim?.hasRows === true || (await findLevelFiles(join(this.#path, rowsFolder))).hasRows
@@ -293,6 +299,7 @@ class FilesystemStorage implements Storage {
     const engine = await LevelEngine.open(this.#path, !hasRows)
     try {
       this.#bytes = engine.total()
+      this.#watch = new FolderWatch(this.#location)
     } catch (error) {
       await engine.close()
       throw error
@@ -300,7 +307,6 @@ class FilesystemStorage implements Storage {
     this.#repaired = repaired ?? this.#repaired
     this.#recovered += engine.recovered
     this.#isSuspect = false
-    this.#watch = new FolderWatch(this.#location)
     this.#engine = engine
     return engine
   }
@@ -309,6 +315,7 @@ class FilesystemStorage implements Storage {
     const engine = this.#engine
     this.#engine = undefined
     await Promise.allSettled(this.#reads)
+    if (engine !== undefined) await this.#watch?.noteClosing()
     await engine?.close()
   }
 }

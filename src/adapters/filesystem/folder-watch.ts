@@ -1,46 +1,56 @@
 /**
  * Notices that a folder is not there any more while its files are open: deleted, replaced by another one, or its disk unmounted.
  *
- * Open files outlive their names, and writes into them succeed. So the path is looked up again, after each commit and before it is acknowledged, and at most
- * once a second for reads; that takes 2 µs. What is looked for is the file `CURRENT`, which LevelDB replaces only when it is opened; and once a second the log,
- * which programs delete that clean up files of that name: LevelDB begins the next one before it deletes the last.
+ * Open files outlive their names, and writes into them succeed. So before a commit is acknowledged the log is looked up by its path, in one call: it must be the
+ * same file, and longer. At most once a second, and when LevelDB has begun a new log, all files are looked for that the manifest names.
  */
-import { readdirSync, statSync } from 'node:fs'
+import { closeSync, openSync, readdirSync, readFileSync, readSync, statSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
+import { writeClosingNote } from './closing-note.ts'
 import { unlessMissing } from './filesystem-error.ts'
 import { rowsFolder } from './level-engine.ts'
-import { currentFile } from './level-files.ts'
+import { currentFile, fileName, isLog, numberOf } from './level-files.ts'
+import { readManifest, unreadFrom, type Manifest } from './level-manifest.ts'
 
-/** Longest time between two looks while there are reads, and shortest between two looks at the log. */
+/** Time between two looks at all files while there are reads or writes. */
 const lookEveryMs = 1000
+
+interface SeenFile {
+  readonly identity: string
+  readonly bytes: number
+}
 
 export class FolderWatch {
   readonly #folder: string
-  readonly #file: string
+  readonly #rows: string
   readonly #identity: string | undefined
+  readonly #manifestName: string
+  /** Files that LevelDB holds open or needs for a start, but for tables; logs with their acknowledged bytes. */
+  readonly #files = new Map<string, SeenFile>()
+  #manifest: Manifest | undefined
+  /** The log that the next commit is expected in. */
+  #log: string
   #lookAtMs = 0
-  #logLookAtMs = 0
-  /** Number of the newest log that was seen. */
-  #log = 0
   #isGone = false
 
   /** Watches an engine that was just opened in `folder`. */
   constructor(folder: string) {
     this.#folder = folder
-    this.#file = join(folder, rowsFolder, currentFile)
-    this.#identity = this.#look()
+    this.#rows = join(folder, rowsFolder)
+    this.#identity = this.#look('.')?.identity
+    this.#manifestName = readFileSync(join(this.#rows, currentFile), 'latin1').trim()
+    this.#remember([currentFile, this.#manifestName])
+    this.assertThere()
+    this.#log = this.#newestLog()
   }
 
-  /** Throws `ERR_STORE_EVICTED` from the moment on that the folder was found gone. */
+  /** Throws `ERR_STORE_EVICTED` from the moment on that the folder or one of its files was found gone. */
   assertThere(): void {
-    const nowMs = performance.now()
-    this.#lookAtMs = nowMs + lookEveryMs
-    this.#isGone ||= this.#look() !== this.#identity || (nowMs >= this.#logLookAtMs && this.#isLogGone(nowMs))
-    if (!this.#isGone) return
-    const message = `The storage ${this.#folder} was deleted, replaced or unmounted while it was open, or its log was. Nothing more is stored in it.`
-    throw new StoreError('ERR_STORE_EVICTED', message, { details: { folder: this.#folder }, outcome: 'indeterminate' })
+    this.assertFolder()
+    this.#assert(this.#hasAllFiles())
+    this.#lookAtMs = performance.now() + lookEveryMs
   }
 
   /** The same, at most once a second. */
@@ -48,17 +58,95 @@ export class FolderWatch {
     if (this.#isGone || performance.now() >= this.#lookAtMs) this.assertThere()
   }
 
-  #isLogGone(nowMs: number): boolean {
-    this.#logLookAtMs = nowMs + lookEveryMs
-    const logs = readdirSync(dirname(this.#file)).filter(name => name.endsWith('.log'))
-    const before = this.#log
-    this.#log = Math.max(0, ...logs.map(name => Number.parseInt(name, 10)))
-    return this.#log < before || logs.length === 0
+  /** The same for the folder alone: an attempt to open the engine again changes the files. */
+  assertFolder(): void {
+    this.#assert(this.#look('.')?.identity === this.#identity)
   }
 
-  #look(): string | undefined {
-    const found = statSync(this.#file, { bigint: true, throwIfNoEntry: false })
-    return found === undefined ? undefined : `${found.dev}:${found.ino}`
+  /** The same, and also when the commit that just ended is not in the folder. */
+  assertCommitted(): void {
+    if (this.#noteGrowth()) return this.assertThereLately()
+    this.assertThere()
+    // The log may have been too new to be known.
+    if (this.#noteGrowth()) return
+    const newest = this.#newestLog()
+    this.#assert(newest !== this.#log)
+    this.#log = newest
+    this.#noteGrowth()
+  }
+
+  /** Tells the next start what was acknowledged. To be called while the engine still holds the lock. */
+  async noteClosing(): Promise<void> {
+    const logs = [...this.#files].filter(([name]) => isLog(name))
+    try {
+      if (this.#look(currentFile)?.identity !== this.#files.get(currentFile)?.identity || this.#look('.')?.identity !== this.#identity)
+        return
+      await writeClosingNote(this.#rows, new Map(logs.map(([name, { bytes }]) => [name, bytes])))
+    } catch {
+      // A full disk must not keep a storage from closing. The next start is then like one after a crash.
+    }
+  }
+
+  #assert(isThere: boolean): void {
+    this.#isGone ||= !isThere
+    if (!this.#isGone) return
+    const message = `The storage ${this.#folder} was deleted, replaced or unmounted while it was open, or one of its files was. Nothing more is stored in it.`
+    throw new StoreError('ERR_STORE_EVICTED', message, { details: { folder: this.#folder }, outcome: 'indeterminate' })
+  }
+
+  /** False unless the log is the same file as before, and longer. */
+  #noteGrowth(): boolean {
+    const [before, now] = [this.#files.get(this.#log), this.#look(this.#log)]
+    if (now === undefined || now.identity !== before?.identity || now.bytes <= before.bytes) return false
+    this.#files.set(this.#log, now)
+    return true
+  }
+
+  /** A compaction makes a file before the manifest names it, and deletes it when it no longer does. So only what is named before and after the look counts. */
+  #hasAllFiles(): boolean {
+    const tables = [...(this.#readManifest()?.tables.keys() ?? [])]
+    const names = new Set(readdirSync(this.#rows))
+    this.#remember([...names].filter(isLog))
+    const changed = [...this.#files].filter(([name, before]) => {
+      const now = this.#look(name)
+      return now?.identity !== before.identity || now.bytes < before.bytes
+    })
+    const after = this.#readManifest()
+    if (after === undefined) return false
+    for (const name of this.#files.keys()) if (isLog(name) && numberOf(name) < after.log) this.#files.delete(name)
+    const isLost = (table: number): boolean =>
+      after.tables.has(table) && !names.has(fileName(table, 'ldb')) && !names.has(fileName(table, 'sst'))
+    return !tables.some(isLost) && !changed.some(([name]) => this.#files.has(name))
+  }
+
+  #readManifest(): Manifest | undefined {
+    const size = this.#look(this.#manifestName)?.bytes ?? 0
+    if (size <= (this.#manifest?.end ?? 0)) return this.#manifest
+    const from = unreadFrom(this.#manifest)
+    const bytes = Buffer.alloc(size - from)
+    const file = openSync(join(this.#rows, this.#manifestName), 'r')
+    try {
+      this.#manifest = readManifest(bytes.subarray(0, readSync(file, bytes, 0, bytes.length, from)), this.#manifest)
+      return this.#manifest
+    } finally {
+      closeSync(file)
+    }
+  }
+
+  #remember(names: readonly string[]): void {
+    for (const name of names) {
+      const found = this.#files.has(name) ? undefined : this.#look(name)
+      if (found !== undefined) this.#files.set(name, { ...found, bytes: 0 })
+    }
+  }
+
+  #newestLog(): string {
+    return fileName(Math.max(this.#manifest?.log ?? 0, ...[...this.#files.keys()].filter(isLog).map(numberOf)), 'log')
+  }
+
+  #look(name: string): SeenFile | undefined {
+    const found = statSync(join(this.#rows, name), { bigint: true, throwIfNoEntry: false })
+    return found === undefined ? undefined : { identity: `${found.dev}:${found.ino}`, bytes: Number(found.size) }
   }
 }
 

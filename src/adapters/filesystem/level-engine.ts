@@ -188,6 +188,16 @@ export class LevelEngine {
   }
 }
 
+/** True for the key, as LevelDB has it, of a row that the storage was given. */
+export function isRowKey(stored: Uint8Array): boolean {
+  return stored[0] === Space.row
+}
+
+/** The part of a key, as LevelDB has it, that the checksum of its row covers. */
+export function checkedKeyOf(stored: Uint8Array): Uint8Array {
+  return isRowKey(stored) ? stored.subarray(1) : stored
+}
+
 /** The engine is loaded when it is needed: not every platform has it. */
 export async function loadEngine(): Promise<typeof import('classic-level')> {
   try {

@@ -1,16 +1,11 @@
 /**
  * Reads a manifest of LevelDB: which tables and logs a database consists of.
  *
- * It is a log of changes: blocks of 32 KiB with records of a checksum, a length, a type and a body (`doc/log_format.md` of LevelDB), where a body is a list of
- * tags with their values (`db/version_edit.cc`).
+ * It is a log of changes (see level-log.ts), each a list of tags with their values (`db/version_edit.cc` of LevelDB).
  */
-import { concatBytes } from '../../core/bytes.ts'
-import { crc32c } from '../rows/row-checksum.ts'
+import { FieldReader } from './level-fields.ts'
+import { endsAt, logBlockBytes, readRun } from './level-log.ts'
 
-const BLOCK_BYTES = 32 * 1024
-const HEADER_BYTES = 7
-/** Types of a record: a whole body, or the first, a middle or the last part of one. Zeros are room that nothing was written to. */
-const RecordType = { none: 0, whole: 1, first: 2, middle: 3, last: 4 } as const
 const Tag = {
   comparator: 1,
   log: 2,
@@ -28,15 +23,29 @@ export interface Manifest {
   readonly tables: ReadonlyMap<number, number>
   /** Number of the first log that is still needed, 0 for none. */
   readonly log: number
+  /** How far the file was read. */
+  readonly end: number
 }
 
-/** What the bytes of a manifest say, or `undefined` where they are damaged. Half a record at the end is what a crash leaves: it does not count. */
-export function readManifest(bytes: Uint8Array): Manifest | undefined {
-  const tables = new Map<number, number>()
-  let log: number | undefined
-  for (const body of bodies(bytes)) {
-    if (body === undefined) return undefined
-    const edit = new EditReader(body)
+/** Where the block of the file begins in which the changes since `before` do. */
+export function unreadFrom(before: Manifest | undefined): number {
+  return before === undefined ? 0 : before.end - (before.end % logBlockBytes)
+}
+
+/**
+ * What a manifest says, or `undefined` where it is damaged. Half a record at the end is what a crash leaves: it does not count.
+ * `bytes` begin at `unreadFrom(before)`: a manifest grows as long as its database is open.
+ */
+export function readManifest(bytes: Buffer, before?: Manifest): Manifest | undefined {
+  const { bodies, end, stop } = readRun(bytes, (before?.end ?? 0) % logBlockBytes)
+  return endsAt(bytes, stop) ? changed(before, bodies, unreadFrom(before) + end) : undefined
+}
+
+function changed(before: Manifest | undefined, bodies: readonly Buffer[], end: number): Manifest | undefined {
+  const tables = new Map(before?.tables)
+  let log = before?.log
+  for (const body of bodies) {
+    const edit = new FieldReader(body)
     while (!edit.isAtEnd) {
       const tag = edit.number()
       if (tag === Tag.log) log = edit.number()
@@ -55,76 +64,5 @@ export function readManifest(bytes: Uint8Array): Manifest | undefined {
     }
     if (edit.isCut) return undefined
   }
-  return log === undefined ? undefined : { tables, log }
-}
-
-/** Bodies of all records in order; `undefined` in the place of a damaged one. */
-function* bodies(bytes: Uint8Array): Generator<Uint8Array | undefined, void, undefined> {
-  let parts: Uint8Array[] = []
-  let at = 0
-  while (at + HEADER_BYTES <= bytes.length) {
-    const blockEnd = (Math.floor(at / BLOCK_BYTES) + 1) * BLOCK_BYTES
-    const header = new DataView(bytes.buffer, bytes.byteOffset + at)
-    if (at + HEADER_BYTES > blockEnd || (header.getUint8(6) === RecordType.none && header.getUint16(4, true) === 0)) {
-      at = blockEnd
-      continue
-    }
-    const type = header.getUint8(6)
-    const end = at + HEADER_BYTES + header.getUint16(4, true)
-    if (end > bytes.length && blockEnd >= bytes.length) return
-    const isFirst = type === RecordType.whole || type === RecordType.first
-    if (end > blockEnd || type > RecordType.last || isFirst !== (parts.length === 0)) return yield undefined
-    if (maskedChecksum(bytes.subarray(at + 6, end)) !== header.getUint32(0, true)) return yield undefined
-    parts.push(bytes.subarray(at + HEADER_BYTES, end))
-    if (type === RecordType.whole || type === RecordType.last) {
-      yield concatBytes(...parts)
-      parts = []
-    }
-    at = end
-  }
-}
-
-/** LevelDB masks its checksums, so that a log inside of a log is not taken for a part of it. */
-export function maskedChecksum(bytes: Uint8Array): number {
-  const checksum = ~crc32c(bytes, 0xffff_ffff) >>> 0
-  return (((checksum >>> 15) | (checksum << 17)) + 0xa282_ead8) >>> 0
-}
-
-/** Reads numbers (7 bits a byte, the lowest first) and texts with their length before them. Behind the end everything is 0. */
-class EditReader {
-  readonly #bytes: Uint8Array
-  #at = 0
-
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes
-  }
-
-  get isAtEnd(): boolean {
-    return this.#at >= this.#bytes.length
-  }
-
-  /** True when something was read that goes on behind the end. */
-  get isCut(): boolean {
-    return this.#at > this.#bytes.length
-  }
-
-  number(): number {
-    let value = 0
-    for (let factor = 1; ; factor *= 128) {
-      const byte = this.#bytes[this.#at++] ?? 0
-      value += (byte % 128) * factor
-      if (byte < 128) return value
-    }
-  }
-
-  numbers(count: 2): [number, number]
-  numbers(count: 3): [number, number, number]
-  numbers(count: number): number[] {
-    return Array.from({ length: count }, () => this.number())
-  }
-
-  skipText(): void {
-    const bytes = this.number()
-    this.#at += bytes
-  }
+  return log === undefined ? undefined : { tables, log, end }
 }

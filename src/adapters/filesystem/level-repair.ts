@@ -3,17 +3,20 @@
  *
  * LevelDB can make a database of whatever tables and logs there are, but works on the files themselves, and takes what is left for all there was. So it works on
  * links to them in a folder beside, under numbers behind all that are in use. What comes out is counted, and becomes the storage's rows by a change of one
- * file, `CURRENT`; LevelDB deletes the old files when it is opened next.
+ * file, `CURRENT`; LevelDB deletes the old files when it is opened next. In the place of a damaged file it gets a log of what is sound in it.
  *
  * A link to the database's lock file keeps other processes out meanwhile: the system's lock is on the file, not on its name. File systems without links are not
  * repaired on: the folder has to be copied elsewhere.
  */
-import { link, mkdir, mkdtemp, open, readdir, readFile, rename, rm } from 'node:fs/promises'
+import { link, mkdir, mkdtemp, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
 import { unlessMissing } from './filesystem-error.ts'
 import { LevelEngine, loadEngine, rowsFolder, type RowCount } from './level-engine.ts'
-import { currentFile, findLevelFiles, type LevelFiles } from './level-files.ts'
+import { closingFile } from './closing-note.ts'
+import { readLog, writeLog } from './level-log.ts'
+import { rescueTable } from './level-table.ts'
+import { currentFile, fileName, findLevelFiles, isLog, numberOf, type LevelFiles } from './level-files.ts'
 import { syncFolder } from './make-folder.ts'
 
 const LOCK = 'LOCK'
@@ -64,8 +67,11 @@ export class LevelRepair {
     const names = await readdir(join(this.#folder, rowsFolder))
     const behind = Math.max(0, ...names.map(name => Number(/\d+/.exec(name)?.[0] ?? 0)))
     for (const name of this.files.names) {
-      const [number = '', end = ''] = name.split('.')
-      await link(join(this.#folder, rowsFolder, name), join(rows, `${String(Number(number) + behind).padStart(6, '0')}.${end}`))
+      const [file, number] = [join(this.#folder, rowsFolder, name), numberOf(name) + behind]
+      if (this.files.damaged.includes(name)) {
+        const bytes = await readFile(file)
+        await writeFile(join(rows, fileName(number, 'log')), writeLog(isLog(name) ? readLog(bytes).commits : rescueTable(bytes)))
+      } else await link(file, join(rows, fileName(number, isLog(name) ? 'log' : 'ldb')))
     }
     const { ClassicLevel } = await loadEngine()
     await ClassicLevel.repair(rows)
@@ -74,10 +80,12 @@ export class LevelRepair {
     try {
       // Repaired tables lie side by side, and a read would take the one with the highest number, which need not be the latest.
       await engine.compactAll()
-      await engine.noteRepair()
       const count = await engine.count()
       const { isIncomplete } = this.files
       const total = engine.totalIfKnown()
+      // With the old total, the next repair would miss the same rows again.
+      await engine.commit([], count.bytes, [])
+      await engine.noteRepair()
       const isWhole = !isIncomplete && total === count.bytes && !LOSSES.test(diary)
       // Where rows are missing, the total that was saved may be an older one.
       const isOlder = !isWhole && total !== undefined && total <= count.bytes
@@ -98,6 +106,7 @@ export class LevelRepair {
     const names = (await readdir(saved)).filter(name => /^(?:MANIFEST-\d+|\d+\.(?:ldb|log))$/.test(name))
     for (const name of names) await link(join(saved, name), join(rows, name))
     await this.name((await readFile(join(saved, currentFile), 'latin1')).trim())
+    await rm(join(rows, closingFile), { force: true })
   }
 
   /** Lets `CURRENT` name a manifest. */

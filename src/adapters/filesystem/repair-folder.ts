@@ -1,9 +1,9 @@
 /** Repairs a storage's folder for somebody who decides: first what can be saved is put together beside it, then it takes the place of what is there, or goes. */
-import { readdir } from 'node:fs/promises'
+import { readdir, stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
 import type { Storage } from '../../ports/storage.ts'
-import { filesystemError } from './filesystem-error.ts'
+import { filesystemError, unlessMissing } from './filesystem-error.ts'
 import { filesystemStorage } from './filesystem-storage.ts'
 import { LevelRepair, type SavedRows } from './level-repair.ts'
 import { claimForRepair, noteRows } from './storage-folder.ts'
@@ -25,11 +25,12 @@ export interface FolderRepair {
  * Finds out what can be saved of the storage in `folder`.
  *
  * @throws `ERR_STORE_LOCKED` while somebody has it open; `ERR_RECORD_CORRUPT` when there is nothing that could hold a row; `ERR_QUOTA` without room for
- * another copy of the rows; `ERR_IO`, `ERR_STORE_VERSION`
+ * another copy of the rows; `ERR_CONFIG` when there is no such folder; `ERR_IO`, `ERR_STORE_VERSION`
  */
 export async function repairFolder(folder: string): Promise<FolderRepair> {
   const location = resolve(folder)
   try {
+    if ((await unlessMissing(stat(location)))?.isDirectory() !== true) throw noFolderError(location)
     const claim = await claimForRepair(location)
     const repair = await LevelRepair.begin(claim.path).catch((error: unknown) => {
       claim.release()
@@ -62,6 +63,10 @@ export async function repairFolder(folder: string): Promise<FolderRepair> {
 async function freeName(path: string): Promise<string> {
   const names = await readdir(path)
   for (let number = 1; ; number++) if (!names.includes(`damaged-${number}`)) return `damaged-${number}`
+}
+
+function noFolderError(folder: string): StoreError {
+  return new StoreError('ERR_CONFIG', `There is no folder ${folder}. Name the data folder of a peer.`, { details: { folder } })
 }
 
 function emptyError(folder: string): StoreError {

@@ -56,7 +56,7 @@ function repairText(repair: DataRepair, kept: string | undefined, isNeeded: bool
   const before = isWhole
     ? ', which is all'
     : bytesBefore === undefined
-      ? '; more is missing, and how much is not known'
+      ? '; how much is missing is not known'
       : ` of at least ${bytesText(bytesBefore)}`
   const owner = peerId === undefined ? 'its key pair is lost: a start makes a new peer, and the old one is to be evicted' : peerId
   return pairs([

@@ -1,0 +1,26 @@
+/**
+ * How long the logs were when a database was closed. Without this, a log that was cut short later looks like one that a crash left.
+ *
+ * LevelDB never writes to a log again after it was closed, so an old note stays true and need not be removed. One that is missing or damaged says nothing.
+ */
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { decodeRow, encodeRow } from '../rows/row-checksum.ts'
+import { unlessMissing } from './filesystem-error.ts'
+
+export const closingFile = 'CLOSED'
+const KEY = Buffer.from(closingFile)
+
+/** Acknowledged bytes by the name of the log. */
+export type LogLengths = ReadonlyMap<string, number>
+
+/** Leaves the note in the database at `path`. */
+export async function writeClosingNote(path: string, lengths: LogLengths): Promise<void> {
+  await writeFile(join(path, closingFile), encodeRow(KEY, Buffer.from(JSON.stringify([...lengths]))))
+}
+
+/** What the note in the database at `path` says. */
+export async function readClosingNote(path: string): Promise<LogLengths> {
+  const note = decodeRow(KEY, (await unlessMissing(readFile(join(path, closingFile)))) ?? Buffer.alloc(0))
+  return new Map(note === undefined ? [] : (JSON.parse(Buffer.from(note).toString()) as [string, number][]))
+}

@@ -1,0 +1,54 @@
+/** Numbers and texts as LevelDB writes them in manifests, tables and commits. */
+
+/** Reads numbers (7 bits a byte, the lowest first) and texts with their length before them. Behind the end everything is 0. */
+export class FieldReader {
+  readonly #bytes: Uint8Array
+  #at = 0
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes
+  }
+
+  get isAtEnd(): boolean {
+    return this.#at >= this.#bytes.length
+  }
+
+  /** True when something was read that goes on behind the end. */
+  get isCut(): boolean {
+    return this.#at > this.#bytes.length
+  }
+
+  number(): number {
+    let value = 0
+    for (let factor = 1; ; factor *= 128) {
+      const byte = this.#bytes[this.#at++] ?? 0
+      value += (byte % 128) * factor
+      // Damage can make a number of any length.
+      if (byte < 128 || factor > 2 ** 56) return value
+    }
+  }
+
+  numbers(count: 2): [number, number]
+  numbers(count: 3): [number, number, number]
+  numbers(count: number): number[] {
+    return Array.from({ length: count }, () => this.number())
+  }
+
+  bytes(count: number): Uint8Array {
+    this.#at += count
+    return this.#bytes.subarray(this.#at - count, this.#at)
+  }
+
+  skipText(): void {
+    const bytes = this.number()
+    this.#at += bytes
+  }
+}
+
+/** `text` with its length before it. */
+export function textField(text: Uint8Array): Buffer {
+  const digits: number[] = []
+  let left = text.length
+  for (; left >= 128; left >>>= 7) digits.push(128 + (left % 128))
+  return Buffer.concat([Buffer.of(...digits, left), text])
+}
