@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { HandshakeTurns } from '../../src/adapters/libp2p/handshake-turns.ts'
-import { Strangers } from '../../src/adapters/libp2p/strangers.ts'
+import { Strangers, type Stranger } from '../../src/adapters/libp2p/strangers.ts'
 import { handshakesAtOnceMax, handshakesPerSecondMax, strangerBytesMax, strangersMax, strangersOfHostMax } from '../../src/core/limits.ts'
 import { testClock } from './network-peers.ts'
 import { virtualClock, type VirtualClock } from './virtual-clock.ts'
@@ -64,6 +64,51 @@ describe('places for strangers', () => {
   })
 })
 
+describe('a newcomer', () => {
+  test.each(['have had their turn', 'come from addresses of members'])('keeps its place among strangers that all %s', async how => {
+    const clock = virtualClock()
+    const [strangers, ended] = [new Strangers(clock), [] as string[]]
+    const come = (host: string): Stranger => strangers.came(host, 1, () => ended.push(host))
+    for (let host = 0; host < strangersMax; host++) {
+      if (how === 'come from addresses of members') strangers.admitted(`host ${host}`, 2)
+      come(`host ${host}`).speaks(() => {})
+    }
+    if (how === 'have had their turn') await clock.advance(20_000)
+    come('newcomer')
+    come('next')
+    expect(ended).toEqual(['host 0', 'host 1'])
+  })
+
+  test('with two tabs keeps both places among strangers with one each', () => {
+    const { ended, come } = entrance()
+    for (let host = 0; host < strangersMax; host++) come(`host ${host}`, 1)
+    for (const port of [1, 2]) come('newcomer', port)
+    expect(ended).toEqual(['host 0 1', 'host 1 1'])
+  })
+
+  test('that has had its turn outlasts any number of silent sockets', () => {
+    const { ended, come } = entrance()
+    come('newcomer', 1).speaks(() => {})
+    for (let host = 0; host < 2 * strangersMax; host++) come(`host ${host}`, 1)
+    expect(ended).not.toContain('newcomer 1')
+  })
+
+  test('has longer for its handshake only while it goes on, and not for ever', async () => {
+    const clock = virtualClock()
+    const [strangers, ended] = [new Strangers(clock), [] as string[]]
+    const come = (host: string): Stranger => strangers.came(host, 1, () => ended.push(host))
+    const [silent, dripping, done] = [come('silent'), come('dripping'), come('done')]
+    for (const stranger of [silent, dripping, done]) stranger.owesHandshake()
+    strangers.secured('done', 1)
+    for (const expected of [[], ['silent'], ['silent'], ['silent', 'dripping']]) {
+      dripping.sent(1)
+      await clock.advance(5000)
+      expect(ended).toEqual(expected)
+    }
+    expect(clock.pending).toBe(0)
+  })
+})
+
 describe('handshakes with strangers', () => {
   const everyMs = 1000 / handshakesPerSecondMax
 
@@ -90,6 +135,14 @@ describe('handshakes with strangers', () => {
     wait('b', 'b1')
     await clock.advance(4 * everyMs)
     expect(begun).toEqual(['b1', 'a3', 'a2', 'a1'])
+  })
+
+  test('are made first with who waited in vain and comes again, once', async () => {
+    const { clock, begun, wait } = busyTurns()
+    wait('newcomer', 'in vain')()
+    for (const host of ['one', 'newcomer', 'newcomer', 'two']) wait(host, host)
+    await clock.advance(4 * everyMs)
+    expect(begun).toEqual(['newcomer', 'two', 'one', 'newcomer'])
   })
 
   test('are not made with who has gone', async () => {

@@ -29,7 +29,7 @@ export interface SupervisorOptions {
   /** True when no further connection may be opened. */
   isFull(): boolean
   /** Tries to reach a target in a better way than `present`, until it is connected and admitted; resolves with who answered, rejects with the last reason. */
-  dial(peer: PeerId | undefined, addresses: readonly string[], present: Reach, signal: AbortSignal): Promise<PeerId>
+  dial(peer: PeerId | undefined, addresses: readonly string[], present: Reach, signal: AbortSignal, failures: number): Promise<PeerId>
   /** True for an error that will not go away soon: a refusal, a fault. */
   isLasting(error: unknown): boolean
 }
@@ -247,7 +247,7 @@ export class ConnectionSupervisor {
     this.#dials++
     try {
       const isKnown = target.peer === undefined || target.key === target.peer
-      target.peer = await this.#options.dial(isKnown ? target.peer : undefined, target.addresses, present, attempt.signal)
+      target.peer = await this.#options.dial(isKnown ? target.peer : undefined, target.addresses, present, attempt.signal, target.failures)
       target.failures = 0
       if (this.#reach(target) !== 'direct') this.#later(target, upgradeBackoff)
     } catch (error) {

@@ -27,6 +27,8 @@ export interface DialContext {
 const webRtcTries = 4
 const webRtcTimeoutMs = 4_000
 const dialTimeoutMs = 6_000
+/** For one more try where none answered in time: a secure WebSocket takes five round trips. */
+export const patientDialMs = 24_000
 const triesMax = 16
 
 /** The tries of one attempt at `peer` (`undefined`: whoever answers) by the addresses that would be better than `present`. */
@@ -66,7 +68,7 @@ function withoutDelay(tries: readonly DialTry[]): readonly DialTry[] {
   return [...tries.filter(attempt => !late.includes(attempt)), ...late]
 }
 
-function isWebRtc({ address }: DialTry): boolean {
+export function isWebRtc({ address }: DialTry): boolean {
   return address.transport === 'webrtc' && !address.relayed
 }
 

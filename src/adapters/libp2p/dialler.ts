@@ -10,7 +10,8 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Refusal } from '../../ports/network.ts'
 import { endpointOf, isLoopbackAddress, parseAddress, type ParsedAddress } from './addresses.ts'
 import { DialBudget } from './dial-budget.ts'
-import { dialPlan, type DialContext, type DialTry } from './dial-plan.ts'
+import { dialPlan, isWebRtc, patientDialMs, type DialContext, type DialTry } from './dial-plan.ts'
+import { JoinAddresses } from './join-addresses.ts'
 import { isBetter, type Reach } from './reach.ts'
 import type { Session } from './session.ts'
 import type { TransportSet } from './transport-set.ts'
@@ -44,16 +45,23 @@ export function isLasting(error: unknown): boolean {
   return error instanceof StoreError && !passing.has(error.code)
 }
 
+/** Long tries at a time: peers that are switched off must not hold up the dials to others. */
+const patientDialsMax = 2
+
+class NoAnswerError extends Error {}
+
 export class Dialler {
+  readonly entrances: JoinAddresses
   readonly #needs: DiallerOptions
   readonly #context: DialContext
-  readonly #entrances = new Set<string>()
   /** Who was expected where another peer answered, by the address without its peer id. */
   readonly #replaced = new Map<string, PeerId>()
   readonly #budget = new DialBudget()
+  #patientDials = 0
 
   constructor(needs: DiallerOptions) {
     this.#needs = needs
+    this.entrances = new JoinAddresses(needs.options.clock, needs.options.logger)
     this.#context = {
       self: needs.self,
       mayDial: address => {
@@ -64,20 +72,29 @@ export class Dialler {
     }
   }
 
-  /** These addresses were given to join by: they lead to whoever is there. */
-  joined(addresses: readonly string[]): void {
-    for (const address of addresses) this.#entrances.add(parseAddress(address)?.text ?? address)
-  }
-
-  /** Tries the addresses that are better than the way in which the peer is reached at `present`. Resolves with the peer that answered; rejects with the last reason. */
-  async dial(peer: PeerId | undefined, addresses: readonly string[], present: Reach, signal: AbortSignal): Promise<PeerId> {
+  /**
+   * Tries the addresses that are better than the way in which the peer is reached at `present`. Resolves with the peer that answered; rejects with the last reason.
+   * Who can wait says how many attempts failed before: then one of the addresses that did not answer in time, each in its turn, gets a long try at the end.
+   */
+  async dial(
+    peer: PeerId | undefined,
+    addresses: readonly string[],
+    present: Reach,
+    signal: AbortSignal,
+    failures?: number
+  ): Promise<PeerId> {
     let reason: unknown = new StoreError('ERR_NETWORK', 'None of the addresses can be dialled from here.')
-    for (const attempt of dialPlan(peer, addresses, present, this.#context)) {
+    const plan = dialPlan(peer, addresses, present, this.#context)
+    if (plan.length === 0) for (const address of addresses.flatMap(text => parseAddress(text) ?? [])) this.entrances.failed(address, reason)
+    const late: ParsedAddress[] = []
+    for (const attempt of this.#tries(plan, late, present === 'not' ? failures : undefined)) {
       if (signal.aborted) break
       try {
         return await this.#dialOne(attempt, isBetter(present, 'not'), signal)
       } catch (error) {
         reason = this.#failed(attempt.address, error)
+        if (!signal.aborted) this.entrances.failed(attempt.address, error)
+        if (error instanceof NoAnswerError && !isWebRtc(attempt)) late.push(attempt.address)
         if (peer !== undefined && isBetter(this.#needs.reach(peer), isBetter(present, 'relayed') ? present : 'relayed')) return peer
         if (isLasting(reason)) break
       }
@@ -85,13 +102,34 @@ export class Dialler {
     throw reason
   }
 
+  /** The plan, and then the long try at one of those that were `late` in it. */
+  *#tries(plan: readonly DialTry[], late: readonly ParsedAddress[], turn: number | undefined): Generator<DialTry> {
+    yield* plan
+    const address = turn === undefined ? undefined : late[turn % late.length]
+    if (address === undefined || this.#patientDials >= patientDialsMax) return
+    this.#patientDials += 1
+    try {
+      yield { address, timeoutMs: patientDialMs }
+    } finally {
+      this.#patientDials -= 1
+    }
+  }
+
   async #dialOne(attempt: DialTry, isUpgrade: boolean, cancelled: AbortSignal): Promise<PeerId> {
     const host = this.#needs.host()
     if (host === undefined) throw new StoreError('ERR_CLOSED', 'The network is not started.')
     if (!this.#mayDialAgain(attempt.address)) throw new StoreError('ERR_NETWORK', 'The address was dialled too often in this minute.')
     this.#needs.options.metrics?.count('network.dials')
-    const signal = AbortSignal.any([cancelled, AbortSignal.timeout(attempt.timeoutMs)])
-    const connection = await host.dial(attempt.address.multiaddr, { signal, force: isUpgrade })
+    const timeout = new AbortController()
+    const cancelTimeout = this.#needs.options.clock.schedule(attempt.timeoutMs, () => timeout.abort())
+    const connection = await host
+      .dial(attempt.address.multiaddr, { signal: AbortSignal.any([cancelled, timeout.signal]), force: isUpgrade })
+      .catch((error: unknown) => {
+        throw timeout.signal.aborted ? new NoAnswerError(`No answer came within ${attempt.timeoutMs / 1000} s.`) : error
+      })
+      .finally(cancelTimeout)
+    // A refusal has words of its own.
+    this.entrances.answered(attempt.address.peer ?? attempt.address.text)
     this.#tellReplaced(attempt.address.text, connection.remotePeer.toString())
     const session = this.#needs.session(connection.id)
     if (session === undefined) throw new StoreError('ERR_NETWORK', 'The connection ended at once.')
@@ -109,9 +147,10 @@ export class Dialler {
   #failed(address: ParsedAddress, error: unknown): unknown {
     this.#needs.options.metrics?.count('network.dial-failures')
     this.#needs.options.logger?.debug('a dial failed', { address: address.text, reason: String(error) })
-    // That is also what libp2p calls an identity that it did not expect.
-    if (error instanceof Error && error.name === 'EncryptionFailedError') this.#joinReplaced(address)
+    // libp2p has one name for all handshakes that fail, also those with a web server.
+    if (error instanceof Error && error.message.includes('does not match expected remote identity')) this.#joinReplaced(address)
     const isOwnId = error instanceof Error && error.name === 'InvalidPeerIdError'
+    if (isOwnId) this.entrances.answered(address.text)
     if (!isOwnId || this.#mayBeOwn(address)) return error
     const message = `${address.text} is another process with this peer's identity. Give one of the two an identity of its own.`
     this.#needs.isOurself({ code: 'ERR_DUPLICATE_IDENTITY', message, by: 'self', isGuest: false })
@@ -121,8 +160,9 @@ export class Dialler {
   /** Another peer answers at an address to join by, as when a machine got a new disk: it is joined in place of the one that the address names. */
   #joinReplaced({ text, peer, relay }: ParsedAddress): void {
     const place = text.slice(0, text.lastIndexOf('/p2p/'))
-    if (peer === undefined || relay !== undefined || !this.#entrances.has(text) || this.#replaced.has(place)) return
+    if (peer === undefined || relay !== undefined || !this.entrances.has(text) || this.#replaced.has(place)) return
     this.#replaced.set(place, peer)
+    this.entrances.answered(peer)
     this.#needs.join([place])
   }
 

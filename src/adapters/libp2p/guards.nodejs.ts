@@ -58,6 +58,7 @@ function withListeners(factory: TransportFactory, guard: (listener: Listener) =>
 
 function watch(socket: Socket, entrance: Entrance): void {
   const stranger = entrance.came(hostText(socket.remoteAddress ?? ''), socket.remotePort ?? 0, () => socket.destroy())
+  stranger.owesHandshake()
   socket.once('close', () => stranger.left())
   // Listening to what arrives would begin to read it.
   const push = socket.push.bind(socket)
@@ -119,6 +120,8 @@ interface WebRtcConnection extends EventTarget {
 
 /** How often it is looked what a stranger has sent over WebRTC, as nothing tells of each message; and for how long: by then it is admitted, or ended. */
 const lookMs = { every: 100, within: 20_000 } as const
+/** Less than a socket has: here nothing tells a slow stranger from a silent one. */
+const webRtcHandshakeMs = 10_000
 
 /**
  * Bounds the connections that are being made over WebRTC: each packet that asks for one gives it a thread and a port for ten seconds, and its sender may be
@@ -133,9 +136,12 @@ export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): Tr
       const isKnown = listener.connections.has(`${host}:${port}:${name}`)
       if (isKnown || underWay >= webRtcHandshakesMax) return
       underWay += 1
+      const late = new AbortController()
+      const timer = setTimeout(() => late.abort(), webRtcHandshakeMs)
       try {
-        await incoming(name, host, port, signal)
+        await incoming(name, host, port, AbortSignal.any([signal, late.signal]))
       } finally {
+        clearTimeout(timer)
         underWay -= 1
       }
       const connection = listener.connections.get(`${host}:${port}:${name}`)

@@ -1,7 +1,7 @@
 /**
  * When the handshakes of strangers are made. Each takes 7 to 18 ms of a peer's only thread, and costs the other end as little as it likes: so they are
- * bounded for each second, and members are served meanwhile. Where more want one, addresses that members came from are first, then those that had no turn lately. Of
- * equals the latest comes first: those who have waited for long are about to give up.
+ * bounded for each second, and members are served meanwhile. Where more want one, addresses that members came from are first, then those that waited in vain before,
+ * then those that had no turn lately. Of equals the latest comes first: those who have waited for long are about to give up.
  */
 import { familiarHostsMax, handshakesAtOnceMax, handshakesPerSecondMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
@@ -17,6 +17,8 @@ export class HandshakeTurns {
   readonly #waiting = new Map<string, Set<() => void>>()
   /** When addresses had their last turn. */
   readonly #turnsMs = new RecentMap<string, number>(familiarHostsMax)
+  /** Addresses that went without a turn: else each try of a newcomer would be a matter of luck. */
+  readonly #passedOver = new RecentMap<string, true>(familiarHostsMax)
   /** When the handshakes that were begun will have had their time. */
   #paidUntilMs = 0
   #isTimed = false
@@ -52,7 +54,8 @@ export class HandshakeTurns {
   #nextHost(nowMs: number): string {
     const hosts = [...this.#waiting.keys()]
     const rested = hosts.filter(host => nowMs - (this.#turnsMs.get(host) ?? Number.NEGATIVE_INFINITY) >= forgetTurnMs)
-    return rested.find(host => this.#isFamiliar(host)) ?? rested.at(-1) ?? hosts[0] ?? ''
+    const again = rested.findLast(host => this.#passedOver.get(host) === true)
+    return rested.find(host => this.#isFamiliar(host)) ?? again ?? rested.at(-1) ?? hosts[0] ?? ''
   }
 
   #begin(host: string, nowMs: number): void {
@@ -62,12 +65,13 @@ export class HandshakeTurns {
     if (latest !== undefined) ofHost.delete(latest)
     if (ofHost.size > 0) this.#waiting.set(host, ofHost)
     this.#turnsMs.set(host, nowMs)
+    this.#passedOver.take(host)
     latest?.()
   }
 
   #remove(host: string, begin: () => void): void {
     const ofHost = this.#waiting.get(host)
-    ofHost?.delete(begin)
+    if (ofHost?.delete(begin) === true) this.#passedOver.set(host, true)
     if (ofHost?.size === 0) this.#waiting.delete(host)
   }
 }

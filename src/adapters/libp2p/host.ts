@@ -16,10 +16,12 @@ import { shownAddress, StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { relayGrantsMax, strangersMax } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'
+import { patientDialMs } from './dial-plan.ts'
 import { joiningNoise } from './encrypter.ts'
 import { laneProtocols } from './frame.ts'
 import { gossipService } from './gossip.ts'
 import { sturdyYamux } from './muxer.ts'
+import { handshakeMs } from './strangers.ts'
 import type { Entrance, TransportSet } from './transport-set.ts'
 
 export interface HostOptions {
@@ -143,6 +145,9 @@ async function settings(options: HostOptions): Promise<Libp2pOptions> {
       maxIncomingPendingConnections: Number.MAX_SAFE_INTEGER,
       inboundConnectionThreshold: Number.MAX_SAFE_INTEGER,
       maxDialQueueLength: dialsWaitingMax,
+      // The dialler and the places for strangers give up earlier where they should.
+      addressDialTimeout: 2 * patientDialMs,
+      inboundUpgradeTimeout: handshakeMs,
       reconnectRetries: 0
     },
     connectionMonitor: { enabled: false },

@@ -175,7 +175,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
 
   join(addresses: readonly string[]): void {
     this.#isLocal ||= addresses.some(isPrivateText)
-    this.#dialler.joined(addresses)
+    this.#dialler.entrances.add(addresses)
     this.#supervisor.join(addresses)
   }
 
@@ -212,6 +212,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
 
   async #stop(): Promise<void> {
     this.#supervisor.stop()
+    this.#dialler.entrances.stop()
     this.#relays.stop()
     this.#cancelBeat()
     this.#cancelResume()
@@ -236,6 +237,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     if (this.#isCut || this.#stopping !== undefined)
       return connection.abort(new StoreError('ERR_CLOSED', 'The network was cut or stopped.'))
     const peer = connection.remotePeer.toString() as PeerId
+    const [host, port] = endpointOf(connection.remoteAddr)
+    this.#strangers.secured(host, Number(port))
     const { clock, transports } = this.#options
     const session = new Session(peer, describe(peer, connection), this.#sessionsSeen++, connection, {
       clock,
@@ -314,6 +317,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   #connected(peer: PeerId): void {
+    this.#dialler.entrances.answered(peer)
     this.#supervisor.connected(peer)
     this.#handlers?.connected(peer)
     this.#distant.connected(peer)
@@ -387,7 +391,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       isDialable: () => this.#addresses.length > 0,
       isFull: () => this.#connections >= this.#connectionsMax,
       isDistant: peer => this.#handlers?.distant(peer) !== undefined,
-      dial: (peer, addresses, present, signal) => this.#dialler.dial(peer, addresses, present, signal),
+      dial: (peer, addresses, present, signal, failures) => this.#dialler.dial(peer, addresses, present, signal, failures),
       isLasting
     })
   }

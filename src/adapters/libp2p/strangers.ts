@@ -3,7 +3,7 @@
  *
  * They are bounded in total and for each address, apart from the places of members. Where there are too many, the oldest of the address that has the most
  * is ended: an honest newcomer needs a moment only, so whoever holds on to places loses them, and locks nobody out. Addresses that members came from are spared, and
- * whoever has just had a turn.
+ * whoever has had a turn, while these hold no more than half of the places.
  * Each may send little: libp2p keeps what nobody reads yet.
  */
 import type { Clock } from '../../ports/clock.ts'
@@ -11,8 +11,17 @@ import { RecentMap } from '../../core/recent-map.ts'
 import { familiarHostsMax, strangerBytesMax, strangersMax, strangersOfHostMax } from '../../core/limits.ts'
 import { HandshakeTurns } from './handshake-turns.ts'
 
+/** Longest handshake of a socket: some round trips of a slow link. */
+export const handshakeMs = 20_000
+/** Longest silence within it: one such round trip. */
+const silenceMs = 8_000
+/** So many do not make an address busier than one does: some tabs, or a dial beside one that was given up. */
+const fewPlaces = 4
+
 /** A socket, from its first moment until its peer is admitted. */
 export interface Stranger {
+  /** It is ended when it falls silent, or takes too long, before its connection is secured. */
+  owesHandshake(): void
   /** It has sent so many more bytes. */
   sent(bytes: number): void
   /** Calls back when what it says may be listened to. */
@@ -28,18 +37,23 @@ interface Place {
   bytes: number
   /** Its handshake has begun. */
   isHeard: boolean
+  /** When it last sent something, or got its turn. */
+  activeMs: number
   waitNoLonger: () => void
+  cancelTimeout: () => void
 }
 
 export class Strangers {
   /** The places of each address, the oldest first. One address and port may have several: one for each port that it knocks at. */
   readonly #hosts = new Map<string, Set<Place>>()
+  readonly #clock: Clock
   readonly #turns: HandshakeTurns
   /** Addresses that members came from. */
   readonly #familiar = new RecentMap<string, true>(familiarHostsMax)
   #count = 0
 
   constructor(clock: Clock) {
+    this.#clock = clock
     this.#turns = new HandshakeTurns(clock, host => this.#familiar.get(host) === true)
   }
 
@@ -49,22 +63,30 @@ export class Strangers {
 
   came(address: string, port: number, end: () => void): Stranger {
     const host = networkOf(address)
-    const place: Place = { host, port, end, bytes: 0, isHeard: false, waitNoLonger: () => {} }
+    const nowMs = this.#clock.monotonicMs()
+    const place: Place = { host, port, end, bytes: 0, isHeard: false, activeMs: nowMs, waitNoLonger: () => {}, cancelTimeout: () => {} }
     const ofHost = this.#hosts.get(host) ?? new Set<Place>()
     this.#hosts.set(host, ofHost.add(place))
     this.#count += 1
     if (ofHost.size > strangersOfHostMax) this.#end(oldest(ofHost))
     else if (this.#count > strangersMax) this.#end(oldest(this.#busiest()))
     return {
+      owesHandshake: () => this.#endWhenLate(place, nowMs + handshakeMs),
       sent: bytes => this.#sent(place, bytes),
       speaks: listen => {
         place.waitNoLonger = this.#turns.wait(host, () => {
           place.isHeard = true
+          place.activeMs = this.#clock.monotonicMs()
           listen()
         })
       },
       left: () => this.#free(place)
     }
+  }
+
+  /** The handshake at this address and port is over; the hello has a time of its own. */
+  secured(address: string, port: number): void {
+    for (const place of this.#hosts.get(networkOf(address)) ?? []) if (place.port === port) place.cancelTimeout()
   }
 
   /** The peer at this address and port is known: it needs no place here. */
@@ -73,8 +95,16 @@ export class Strangers {
     for (const place of this.#hosts.get(networkOf(address)) ?? []) if (place.port === port) this.#free(place)
   }
 
+  #endWhenLate(place: Place, latestMs: number): void {
+    if (this.#hosts.get(place.host)?.has(place) !== true) return
+    const leftMs = Math.min(place.activeMs + silenceMs, latestMs) - this.#clock.monotonicMs()
+    if (leftMs <= 0) this.#end(place)
+    else place.cancelTimeout = this.#clock.schedule(leftMs, () => this.#endWhenLate(place, latestMs))
+  }
+
   #sent(place: Place, bytes: number): void {
     if (this.#hosts.get(place.host)?.has(place) !== true) return
+    place.activeMs = this.#clock.monotonicMs()
     place.bytes += bytes
     if (place.bytes > strangerBytesMax) this.#end(place)
   }
@@ -84,6 +114,7 @@ export class Strangers {
     if (ofHost?.delete(place) !== true) return
     this.#count -= 1
     place.waitNoLonger()
+    place.cancelTimeout()
     if (ofHost.size === 0) this.#hosts.delete(place.host)
   }
 
@@ -94,12 +125,14 @@ export class Strangers {
   }
 
   #busiest(): Set<Place> {
-    let busiest = new Set<Place>()
-    for (const [host, places] of this.#hosts) {
-      const isSpared = this.#familiar.get(host) === true || [...places].every(({ isHeard }) => isHeard)
-      if (places.size > busiest.size && !isSpared) busiest = places
-    }
-    return busiest.size > 0 ? busiest : (this.#hosts.values().next().value ?? busiest)
+    const all = [...this.#hosts]
+    const unknown = all.filter(([host]) => this.#familiar.get(host) !== true)
+    const unheard = unknown.filter(([, places]) => [...places].some(({ isHeard }) => !isHeard))
+    // If nearly all were spared, each newcomer would be the one to go.
+    const among = [unheard, unknown].find(hosts => hosts.reduce((sum, [, { size }]) => sum + size, 0) > strangersMax / 2) ?? all
+    return among
+      .map(([, places]) => places)
+      .reduce((busiest, places) => (places.size > Math.max(busiest.size, fewPlaces) ? places : busiest))
   }
 }
 

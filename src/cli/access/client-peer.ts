@@ -23,6 +23,7 @@ const leaveTimeoutMs = 2000
 export async function clientPeer(invocation: Invocation, terminal: Terminal, cluster: string): Promise<Access> {
   const partitions = invocation.number('partitions')
   const replicas = invocation.number('replicas')
+  let hasJoined = false
   const peer = await createPeer({
     cluster,
     ...(await entryOptions(invocation, terminal)),
@@ -32,14 +33,15 @@ export async function clientPeer(invocation: Invocation, terminal: Terminal, clu
     relay: false,
     listen: [],
     logger: terminalLogger(terminal, invocation.switch('verbose'), (text, _message, { code }) => {
-      // The command fails with the same sentence.
-      if (code !== 'ERR_NOT_ADMITTED') terminal.note(text)
+      // The command fails with the same sentence, or has got in by another address.
+      if (code !== 'ERR_NOT_ADMITTED' && (code !== 'ERR_BOOTSTRAP_ADDR' || !hasJoined)) terminal.note(text)
     }),
     ...(partitions === undefined ? {} : { partitions }),
     ...(replicas === undefined ? {} : { replicas })
   })
   try {
     await joined(peer, invocation.list('join'), terminal, timeoutOf(invocation))
+    hasJoined = true
   } catch (error) {
     await peer.stop()
     throw error
