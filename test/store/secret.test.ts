@@ -210,6 +210,13 @@ describe('a secret', () => {
     'abc'.repeat(40),
     '0123456789'.repeat(5),
     'abcdefghijklmnopqrstuvwxyz',
+    'qwertyuiopasdfghjklzxcvbnm',
+    'MNBVCXYLKJHGFDSAPOIUZTREWQ',
+    '1qaz2wsx3edc4rfv5tgb6yhn',
+    'change-me-in-production',
+    'CHANGE_ME_IN_PRODUCTION',
+    'correct horse battery staple',
+    'MySuperSecretPassword1!',
     'two\nlines'
   ])('like %j is refused, and not quoted', async weak => {
     const refused = await start({ secret: weak }).then(
@@ -219,6 +226,11 @@ describe('a secret', () => {
     expect(refused?.code).toBe('ERR_SECRET_WEAK')
     if (weak !== '') expect(refused?.message).not.toContain(weak)
   })
+
+  test.each(['paper-tiger-makes-seven-cakes', '45aa10ef77cb3290dd65bc88fe2143a7', 'KyfoQabzeWuxhiJopveMaw=='])(
+    'like %s, which chance made look orderly, is taken',
+    strong => expect(secretProblem(strong)).toBeUndefined()
+  )
 
   test('of random digits and letters, or of several words, is taken', () => {
     for (const strong of ['9f86d081884c7d659a2feaa0c55ad015', '7 amber horses CARRY battery staples', crypto.randomUUID()])
