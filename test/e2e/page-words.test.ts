@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { MemberInfo } from '../../src/store/member-api.ts'
 import { errorWords } from '../../web/model/error-words.ts'
-import { inviteLink, isServed, parseInvite, parseServed } from '../../web/model/invitation.ts'
+import { differenceOf, inviteLink, parseInvite, parseServed } from '../../web/model/invitation.ts'
 import { memberLooks } from '../../web/model/member-looks.ts'
 import { commonLines, linesOf, unionOfLines } from '../../web/model/merge-lines.ts'
 import { cutText, hexPreview, textPieces } from '../../web/model/plain-text.ts'
@@ -52,12 +52,12 @@ describe('an invite link', () => {
     })
     expect(served).toEqual({ cluster: 'shop', secret: 'one', join: [address], peers: [{ name: 'edge-1', peerId }] })
     const invite = { cluster: 'shop', secret: 'one', join: [address], peers: [] }
-    expect(isServed(invite, served)).toBe(true)
-    expect(isServed({ ...invite, cluster: 'store' }, served)).toBe(false)
-    expect(isServed({ ...invite, secret: 'another' }, served)).toBe(false)
-    expect(isServed({ cluster: 'shop', join: [address], peers: [] }, served)).toBe(false)
-    expect(isServed({ ...invite, join: [address, address.replace('127.0.0.1', '10.0.0.1')] }, served)).toBe(false)
-    expect(isServed(invite, undefined)).toBe(false)
+    expect(differenceOf(invite, served)).toBeUndefined()
+    expect(differenceOf({ ...invite, cluster: 'store' }, served)).toMatch('does not name that cluster')
+    expect(differenceOf({ ...invite, secret: 'another' }, served)).toMatch('mistyped')
+    expect(differenceOf({ cluster: 'shop', join: [address], peers: [] }, served)).toMatch('mistyped')
+    expect(differenceOf({ ...invite, join: [address, address.replace('127.0.0.1', '10.0.0.1')] }, served)).toMatch('addresses')
+    expect(differenceOf(invite, undefined)).toMatch('does not name that cluster')
   })
 })
 

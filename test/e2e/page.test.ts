@@ -348,6 +348,10 @@ describe('an invite', () => {
     expect(await page.evaluate(async () => (await indexedDB.databases()).filter(({ name }) => name?.includes('elsewhere')))).toEqual([])
     await page.getByRole('button', { name: 'Do not join' }).click()
     await page.getByText('The invite was not followed').waitFor()
+    // Pasted into the open page, which a browser does not load again for it.
+    await page.evaluate(fragment => void (location.hash = fragment), `cluster=pasted&secret=of-strangers&join=${join}`)
+    await page.getByRole('heading', { name: 'Join the cluster “pasted”?' }).waitFor()
+    expect(page.url()).not.toContain('#')
     await page.close()
   })
 
@@ -358,6 +362,7 @@ describe('an invite', () => {
     const stranger = await device.newPage()
     const secret = 'seven amber horses carry battery staples'
     await stranger.goto(`${demo.url}#cluster=demo&secret=${encodeURIComponent(secret)}&join=${encodeURIComponent(served.join[0] ?? '')}`)
+    await stranger.getByText('may be mistyped').waitFor()
     await stranger.getByRole('button', { name: 'Join this cluster' }).click()
     await stranger
       .getByText(/does not know the secret that was given here: it has none, or another one, or its cluster is not called/)

@@ -62,25 +62,29 @@ export function parseServed(json: unknown): Invitation | undefined {
   return { cluster, join: addresses, peers: named, ...secretOf(secret) }
 }
 
-/** True for an invite that leads where the page's own server leads: the same cluster, by addresses that it names. */
-export function isServed(invite: Invitation, served: Invitation | undefined): boolean {
-  return (
-    invite.cluster === served?.cluster &&
-    invite.secret === served.secret &&
-    invite.join.every(address => served.join.some(known => known === address))
-  )
+/** How an invite differs from what the page's own server says, to end a sentence with; `undefined` when it leads to the same. */
+export function differenceOf(invite: Invitation, served: Invitation | undefined): string | undefined {
+  if (invite.cluster !== served?.cluster) return 'this page’s own server does not name that cluster'
+  if (!invite.join.every(address => served.join.includes(address))) return 'it leads to addresses that this page’s own server does not name'
+  if (invite.secret === served.secret) return undefined
+  if (served.secret === undefined) return 'it has a secret that this page’s own server cannot confirm'
+  return 'it lacks the secret that this page’s own server has for that cluster: the link may be mistyped or out of date'
 }
+
+/** Asks the person about an invite. */
+export type Agrees = (invite: Invitation, difference: string) => Promise<boolean>
 
 /**
  * The invitation that this page's address and server give. `agrees` asks the person about an invite that leads elsewhere.
  *
  * @throws InvitationError when there is none, or the person does not agree
  */
-export async function findInvitation(agrees: (invite: Invitation) => Promise<boolean>): Promise<Invitation> {
+export async function findInvitation(agrees: Agrees): Promise<Invitation> {
   const invite = takeInvite()
   const served = await fetchServed()
-  if (invite !== undefined && !isServed(invite, served)) {
-    if (!(await agrees(invite))) throw new InvitationError('The invite was not followed. Nothing was joined.')
+  const difference = invite === undefined ? undefined : differenceOf(invite, served)
+  if (invite !== undefined && difference !== undefined) {
+    if (!(await agrees(invite, difference))) throw new InvitationError('The invite was not followed. Nothing was joined.')
     sessionStorage.setItem(rememberedKey, inviteLink('', invite))
     return invite
   }
@@ -96,6 +100,14 @@ export function forgetInvite(): void {
   sessionStorage.removeItem(rememberedKey)
 }
 
+/** A browser does not load the page again for a link that is pasted into its tab: the secret would stay in the address. */
+export function followPastedInvites(): void {
+  window.addEventListener('hashchange', () => {
+    if (inviteField.test(location.hash)) location.reload()
+  })
+}
+
+const inviteField = /[#&](cluster|join|secret)=/
 const rememberedKey = 'dynamesh:invite'
 
 function remembered(): Invitation | undefined {
@@ -104,7 +116,7 @@ function remembered(): Invitation | undefined {
 
 function takeInvite(): Invitation | undefined {
   const fragment = location.hash
-  if (/[#&](cluster|join|secret)=/.test(fragment)) history.replaceState(history.state, '', location.pathname + location.search)
+  if (inviteField.test(fragment)) history.replaceState(history.state, '', location.pathname + location.search)
   return parseInvite(fragment)
 }
 

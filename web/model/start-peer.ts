@@ -3,7 +3,7 @@
  */
 import type { Peer } from 'dynamesh'
 import { createPeer } from 'dynamesh'
-import type { Invitation } from './invitation.ts'
+import type { Agrees, Invitation } from './invitation.ts'
 import { findInvitation, InvitationError } from './invitation.ts'
 
 export interface Started {
@@ -17,7 +17,7 @@ export class InsecureContextError extends Error {
 }
 
 /** Starts this tab's peer; `inMemory` forgets everything when the tab is closed, `agrees` asks about an invite that leads elsewhere. */
-export async function startPeer(inMemory: boolean, agrees: (invite: Invitation) => Promise<boolean>): Promise<Started> {
+export async function startPeer(inMemory: boolean, agrees: Agrees): Promise<Started> {
   checkContext()
   const invitation = await findInvitation(agrees)
   checkAddresses(invitation)

@@ -14,8 +14,14 @@ export function Starting() {
   )
 }
 
+interface InvitedProps {
+  readonly invite: Invitation
+  readonly difference: string
+  readonly onAnswer: (agrees: boolean) => void
+}
+
 /** Anybody can send a link: what following it means is said before anything is joined. */
-export function Invited({ invite, onAnswer }: { readonly invite: Invitation; readonly onAnswer: (agrees: boolean) => void }) {
+export function Invited({ invite, difference, onAnswer }: InvitedProps) {
   return (
     <main class='plain-screen'>
       <Mark />
@@ -24,8 +30,8 @@ export function Invited({ invite, onAnswer }: { readonly invite: Invitation; rea
         ”?
       </h1>
       <p>
-        A link brought you here, and this page’s own server does not name that cluster. If you join, this tab keeps data of its members on
-        this device, and whatever you write there can be read and changed by everybody who has the link.
+        A link brought you here, and {difference}. If you join, this tab keeps data of its members on this device, and whatever you write
+        there can be read and changed by everybody who has the link.
       </p>
       <p>Join only if you know who sent it. Its peers are at:</p>
       <ul class='fine'>
