@@ -1,6 +1,7 @@
 /** Member records in a cluster with a secret: those without a ticket of it are nobody's members, whoever passes them on. */
 import { describe, expect, test } from 'vitest'
 import type { ReplicaId } from '../../src/core/identifiers.ts'
+import { gossipPerSecondMax } from '../../src/core/limits.ts'
 import { encodeMember, signMember, type MemberRecord } from '../../src/core/members/member-record.ts'
 import { emptyView } from '../../src/core/members/membership-view.ts'
 import { issueTicket } from '../../src/core/members/ticket.ts'
@@ -67,4 +68,15 @@ describe('a member record without a ticket of the cluster', () => {
     expect(member.view.all().map(({ peerId }) => peerId)).toEqual([invited.peerId])
     expect(effects.filter(effect => effect.kind === 'report' && effect.event.type === 'counted')).toHaveLength(invented.length)
   })
+})
+
+test.each([
+  { kind: 'forged', record: { ...invited, weight: 2 }, verdict: 'reject', members: 0 },
+  { kind: 'true', record: invited, verdict: 'accept', members: 1 }
+])('B067: of 10,000 $kind records in a second few are looked at, and news is heard in the next', ({ record, verdict, members }) => {
+  const [member, bytes] = [membership(), encodeMember(record)]
+  const verdicts = Array.from({ length: 10_000 }, () => member.gossip(now, bytes, []))
+  expect(verdicts.filter(each => each !== 'ignore')).toEqual(Array<string>(gossipPerSecondMax).fill(verdict))
+  expect(member.view.all()).toHaveLength(members)
+  expect(member.gossip({ ...now, ms: now.ms + 1000 }, encodeMember(recordOf(4, clusterKey)), [])).toBe('accept')
 })

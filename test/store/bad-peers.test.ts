@@ -123,6 +123,13 @@ const beforeAdmission: readonly BadPeer[] = [
     /expired/
   ],
   [
+    'B059',
+    'a ticket with a wrong signature in a hello that is right',
+    'ERR_NOT_ADMITTED',
+    visit => hello(visit, member(visit, memberTerms, keys.other)),
+    /ticket/
+  ],
+  [
     'B109',
     'another number of replicas',
     'ERR_CLUSTER_CONFIG_MISMATCH',
