@@ -19,7 +19,16 @@ import { discardKey } from '../protocol/absence/discard.ts'
 import { replicaIdKey } from '../protocol/membership/membership.ts'
 import type { AbsenceRows } from '../protocol/absence/rejoin.ts'
 import { mintingIdKey } from '../protocol/membership/minting-id.ts'
-import { decodeNumber, decodeRow, encodeNumber, epochLeaseKey, memberKey, metaKey, prefixes } from '../protocol/machine/storage-layout.ts'
+import {
+  decodeNumber,
+  decodeRow,
+  encodeNumber,
+  epochLeaseKey,
+  memberKey,
+  metaKey,
+  prefixes,
+  spareKey
+} from '../protocol/machine/storage-layout.ts'
 import { settledRingKey } from '../protocol/handoff/transfer.ts'
 import { intactRows, readOrDamaged } from './intact-rows.ts'
 import { distrustIndex, ensureIndexed, storedSums } from './stored-index.ts'
@@ -161,8 +170,9 @@ async function readTwice(storage: Storage, keys: TwoKeys): Promise<Uint8Array | 
 
 type TwoKeys = readonly [first: Uint8Array, second: Uint8Array]
 
+/** Far apart in the order of keys, so that one bad sector does not take both. */
 function twoKeys(name: string): TwoKeys {
-  return [metaKey(name), metaKey(`${name}-again`)]
+  return [metaKey(name), spareKey(name)]
 }
 
 function rowsOf(keys: TwoKeys, value: Uint8Array): readonly StorageOperation[] {

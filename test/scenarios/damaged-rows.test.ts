@@ -5,7 +5,7 @@ import type { PeerId } from '../../src/core/identifiers.ts'
 import { contactKey } from '../../src/protocol/membership/contact-note.ts'
 import { indexedKey, indexOperation } from '../../src/protocol/partition/key-index.ts'
 import { replicaIdKey } from '../../src/protocol/membership/membership.ts'
-import { epochLeaseKey, hintKey, memberKey, metaKey, prefixes, rowKey } from '../../src/protocol/machine/storage-layout.ts'
+import { epochLeaseKey, hintKey, memberKey, metaKey, prefixes, rowKey, spareKey } from '../../src/protocol/machine/storage-layout.ts'
 import { settledRingKey } from '../../src/protocol/handoff/transfer.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../src/simulation/checks/convergence.ts'
@@ -331,7 +331,7 @@ describe("a damaged row of the peer's own memory", () => {
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     const before = replicaId(cluster, ben)
     const { storage } = cluster.peer(ben)
-    for (const name of ['seed', 'seed-again', 'cluster', 'cluster-again']) flip(cluster, ben, metaKey(name))
+    for (const name of ['seed', 'cluster']) for (const key of [metaKey(name), spareKey(name)]) flip(cluster, ben, key)
     storage.unplug(true)
     await cluster.put(ben, 'k', 'late')
     storage.plugIn()

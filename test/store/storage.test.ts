@@ -3,7 +3,7 @@ import { cp } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { memoryStorage, StoreError, type Storage } from '../../src/entry/nodejs.ts'
-import { metaKey, rowKey } from '../../src/protocol/machine/storage-layout.ts'
+import { metaKey, rowKey, spareKey } from '../../src/protocol/machine/storage-layout.ts'
 import {
   addressOf,
   bytes,
@@ -135,15 +135,15 @@ describe('a storage that fails', () => {
     const storage = rottingStorage()
     const first = await startPeer({ storage })
     const { peerId } = first
-    for (const damaged of [name, `${name}-again`]) {
-      await (damaged === name ? first : await startPeer({ storage })).stop()
-      storage.rot(metaKey(damaged))
+    for (const [turn, damaged] of [metaKey(name), spareKey(name)].entries()) {
+      await (turn === 0 ? first : await startPeer({ storage })).stop()
+      storage.rot(damaged)
       const again = await startPeer({ storage })
       expect(again.peerId).toBe(peerId)
       expect(storage.rotten).toBe(0)
       await again.stop()
     }
-    for (const damaged of [name, `${name}-again`]) storage.rot(metaKey(damaged))
+    for (const damaged of [metaKey(name), spareKey(name)]) storage.rot(damaged)
     const error = await errorOf(() => startPeer({ storage }))
     expect(error).toMatchObject({ code: 'ERR_RECORD_CORRUPT', class: 'CorruptionError' })
     expect(error.message).toMatch(/Move it away/)

@@ -1,7 +1,7 @@
 /**
  * Where things are in a peer's storage: one letter, then the rest of the key.
  *
- * `m` meta rows by name · `r` replica rows by key · `t` their hashes by position and key · `s` sums of these by partition · `h` hints by target and
+ * `m` meta rows by name · `z` spares of some · `r` replica rows by key · `t` their hashes by position and key · `s` sums of these by partition · `h` hints by target and
  * key · `x` large values by key and dot · `d` tombstones by time and key · `v` member records by peer id · `k` kept copies by key, which belong to the store (`store/kept-copies.ts`).
  */
 import { concatBytes, fromHex, toHex } from '../../core/bytes.ts'
@@ -37,6 +37,11 @@ export interface LocalRow {
 
 export function metaKey(name: string): Uint8Array {
   return concatBytes(prefixes.meta, encodeUtf8(name))
+}
+
+/** Where the second copy of a meta row is that nobody else could give back. */
+export function spareKey(name: string): Uint8Array {
+  return encodeUtf8(`z${name}`)
 }
 
 /** Meta row of the first epoch that was never leased. */
