@@ -288,7 +288,7 @@ export const scanPageBytes: number = 1024 * 1024
 /** Damaged rows that a storage remembers so as to set them aside when they are overwritten; further ones are overwritten without a copy. */
 export const damagedRowsMax = 1024
 /** Row sizes that a storage remembers for its accounting; the oldest is forgotten first and read again when needed. */
-export const rowSizesMax = 16_384
+export const rowSizesMax = 4096
 /** Absence after which a member that is not durable is evicted by default (`evictAfterMs`), in milliseconds. */
 export const evictAfterMsDefault = 600_000
 /** Tombstones that owners agree about at a time; the rest waits for the next round. (*wire*) */

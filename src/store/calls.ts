@@ -10,8 +10,8 @@ import { CallQueue, type Place, type QueuedCall } from './call-queue.ts'
 /** What a call asks for, as far as its end is concerned. */
 export interface CallSubject {
   readonly kind: QueuedCall['kind']
-  /** The write, for a put. */
-  readonly request: RequestId | undefined
+  /** The write, for a put that has begun. */
+  readonly request?: () => RequestId
   readonly signal: AbortSignal | undefined
   /** Bytes of a write's key and value. */
   readonly bytes: number
@@ -24,7 +24,7 @@ export type BeginCall = (call: number, failed: (error: StoreError) => void, time
 interface Waiting {
   readonly resolve: (outcome: CallOutcome) => void
   readonly reject: (error: StoreError) => void
-  readonly request: RequestId | undefined
+  readonly request: CallSubject['request']
   readonly release: (() => void) | undefined
   readonly place: Place
 }
@@ -165,7 +165,7 @@ function hasBegun({ place }: Waiting): boolean {
 
 /** The write that may have happened. */
 function writeOf(waiting: Waiting): RequestId | undefined {
-  return hasBegun(waiting) ? waiting.request : undefined
+  return hasBegun(waiting) ? waiting.request?.() : undefined
 }
 
 /** The error of a call whose signal was aborted; a write that was begun is named. */

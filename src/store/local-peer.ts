@@ -238,7 +238,7 @@ export class LocalPeer implements Peer {
     const { member, signal } = checkEviction(ringPeer, peer, options)
     const { peerId } = member
     if (isGone(member.status)) return { peerId, changed: false }
-    await calls.run({ kind: 'other', request: undefined, signal, bytes: 0, timeoutMs: Number.POSITIVE_INFINITY }, (call, failed) =>
+    await calls.run({ kind: 'other', signal, bytes: 0, timeoutMs: Number.POSITIVE_INFINITY }, (call, failed) =>
       driver.begin((now, effects) => ringPeer.evict(now, call, peerId, effects), failed)
     )
     return { peerId, changed: true }

@@ -15,7 +15,9 @@ interface Problem {
 
 export class OptionReader {
   readonly #what: string
-  readonly #values = new Map<string, unknown>()
+  /** Options that were given, and their values in the same order: they are few, and read for every request. */
+  readonly names: string[] = []
+  readonly #values: unknown[] = []
   readonly #problems: Problem[] = []
 
   /** Reads the properties of `options` that are in `known`, each once; others are reported with the nearest known name. */
@@ -40,12 +42,18 @@ export class OptionReader {
   #read(options: object, name: string | symbol, known: readonly string[]): void {
     if (typeof name === 'symbol') this.problem('ERR_OPTIONS', `${String(name)} is not an option`)
     else if (!known.includes(name)) this.problem('ERR_OPTIONS', `${JSON.stringify(name)} is not an option${suggestion(name, known)}`)
-    else this.check(name, () => this.#values.set(name, Reflect.get(options, name)))
+    else {
+      const value = this.check<unknown>(name, () => Reflect.get(options, name))
+      if (value === undefined) return
+      this.names.push(name)
+      this.#values.push(value)
+    }
   }
 
   /** The value as it was given, or `undefined`. */
   get(name: string): unknown {
-    return this.#values.get(name)
+    const index = this.names.indexOf(name)
+    return index < 0 ? undefined : this.#values[index]
   }
 
   problem(code: ErrorCode, message: string): void {

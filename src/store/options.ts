@@ -196,7 +196,7 @@ export interface CheckedRequestOptions {
   readonly signal: AbortSignal | undefined
   readonly requestId: RequestId | undefined
   /** Options that the caller gave. */
-  readonly named: ReadonlySet<string>
+  readonly named: readonly string[]
 }
 
 /** Which options a request takes. */
@@ -224,7 +224,7 @@ export function checkRequestOptions(peer: CheckedPeerOptions, kind: keyof typeof
     force: reader.boolean('force', false),
     signal: reader.signal('signal'),
     requestId: requestIdOption(reader),
-    named: new Set<string>(requestOptions[kind].filter(name => reader.get(name) !== undefined))
+    named: reader.names
   }
   reader.finish()
   return checked
@@ -264,7 +264,7 @@ export function checkRange(list: unknown, options: unknown): CheckedRange {
 
 /** True for a quorum that the caller asked for: a default one is met as far as it can be, and a quorum of one by this peer alone. */
 export function mustBeMet(request: CheckedRequestOptions, quorum: 'r' | 'w'): boolean {
-  return (request.named.has(quorum) && request[quorum] > 1) || !request.sloppy
+  return (request.named.includes(quorum) && request[quorum] > 1) || !request.sloppy
 }
 
 const defaultRequests = new WeakMap<CheckedPeerOptions, CheckedRequestOptions>()
@@ -274,7 +274,7 @@ function defaultRequest(peer: CheckedPeerOptions): CheckedRequestOptions {
   const known = defaultRequests.get(peer)
   if (known !== undefined) return known
   const { r, w, timeoutMs } = peer
-  const made = { r, w, timeoutMs, sloppy: true, force: false, signal: undefined, requestId: undefined, named: new Set<string>() }
+  const made = { r, w, timeoutMs, sloppy: true, force: false, signal: undefined, requestId: undefined, named: [] }
   defaultRequests.set(peer, made)
   return made
 }

@@ -1,5 +1,6 @@
 /** What a peer needs of the place it runs in. The entry points put one together from the adapters, the simulator and tests put together their own. */
 import type { StoreError } from '../core/errors.ts'
+import type { RequestId } from '../core/identifiers.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Identity, Verifier } from '../ports/identity.ts'
 import type { Logger } from '../ports/logger.ts'
@@ -58,6 +59,8 @@ export interface Inspection extends Pick<RingPeerOptions, 'ringOf' | 'recordOf'>
   starts(ringPeer: RingPeer): void
   /** Called before an effect is performed; `false` and it never happens. */
   performs(effect: Effect): boolean
+  /** True for a write that its peer is not to show from memory: reads then tell what the replicas hold. */
+  hides(request: RequestId): boolean
   /** Something inside the peer failed. */
   broke(error: StoreError): void
 }

@@ -10,7 +10,7 @@ import type { RangeCall } from '../protocol/requests/range-reads.ts'
 import { ownersOf } from '../protocol/partition/routing.ts'
 import { keyOfRow, rowKey } from '../protocol/machine/storage-layout.ts'
 import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from './options.ts'
-import { type OwnItem, type Reading, type ReadParts, type Reads } from './reads.ts'
+import type { OwnItem, Reading, ReadParts, Reads } from './reads.ts'
 
 /** Items that were found, and where the next ones begin. */
 export interface RangeReading {
@@ -104,7 +104,7 @@ export class Ranges {
   ): Promise<RangeOutcome> {
     const { calls, driver, ringPeer } = this.#parts
     const call: RangeCall = { list: listPrefix(range.list), ...bounds, limit, isBackwards: range.reverse, r, sloppy, timeoutMs }
-    const outcome = await calls.run({ kind: 'range', request: undefined, signal, bytes: 0, timeoutMs }, (id, failed, leftMs) =>
+    const outcome = await calls.run({ kind: 'range', signal, bytes: 0, timeoutMs }, (id, failed, leftMs) =>
       driver.begin((now, effects) => ringPeer.range(now, id, { ...call, timeoutMs: leftMs }, effects), failed)
     )
     return outcome as RangeOutcome

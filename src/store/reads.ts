@@ -167,7 +167,7 @@ export class Reads {
   ): Promise<GetOutcome> {
     const { calls, driver, ringPeer, metrics } = this.#parts
     metrics.count('get.started')
-    const outcome = await calls.run({ kind: 'read', request: undefined, signal, bytes: 0, timeoutMs }, (call, failed, leftMs) =>
+    const outcome = await calls.run({ kind: 'read', signal, bytes: 0, timeoutMs }, (call, failed, leftMs) =>
       driver.begin((now, effects) => ringPeer.get(now, call, { key, r, timeoutMs: leftMs, sloppy, known }, effects), failed)
     )
     return outcome as GetOutcome

@@ -32,8 +32,10 @@ import type {
   ValueInput,
   WatchChange
 } from './api.ts'
+import type { BeginCall } from './calls.ts'
 import { contextInput, keyBytes, valueBytes } from './key-input.ts'
 import { checkRange, checkRequestOptions, mustBeMet, type CheckedRequestOptions } from './options.ts'
+import type { Platform } from './platform.ts'
 import { Ranges } from './ranges.ts'
 import type { Reading, ReadParts, Reads } from './reads.ts'
 import { writeQuorum } from './counted-peers.ts'
@@ -48,6 +50,7 @@ export interface RequestParts extends ReadParts {
   readonly reads: Reads
   readonly seal: ContextSeal
   readonly random: Random
+  readonly platform: Pick<Platform, 'inspection'>
   /** Throws once the peer is stopped. */
   mustRun(): void
 }
@@ -162,7 +165,7 @@ export class Requests {
   }
 
   #inTurn<Result>(key: Uint8Array, { named, signal, timeoutMs }: CheckedRequestOptions, action: () => Promise<Result>): Promise<Result> {
-    return this.#turns.run(key, { signal, timeoutMs: named.has('timeoutMs') ? timeoutMs : undefined }, action)
+    return this.#turns.run(key, { signal, timeoutMs: named.includes('timeoutMs') ? timeoutMs : undefined }, action)
   }
 
   async #delete(key: Uint8Array, seen: Seen, isBlind: boolean, request: CheckedRequestOptions): Promise<DeleteResult> {
@@ -240,37 +243,44 @@ export class Requests {
     logger.warn('a read may miss the latest write: r and w together are not more than the number of owners', { r, w, owners: replicas })
   }
 
-  async #put(
-    key: Uint8Array,
-    seen: Seen,
-    value: Uint8Array | undefined,
-    options: CheckedRequestOptions,
-    isUpdate = false
-  ): Promise<PutOutcome> {
+  /** Does nothing before the call's turn has come, and is no async function: under overload most calls are refused, and that must cost little. */
+  #put(key: Uint8Array, seen: Seen, value: Uint8Array | undefined, options: CheckedRequestOptions, isUpdate = false): Promise<PutOutcome> {
     const { calls, driver, ringPeer, metrics, isolation } = this.#parts
     const { timeoutMs, sloppy, signal } = options
-    // Where others are expected to keep the data, a device takes its user's writes also when they cannot be reached.
-    const mayStandAlone = !this.#parts.options.durable && !mustBeMet(options, 'w')
-    const counted = mustBeMet(options, 'w') ? options.w : writeQuorum(ringPeer, key, options.w)
-    const w = mayStandAlone && isolation.isLasting ? 1 : counted
-    const bytes = key.length + (value?.length ?? 0)
-    const request = requestOf(options.requestId ?? this.#nextRequest(), value)
-    const put = { key, seen, value, request, w, sloppy, timeoutMs, isUpdate }
-    metrics.count('put.started')
-    const outcome = (await calls.run({ kind: 'write', request, signal, bytes, timeoutMs }, (call, failed, leftMs) =>
-      driver.begin((now, effects) => ringPeer.put(now, call, { ...put, timeoutMs: leftMs }, effects), failed)
-    )) as PutOutcome
-    if (outcome.status === 'ok' || (mayStandAlone && outcome.status === 'quorum' && outcome.acknowledged.length > 0)) {
-      // A repetition is answered with the write that it repeats, which may have superseded less than its context says.
-      if (options.requestId === undefined || outcome.wallTime > 0) this.#noteWrite(put, outcome)
-      return { ...outcome, status: 'ok', w: Math.min(counted, Math.max(outcome.n, 1)) }
+    let put: PutCall
+    let counted: number
+    const begin: BeginCall = (call, failed, leftMs) => {
+      counted = mustBeMet(options, 'w') ? options.w : writeQuorum(ringPeer, key, options.w)
+      const w = this.#mayStandAlone(options) && isolation.isLasting ? 1 : counted
+      const request = requestOf(options.requestId ?? this.#nextRequest(), value)
+      put = { key, seen, value, request, w, sloppy, timeoutMs: leftMs, isUpdate }
+      driver.begin((now, effects) => ringPeer.put(now, call, put, effects), failed)
     }
-    metrics.count(`put.refused.${outcome.status}`)
-    throw putError(outcome, outcome.status === 'too-many-siblings' ? await this.#toMerge(key, options) : {})
+    metrics.count('put.started')
+    const subject = { kind: 'write', request: () => put.request, signal, bytes: key.length + (value?.length ?? 0), timeoutMs } as const
+    return calls.run(subject, begin).then(outcome => this.#acknowledged(put, outcome as PutOutcome, counted, options))
+  }
+
+  /** Where others are expected to keep the data, a device takes its user's writes also when they cannot be reached. */
+  #mayStandAlone(options: CheckedRequestOptions): boolean {
+    return !this.#parts.options.durable && !mustBeMet(options, 'w')
+  }
+
+  /** The outcome of a put that counts as acknowledged, with the W that was `counted` for it; else its error. */
+  #acknowledged(put: PutCall, outcome: PutOutcome, counted: number, options: CheckedRequestOptions): PutOutcome | Promise<never> {
+    const { status, acknowledged, wallTime, n } = outcome
+    if (status === 'ok' || (status === 'quorum' && acknowledged.length > 0 && this.#mayStandAlone(options))) {
+      // A repetition is answered with the write that it repeats, which may have superseded less than its context says.
+      if (options.requestId === undefined || wallTime > 0) this.#noteWrite(put, outcome)
+      return { ...outcome, status: 'ok', w: Math.min(counted, Math.max(n, 1)) }
+    }
+    this.#parts.metrics.count(`put.refused.${status}`)
+    if (status !== 'too-many-siblings') throw putError(outcome)
+    return this.#toMerge(put.key, options).then(details => Promise.reject(putError(outcome, details)))
   }
 
   #noteWrite({ key, seen, value }: PutCall, { dot, stamp, request, wallTime: told }: PutOutcome): void {
-    if (dot === undefined) return
+    if (dot === undefined || this.#parts.platform.inspection?.hides(request) === true) return
     const wallTime = told > 0 ? told : hybridTime(this.#parts.clock.wallMs(), [])
     const sibling = { dot, request, wallTime, clusterMs: 0, value, superseded: seen.writes }
     this.#reads.wrote(key, { context: afterPut(seen.context, dot, stamp), siblings: [sibling] })

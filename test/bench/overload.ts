@@ -3,7 +3,7 @@
  *
  *     node test/bench/overload.ts [--seconds 2] [--rounds 9] [--timeout 1000]
  *
- * Three peers, each a process of its own with a folder of its own; N = 3, W = 2. What all three take together with 64 puts in flight each is the capacity. Then
+ * Three peers, each a process of its own with a folder of its own; N = 3, W = 2. What all three take together with 512 puts in flight each is the capacity: with fewer, batches are not full. Then
  * puts arrive at 1, 2, 5 and 10 times that rate, whether or not earlier ones were answered. Goodput are those that succeed within their time, for each second of
  * processor time of all peers, which includes asking and refusing. Read its share of the best of the run.
  */
@@ -47,7 +47,7 @@ try {
 }
 
 function capacity(of: Peers): Promise<number> {
-  return of.measureAll({ operation: 'put', concurrency: 64, durationMs, valueBytes })
+  return of.measureAll({ operation: 'put', concurrency: 512, durationMs, valueBytes })
 }
 
 async function flood(of: Peers, perSecond: number): Promise<Sample> {

@@ -109,8 +109,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'delta-has-whole-context',
     breaks: "a put is replicated with the coordinator's whole context, and erases siblings that its caller has never seen",
     file: 'protocol/replica/replica-operation.ts',
-    find: 'write.minted(now, { dot, record: merged, delta }, effects)',
-    replace: 'write.minted(now, { dot, record: merged, delta: { context: merged.context, siblings: delta.siblings } }, effects)'
+    find: 'write.minted(now, { dot, record: merged, delta,',
+    replace: 'write.minted(now, { dot, record: merged, delta: { context: merged.context, siblings: delta.siblings },'
   },
   {
     name: 'last-write-wins',
@@ -176,15 +176,15 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'reads-before-durable',
     breaks: 'a read is answered with a row that is not durable yet',
     file: 'protocol/replica/replica.ts',
-    find: 'slot.writing = { row, operations: applied, change }',
-    replace: 'slot.writing = { row: (slot.row = row), operations: applied, change }'
+    find: 'writing = { row, operations: applied, change }',
+    replace: 'writing = { row: (slot.row = row), operations: applied, change }'
   },
   {
     name: 'endless-queue',
     breaks: 'any number of calls may wait at a peer',
     file: 'store/calls.ts',
-    find: 'this.#operations >= requestsInFlightMax &&',
-    replace: 'this.#operations < 0 &&'
+    find: 'this.#operations < requestsInFlightMax ||',
+    replace: 'this.#operations >= 0 ||'
   },
   {
     name: 'gone-disk-not-noticed',
@@ -248,8 +248,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'forward-taken-twice',
     breaks: 'a forwarded put that the network repeats is carried out again',
     file: 'protocol/requests/replica-server.ts',
-    find: 'if (this.#forwards.has(name)) return true',
-    replace: 'if (this.#forwards.has(name)) return false',
+    find: 'if (this.#forwards.get(name) === true) return true',
+    replace: 'if (this.#forwards.get(name) === true) return false',
     foundBy: 'scenarios/coordination.test.ts'
   },
   {

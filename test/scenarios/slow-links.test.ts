@@ -90,7 +90,7 @@ describe('a device that owns nothing', () => {
     await cluster.put(ada, 'key', value)
     cluster.network.lines.set(tab, line)
     const lengths: number[] = []
-    cluster.peer(tab).call(async peer => {
+    void cluster.peer(tab).call(async peer => {
       for await (const { values } of peer.watch('key')) lengths.push(...values.map(({ length }) => length))
     })
     await cluster.run(90_000)

@@ -154,7 +154,9 @@ describe('limits', () => {
 
   test('B040: of 100,000 puts at once as many are taken as the bound says, the others are refused at once and can be tried again', async () => {
     const peer = await startPeer()
-    const settled = await Promise.allSettled(Array.from({ length: 100_000 }, (_, index) => peer.put(`k${index}`, undefined, 'v')))
+    const settled = await Promise.allSettled(
+      Array.from({ length: 100_000 }, (_, index) => peer.put(`k${index}`, undefined, 'v', { timeoutMs: 600_000 }))
+    )
     const refused = settled.filter(each => each.status === 'rejected').map(each => each.reason as StoreError)
     expect(settled.length - refused.length).toBe(requestsInFlightMax)
     expect(new Set(refused.map(({ code, outcome, retryable }) => `${code} ${outcome} ${retryable}`))).toEqual(

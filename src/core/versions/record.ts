@@ -218,13 +218,18 @@ export function recordHash(record: StoredRecord): string {
 export function recordHashBytes(record: StoredRecord): Uint8Array {
   const known = hashes.get(record)
   if (known !== undefined) return known
+  const hash = hashOnce(record)
+  hashes.set(record, hash)
+  return hash
+}
+
+/** The same for a record whose hash is unlikely to be needed again: to remember it costs more than to compute it. */
+export function hashOnce(record: StoredRecord): Uint8Array {
   const out = hashed
   out.reset()
   out.message(1, nested => writeContext(nested, record.context))
   for (const { dot } of record.siblings) out.message(2, nested => writeDot(nested, dot))
-  const hash = sha256(out.view()).slice(0, 8)
-  hashes.set(record, hash)
-  return hash
+  return sha256(out.view()).slice(0, 8)
 }
 
 function supersededBy<Value extends ValueSize>(

@@ -10,7 +10,7 @@ import { concatBytes, toMapKey } from '../../core/bytes.ts'
 import { trieEntriesMax, triePinnedEntriesMax } from '../../core/limits.ts'
 import { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
 import { position } from '../../core/ring/position.ts'
-import { recordHashBytes } from '../../core/versions/record.ts'
+import { hashOnce, recordHashBytes } from '../../core/versions/record.ts'
 import { equalSums, noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import type { BatchOperation, Effect, ScannedRow } from '../machine/effect.ts'
 import { forAll, type Ended } from '../machine/for-all.ts'
@@ -119,14 +119,15 @@ export class KeyIndex {
     const place = positionOf(key)
     const partition = this.trie.partitionOf(place)
     const mark = this.sums.begin(partition)
-    const operation = indexOperationAt(place, key, after)
+    const hash = after && hashOnce(after.record)
+    const operation = indexOperationAt(place, key, hash)
     if (before !== undefined && after === undefined) this.#losing.set(partition, (this.#losing.get(partition) ?? 0) + 1)
     return {
       operations: mark === undefined ? [operation] : [operation, mark],
       place,
       partition,
       before: before === undefined ? undefined : recordHashBytes(before.record),
-      after: after === undefined ? undefined : recordHashBytes(after.record),
+      after: hash,
       hasMark: mark !== undefined,
       isDoubtful
     }
@@ -277,12 +278,12 @@ export class KeyIndex {
 
 /** The index row of a key, to be written with its replica row. */
 export function indexOperation(key: Uint8Array, row: LocalRow | undefined): BatchOperation {
-  return indexOperationAt(position(key), key, row)
+  return indexOperationAt(position(key), key, row && hashOnce(row.record))
 }
 
-function indexOperationAt(place: Uint8Array, key: Uint8Array, row: LocalRow | undefined): BatchOperation {
+function indexOperationAt(place: Uint8Array, key: Uint8Array, hash: Uint8Array | undefined): BatchOperation {
   const storageKey = concatBytes(prefixes.index, place, key)
-  return row === undefined ? { type: 'delete', key: storageKey } : { type: 'put', key: storageKey, value: recordHashBytes(row.record) }
+  return hash === undefined ? { type: 'delete', key: storageKey } : { type: 'put', key: storageKey, value: hash }
 }
 
 /** The index row that a replica row found in storage should have. Throws like `decodeRow`. */

@@ -28,15 +28,12 @@ export interface Routing {
   isClosed(): boolean
 }
 
-const positions = new WeakMap<Uint8Array, Position>()
+let last: { readonly key: Uint8Array; readonly position: Position } | undefined
 
-/** The position of a key, hashed once however often a request asks. A peer's keys are its own copies, and never change. */
+/** The position of a key, hashed once however often a step asks. A peer's keys are its own copies, and never change. */
 export function positionOf(key: Uint8Array): Position {
-  const known = positions.get(key)
-  if (known !== undefined) return known
-  const hashed = position(key)
-  positions.set(key, hashed)
-  return hashed
+  if (last?.key !== key) last = { key, position: position(key) }
+  return last.position
 }
 
 export function partitionOfKey(ring: Ring, key: Uint8Array): number {

@@ -149,10 +149,13 @@ export class Replica {
     this.#listener.written(slot.key, true)
     this.#settleIndex(now, slot, true)
     this.#announce(now, slot, writing.row, effects)
+    const isNew = slot.row === undefined
     this.#hold(slot, writing.row)
     slot.writing = undefined
     this.#settled(now, writing.operations, effects)
     this.#advance(now, slot, effects)
+    // A stream of new keys must not push out the rows that are in use.
+    if (isNew && this.#slots.size > rowCacheMax / 2 && this.#resting.has(slot)) this.#forget(slot)
     this.#trim()
   }
 
@@ -330,10 +333,14 @@ export class Replica {
     if (isWithin(1)) return
     for (const slot of this.#resting) {
       if (isWithin(15 / 16)) return
-      this.#resting.delete(slot)
-      this.#slots.delete(slot.mapKey)
-      this.#cachedBytes -= slot.valueBytes
+      this.#forget(slot)
     }
+  }
+
+  #forget(slot: Slot): void {
+    this.#resting.delete(slot)
+    this.#slots.delete(slot.mapKey)
+    this.#cachedBytes -= slot.valueBytes
   }
 
   #admit(operation: Asked, queued: number): boolean {

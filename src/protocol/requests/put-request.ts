@@ -85,7 +85,6 @@ export class PutRequests {
       coordinating: false
     }
     this.#pending.set(call, pending)
-    this.#due.add(deadlineMs, { call, forward: 0 })
     this.#next(now, pending, effects)
   }
 
@@ -191,6 +190,7 @@ export class PutRequests {
     const forward = { peer: to, sentAtMs: now.ms, untilMs: (now.ms + pending.deadlineMs) / 2 }
     pending.forwards.set(id, forward)
     this.#forwards.set(id, pending)
+    this.#due.add(pending.deadlineMs, { call: pending.call, forward: 0 })
     this.#due.add(Math.min(now.ms + waits.forwardPatienceMs, forward.untilMs), { call: pending.call, forward: id })
     effects.push({
       kind: 'send',

@@ -113,6 +113,9 @@ export class Cluster {
   readonly vanished: Set<PeerId> = new Set()
   /** Set it to lose messages of certain kinds. */
   withholds: (effect: Extract<Effect, { kind: 'send' }>) => boolean = () => false
+  /** A peer shows its callers their own writes from memory, which would hide a lost write from whoever checks. For those of `put` it does so only where this is set. */
+  showsOwnPuts = false
+  readonly #hidden = new Set<RequestId>()
   readonly #options: ClusterOptions
   readonly #members = new Map<PeerId, SimulatedPeer>()
   readonly #shared = sharedWork()
@@ -191,7 +194,21 @@ export class Cluster {
     const observer = this.#watch(configuration === this.configuration)
     const withholds: SimulatedPeerParts['withholds'] = effect => this.withholds(effect)
     const limits = { evictAfterMs, tombstoneGraceMs, neighboursMax, partBytesMax }
-    const parts = { peer, profile, configuration, time, random, network, storage, observer, withholds, shared: this.#shared, ...limits }
+    const hides = (request: RequestId): boolean => this.#hidden.delete(request)
+    const parts = {
+      hides,
+      peer,
+      profile,
+      configuration,
+      time,
+      random,
+      network,
+      storage,
+      observer,
+      withholds,
+      shared: this.#shared,
+      ...limits
+    }
     return new SimulatedPeer(parts, entrances)
   }
 
@@ -320,6 +337,7 @@ export class Cluster {
     const request = requestOf(input.request ?? this.nextRequest(peer), value === undefined ? undefined : encodeUtf8(value))
     const call = this.#call(input)
     const asked: AskedCall = { kind: 'put', peer, key, ...call, askedAtMs: this.time.nowMs }
+    if (!this.showsOwnPuts) this.#hidden.add(request)
     void this.#whenWritten(asked, writeKey(this.peer(peer), this.#seal, { key, value, request, context }, call), done)
   }
 

@@ -161,6 +161,7 @@ export class PeerLife {
       ringOf: shared.ringOf,
       recordOf: shared.recordOf,
       readMessage: shared.messageOf,
+      hides: this.#host.parts.hides,
       starts: ringPeer => {
         this.ringPeer = ringPeer
       },

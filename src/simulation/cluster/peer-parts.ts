@@ -1,5 +1,5 @@
 /** What a simulated peer is made of, what it says about itself, and who watches it. */
-import type { PeerId } from '../../core/identifiers.ts'
+import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { Effect, ProtocolEvent } from '../../protocol/machine/effect.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
@@ -46,6 +46,8 @@ export interface SimulatedPeerParts {
   readonly observer: PeerObserver
   /** True for a message that is lost on its way whatever the network is like. */
   withholds(effect: Extract<Effect, { kind: 'send' }>): boolean
+  /** See `Inspection.hides`. */
+  hides(request: RequestId): boolean
   readonly evictAfterMs: number
   readonly tombstoneGraceMs: number
   readonly neighboursMax: number | undefined

@@ -239,6 +239,7 @@ class Simulation {
       partBytesMax,
       profile: peer
     })
+    cluster.showsOwnPuts = prng(`own puts ${seed}`).below(3) === 0
     cluster.withholds = effect =>
       isWithheld(healing, effect) || (effect.message.type === 'reap' && effect.message.isOrder && losses.below(1000) < orderLossPerMille)
     cluster.observer = {
