@@ -6,17 +6,18 @@
  * others have deleted. That a key was not there is kept, too. The copies used longest ago go first, when there are too many bytes of them and whenever
  * the storage is full.
  */
-import { toMapKey } from '../core/bytes.ts'
-import { Reader, Writer } from '../core/codec.ts'
+import { concatBytes, equalBytes, toMapKey } from '../core/bytes.ts'
+import { encodeUtf8, Reader, Writer } from '../core/codec.ts'
 import { isStoreError } from '../core/errors.ts'
 import { commitBytesMax, keptRowBytesMin } from '../core/limits.ts'
-import { partsOf } from '../core/ring/two-part-key.ts'
+import { itemKey, listPrefix, partsOf } from '../core/ring/two-part-key.ts'
 import { emptyRecord, isDeleted, mergeRecords, recordHash, type WholeRecord } from '../core/versions/record.ts'
 import { readWholeRecord, writeRecord } from '../core/versions/record-codec.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Storage, StorageOperation } from '../ports/storage.ts'
 import { keptKey, keyOfRow, prefixes } from '../protocol/machine/storage-layout.ts'
 import { intactRows } from './intact-rows.ts'
+import type { CheckedRange } from './options.ts'
 
 /** A copy that is used again is written again when its row is older than this: the order on the disk need not be exact. */
 const usedEveryMs = 24 * 3_600_000
@@ -41,13 +42,15 @@ export class KeptCopies {
   readonly #bytesMax: number
   /** The copy used longest ago first. */
   #entries = new Map<string, Entry>()
-  /** Keys of the items of each list, but for those that were not there. */
+  /** Keys of the items of each list, but for those that were not there, and of the marks of each. */
   readonly #lists = new Map<string, Map<string, Uint8Array>>()
   #bytes = 0
   readonly #unwritten = new Map<string, Unwritten>()
   #writing: Promise<void> | undefined
   #loading: Promise<void> | undefined
   #isLoaded = false
+  /** Items of lists that were evicted or could not be kept. */
+  itemsLost = 0
 
   /** `bytesMax` 0 keeps nothing. */
   constructor(storage: Storage, clock: Clock, bytesMax: number) {
@@ -84,21 +87,20 @@ export class KeptCopies {
     const known = this.#entries.get(mapKey)
     const usedMs = this.#clock.wallMs()
     const hash = recordHash(record)
-    if (known?.hash === hash && Math.abs(usedMs - known.usedMs) < usedEveryMs) return this.touch(key)
+    if (known?.hash === hash && Math.abs(usedMs - known.usedMs) < usedEveryMs) {
+      this.#entries.delete(mapKey)
+      this.#entries.set(mapKey, known)
+      return
+    }
     const value = encodeKept(usedMs, record)
-    if (value === undefined || accounted(key, value) > this.#bytesMax) return this.forget(key)
+    if (value === undefined || accounted(key, value) > this.#bytesMax) {
+      this.#lost({ key, hash })
+      return this.forget(key)
+    }
     this.#remove(mapKey)
     this.#add(mapKey, { key, bytes: accounted(key, value), usedMs, hash })
     this.#write(mapKey, { key, value })
     this.#evict(this.#bytes - this.#bytesMax)
-  }
-
-  /** A copy was used: it is evicted last. */
-  touch(key: Uint8Array): void {
-    const mapKey = toMapKey(key)
-    const entry = this.#entries.get(mapKey)
-    this.#entries.delete(mapKey)
-    if (entry !== undefined) this.#entries.set(mapKey, entry)
   }
 
   /** True when there is a copy of the key, as far as {@link load} has found out. */
@@ -219,12 +221,21 @@ export class KeptCopies {
     if (items?.size === 0) this.#lists.delete(list)
   }
 
+  /** A list that has lost an item may look empty and not be: its marks go. */
+  #lost(entry: Pick<Entry, 'key' | 'hash'> | undefined): void {
+    const list = entry && listOfItem(entry)
+    if (list === undefined) return
+    this.itemsLost += 1
+    for (const mark of this.items(marksOf(list))) this.forget(mark)
+  }
+
   /** Gives up at least `bytes` bytes, as far as there are any. */
   #evict(bytes: number): void {
     let left = bytes
     for (const [mapKey, entry] of this.#entries) {
       if (left <= 0) return
       left -= entry.bytes
+      this.#lost(entry)
       this.#remove(mapKey)
       this.#write(mapKey, { key: entry.key, value: undefined })
     }
@@ -248,7 +259,10 @@ export class KeptCopies {
         await this.#storage.write(batch.map(([, unwritten]) => operationOf(unwritten)))
       } catch (error) {
         // Then there is no such copy. Where the storage is full, older ones make room for the next.
-        for (const row of batch) if (isCurrent(row)) this.#remove(row[0])
+        for (const [mapKey] of batch.filter(isCurrent)) {
+          this.#lost(this.#entries.get(mapKey))
+          this.#remove(mapKey)
+        }
         if (isFull(error)) this.#evict(bytesOf(batch.map(([, unwritten]) => operationOf(unwritten))))
       }
       for (const row of batch) if (isCurrent(row)) this.#unwritten.delete(row[0])
@@ -267,9 +281,29 @@ export class KeptCopies {
   }
 }
 
-function listOf({ key, hash }: Entry): string | undefined {
+/** Key of the empty copy which says that a range of a list was read to its end. */
+export function markOf({ list, from, to }: Pick<CheckedRange, 'list'> & Partial<CheckedRange>): Uint8Array {
+  return itemKey(marksOf(list), concatBytes(...[from, to].map(bound => listPrefix(bound ?? new Uint8Array(0)))))
+}
+
+/** The marks of a list are a list of their own. No text begins with 0xff. */
+function marksOf(list: Uint8Array): Uint8Array {
+  return concatBytes(MARKS, list)
+}
+
+const MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
+
+/** The list of an item that is there, or was deleted lately. */
+function listOfItem({ key, hash }: Pick<Entry, 'key' | 'hash'>): Uint8Array | undefined {
   const list = partsOf(key)?.[0]
-  return list === undefined || hash === recordHash(emptyRecord) ? undefined : toMapKey(list)
+  return list !== undefined && hash !== recordHash(emptyRecord) ? list : undefined
+}
+
+/** Name of the list that an item or a mark is found under. */
+function listOf(entry: Entry): string | undefined {
+  const list = partsOf(entry.key)?.[0]
+  if (list === undefined) return undefined
+  return listOfItem(entry) !== undefined || equalBytes(list.subarray(0, MARKS.length), MARKS) ? toMapKey(list) : undefined
 }
 
 function operationOf({ key, value }: Unwritten): StorageOperation {

@@ -1,6 +1,5 @@
 /** Reads the items of a list in order: from their owners, a page at a time, or from what this device keeps of them. */
 import { concatBytes, toMapKey } from '../core/bytes.ts'
-import { sha256 } from '../core/hash.ts'
 import { itemKey, listPrefix, partsOf } from '../core/ring/two-part-key.ts'
 import { rangeRowsMax } from '../core/limits.ts'
 import { emptyRecord, isDeleted, type StoredRecord } from '../core/versions/record.ts'
@@ -9,6 +8,7 @@ import type { RangeOutcome } from '../protocol/machine/effect.ts'
 import type { RangeCall } from '../protocol/requests/range-reads.ts'
 import { ownersOf } from '../protocol/partition/routing.ts'
 import { keyOfRow, rowKey } from '../protocol/machine/storage-layout.ts'
+import { markOf } from './kept-copies.ts'
 import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from './options.ts'
 import type { OwnItem, Reading, ReadParts, Reads } from './reads.ts'
 
@@ -27,6 +27,11 @@ type Bounds = Pick<RangeCall, 'from' | 'before'>
 
 type Item = RangeOutcome['entries'][number] & Partial<OwnItem>
 
+interface Page<Entry> {
+  readonly entries: readonly Entry[]
+  readonly isEnd: boolean
+}
+
 export class Ranges {
   readonly #parts: ReadParts
   readonly #reads: Reads
@@ -37,14 +42,14 @@ export class Ranges {
   }
 
   async read(range: CheckedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
+    const { kept } = this.#parts
+    const { itemsLost } = kept
     const reading = await this.#read(range, asked)
-    if (reading.status === 'ok' && reading.from === 'owners' && reading.next === undefined) {
-      const { kept } = this.#parts
+    // A large item is read by itself, and may have come from this device.
+    const from = reading.items.some(item => item.reading.from === 'kept') ? 'kept' : reading.from
+    if (reading.status === 'ok' && from === 'owners' && reading.next === undefined && kept.itemsLost === itemsLost)
       kept.keep(markOf(range), emptyRecord)
-      // The mark must be evicted before the items: without them it would say that the range is empty.
-      for (const { key } of reading.items) kept.touch(key)
-    }
-    return reading
+    return { ...reading, from }
   }
 
   /** Items that were deleted are passed over. The more there are, the larger the pages: a queue begins with all that was ever taken from it. */
@@ -59,6 +64,7 @@ export class Ranges {
     const first = boundsOf(range)
     let bounds = first
     const own = await this.#reads.ownItems(range.list)
+    const ownNames = inOrder(own.keys(), range)
     /** The owners do not answer any more. What they have told is a page, and the next one begins where they stopped. */
     const unmet = async ({ replied: some, r, n }: Pick<Reading, 'replied' | 'r' | 'n'>): Promise<RangeReading> => {
       if (bounds !== first) return { status: 'ok', from: 'owners', items, next: startOf(range, bounds), replied: replied ?? [], r, n }
@@ -69,11 +75,13 @@ export class Ranges {
       // One more than is wanted tells whether there is another page.
       const limit = Math.min(Math.max(range.limit + 1, passed), rangeRowsMax)
       const canAsk = await this.#reads.canAsk(anyItem, request.r, isFirm)
+      const ownLeft = canAsk ? ownNames.filter(isWithin(bounds)) : []
+      const ownItems = await Promise.all(ownLeft.slice(0, limit).map(name => this.#reads.withOwed(own.get(name) as Uint8Array)))
       const outcome = canAsk ? await this.#page(range, bounds, limit, { ...request, timeoutMs: leftMs() }) : undefined
       if (outcome?.status !== 'ok')
         return unmet(outcome ?? { replied: [], r: request.r, n: ownersOf(this.#parts.ringPeer, anyItem).length })
-      const { isEnd, r, n } = outcome
-      const entries = withOwnItems(outcome, own, bounds, range.reverse)
+      const { r, n } = outcome
+      const { entries, isEnd } = joined(range, outcome, { entries: ownItems, isEnd: ownLeft.length <= limit })
       replied = inBoth(replied, outcome.replied)
       const answer = { status: 'ok', from: this.#reads.sourceOf(anyItem), items, r, n } as const
       for (const [index, entry] of entries.entries()) {
@@ -129,10 +137,10 @@ export class Ranges {
       keys.set(toMapKey(key.subarray(1)), keyOfRow(key).slice())
       if (isLate()) return unknown
     }
-    const inside = [...keys.keys()].sort().filter(isWithin(boundsOf(range)))
+    const inside = inOrder(keys.keys(), range).filter(isWithin(boundsOf(range)))
     const items: RangeReading['items'][number][] = []
     let next: Uint8Array | undefined
-    for (const name of range.reverse ? inside.reverse() : inside) {
+    for (const name of inside) {
       const key = keys.get(name) as Uint8Array
       const reading = await this.#reads.kept(key)
       if (reading === undefined || !isThere(reading.record)) continue
@@ -142,7 +150,7 @@ export class Ranges {
       }
       items.push({ key, item: itemOf(key), reading })
     }
-    const wasRead = [range, { list: range.list, from: undefined, to: undefined }].some(read => kept.has(markOf(read)))
+    const wasRead = [range, { list: range.list }].some(read => kept.has(markOf(read)))
     return items.length > 0 || wasRead ? { ...unknown, status: 'ok', items, next } : unknown
   }
 }
@@ -151,9 +159,8 @@ const ZERO = Uint8Array.of(0)
 /** Time for what is kept here, where the owners used up that of the caller. */
 const keptMs = 500
 
-/** Key of the kept copy which says that a range was read to its end. */
-function markOf({ list, from, to }: Pick<CheckedRange, 'list' | 'from' | 'to'>): Uint8Array {
-  return concatBytes(ZERO, sha256(concatBytes(...[list, from, to].map(part => listPrefix(part ?? new Uint8Array(0))))))
+function inOrder(names: Iterable<string>, { reverse }: CheckedRange): readonly string[] {
+  return reverse ? [...names].sort().reverse() : [...names].sort()
 }
 
 function isWithin({ from, before }: Bounds): (name: string) => boolean {
@@ -161,20 +168,20 @@ function isWithin({ from, before }: Bounds): (name: string) => boolean {
   return name => (first === undefined || name >= first) && (end === undefined || name < end)
 }
 
-/** A page with the items in its span that only this device knows: they have not reached the owners yet, or were deleted and forgotten there. */
-function withOwnItems(
-  { entries, isEnd }: RangeOutcome,
-  own: ReadonlyMap<string, OwnItem>,
-  bounds: Bounds,
-  reverse: boolean
-): readonly Item[] {
-  const items = new Map<string, Item>(entries.map(entry => [toMapKey(entry.key), entry]))
-  const isInside = isWithin(bounds)
-  for (const [name, item] of own) if (isInside(name)) items.set(name, { record: emptyRecord, ...items.get(name), ...item })
-  const names = [...items.keys()].sort()
-  if (reverse) names.reverse()
-  const end = isEnd ? names.length : names.indexOf(toMapKey(entries.at(-1)?.key ?? ZERO)) + 1
-  return names.slice(0, end).flatMap(name => items.get(name) ?? [])
+/**
+ * A page of the owners and one of this device, as far as both reach. Items that only the device knows have not reached the owners yet, or were deleted and
+ * forgotten there.
+ */
+function joined(range: CheckedRange, told: Page<Item>, own: Page<OwnItem>): Page<Item> {
+  const items = new Map(told.entries.map(entry => [toMapKey(entry.key), entry]))
+  for (const item of own.entries) items.set(toMapKey(item.key), { record: emptyRecord, ...items.get(toMapKey(item.key)), ...item })
+  const names = inOrder(items.keys(), range)
+  const reach = ({ entries, isEnd }: Page<OwnItem | Item>): number =>
+    isEnd ? names.length : names.indexOf(toMapKey(entries.at(-1)?.key ?? ZERO)) + 1
+  return {
+    entries: names.slice(0, Math.min(reach(told), reach(own))).flatMap(name => items.get(name) ?? []),
+    isEnd: told.isEnd && own.isEnd
+  }
 }
 
 function boundsOf({ list, from, to }: CheckedRange): Bounds {

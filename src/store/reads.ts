@@ -92,14 +92,16 @@ export class Reads {
     return { ...outcome, status: 'ok', record, from: 'kept' }
   }
 
-  /** The items of a list that this device has shown or written, each with the copy that it still owes to an owner. To be read before the owners are asked. */
-  async ownItems(list: Uint8Array): Promise<ReadonlyMap<string, OwnItem>> {
-    const { kept, ringPeer } = this.#parts
+  /** Keys of the items of a list that this device has shown or written, by {@link toMapKey}. */
+  async ownItems(list: Uint8Array): Promise<ReadonlyMap<string, Uint8Array>> {
+    const { kept } = this.#parts
     await kept.load()
-    const items = new Map<string, OwnItem>()
-    for (const key of [...kept.items(list), ...this.#ownWrites().keys(listPrefix(list))])
-      items.set(toMapKey(key), { key, owed: ringPeer.owes(key) ? await this.#ownCopy(key) : undefined })
-    return items
+    return new Map([...kept.items(list), ...this.#ownWrites().keys(listPrefix(list))].map(key => [toMapKey(key), key]))
+  }
+
+  /** A key with the copy that is still owed to an owner, if any. To be read before the owners are asked. */
+  async withOwed(key: Uint8Array): Promise<OwnItem> {
+    return { key, owed: this.#parts.ringPeer.owes(key) ? await this.#ownCopy(key) : undefined }
   }
 
   /** The owners said what an item of a list has. Returns that with this device's own writes, and keeps it. */

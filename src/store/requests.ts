@@ -181,7 +181,8 @@ export class Requests {
     if (isBlind && !request.force && !isRepeated) throw contextRequired()
     // A repetition must not take what was written since for seen.
     const covered = request.force && !isRepeated ? seenOf(record, seen) : seen
-    const { durable, context } = this.#written(key, covered, await this.#put(key, covered, undefined, request))
+    const written = await this.#put(key, covered, undefined, request)
+    const { durable, context } = this.#written(key, isRepetition(request, written) ? seen : covered, written)
     return { existed: true, durable, context }
   }
 
@@ -223,7 +224,8 @@ export class Requests {
     const changed = change(values, siblings)
     const stored = changed === undefined ? undefined : valueBytes(changed)
     const seen = seenOf(outcome.record)
-    return this.#written(key, seen, await this.#put(key, seen, stored, request, request.requestId !== undefined))
+    const written = await this.#put(key, seen, stored, request, request.requestId !== undefined)
+    return this.#written(key, isRepetition(request, written) ? nothingSeen : seen, written)
   }
 
   #check(kind: 'get' | 'range' | 'put' | 'delete' | 'update', options: unknown, wouldWait = false): CheckedRequestOptions {
@@ -268,10 +270,9 @@ export class Requests {
 
   /** The outcome of a put that counts as acknowledged, with the W that was `counted` for it; else its error. */
   #acknowledged(put: PutCall, outcome: PutOutcome, counted: number, options: CheckedRequestOptions): PutOutcome | Promise<never> {
-    const { status, acknowledged, wallTime, n } = outcome
+    const { status, acknowledged, n } = outcome
     if (status === 'ok' || (status === 'quorum' && acknowledged.length > 0 && this.#mayStandAlone(options))) {
-      // A repetition is answered with the write that it repeats, which may have superseded less than its context says.
-      if (options.requestId === undefined || wallTime > 0) this.#noteWrite(put, outcome)
+      if (!isRepetition(options, outcome)) this.#noteWrite(put, outcome)
       return { ...outcome, status: 'ok', w: Math.min(counted, Math.max(n, 1)) }
     }
     this.#parts.metrics.count(`put.refused.${status}`)
@@ -339,6 +340,11 @@ export class Requests {
     const replica = this.#parts.ringPeer.member?.replica ?? ('0'.repeat(16) as ReplicaId)
     return `${replica}${this.#count.toString(16).padStart(8, '0')}00000000` as RequestId
   }
+}
+
+/** True for a call that was answered with the write that it repeats. That has not superseded what this call has read. */
+function isRepetition({ requestId }: CheckedRequestOptions, { wallTime }: PutOutcome): boolean {
+  return requestId !== undefined && wallTime === 0
 }
 
 function contextRequired(): StoreError {

@@ -1,5 +1,5 @@
 /** Bytes that change within the files of a folder: no row is lost or rolled back in silence, and a repair saves what is sound. */
-import { cp, mkdtemp, readFile, readdir, rm, writeFile } from 'node:fs/promises'
+import { cp, link, mkdtemp, readFile, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -129,3 +129,18 @@ test.each([TABLE, LOG, /^MANIFEST/, /^CURRENT/, /^CLOSED/])(
   },
   10_000 + PLACES * 1000
 )
+
+test('a snapshot of hard links still opens after its original was used again', async () => {
+  const [original, snapshot] = [join(root, 'original'), join(root, 'snapshot')]
+  const use = async (folder: string): Promise<void> => {
+    const storage = filesystemStorage(folder)
+    await storage.open()
+    await storage.write([put('key', 'value')])
+    await storage.close()
+  }
+  await use(original)
+  await cp(original, snapshot, { recursive: true, filter: source => !source.includes(join('rows', 'CLOSED')) })
+  await link(join(original, 'rows', 'CLOSED'), join(snapshot, 'rows', 'CLOSED'))
+  await use(original)
+  await expect(use(snapshot)).resolves.toBeUndefined()
+})

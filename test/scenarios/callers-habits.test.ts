@@ -18,7 +18,12 @@ describe("a write with the caller's own request id", () => {
     expect((await cluster.ask(tab, peer => peer.get('count'))).texts).toEqual(['2'])
   })
 
-  test.each(['update', 'delete'])('%s: when it is repeated, its context covers nothing that was written since', async call => {
+  test.each([
+    ['update', 1],
+    ['delete', 1],
+    ['update', 40],
+    ['delete', 40]
+  ])('%s: repeated after %i writes, its context covers none of them', async (call, later) => {
     const cluster = await clusterOf(3)
     const write = (): Promise<{ readonly context: Uint8Array }> =>
       cluster.ask<{ readonly context: Uint8Array }>(ada, peer =>
@@ -26,7 +31,7 @@ describe("a write with the caller's own request id", () => {
       )
     await cluster.put(ada, 'key', 'old')
     await write()
-    await cluster.ask(ben, peer => peer.update('key', () => 'of ben'))
+    for (let count = 0; count < later; count++) await cluster.ask(ben, peer => peer.update('key', () => 'of ben'))
     const { context } = await write()
     await cluster.ask(ada, peer => peer.put('key', context, 'second'))
     expect((await cluster.get(cyd, 'key')).values).toEqual(['of ben', 'second'])

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { simulateCluster, type Cluster } from '../../src/simulation/cluster/cluster.ts'
-import { ada, addTab, clusterOf, cutOff } from './cast.ts'
+import { ada, addTab, clusterOf, cutOff, cyd } from './cast.ts'
 
 async function itemsAt(cluster: Cluster, at: PeerId, list = 'list'): Promise<readonly (string | undefined)[]> {
   const { entries } = await cluster.ask(at, peer => peer.range(list))
@@ -69,4 +69,16 @@ test('back online, a list has the items that were added offline and have not rea
   cluster.heal()
   await cluster.run(60_000)
   for (const list of lists) expect(await itemsAt(cluster, tab, list)).toEqual(['a', 'b'])
+})
+
+test('while an owner is away, a page costs as many reads as it has items, however many are owed', async () => {
+  const cluster = await clusterOf(3)
+  cluster.crash(cyd)
+  await cluster.run(30_000)
+  for (let item = 100; item < 300; item++) await add(cluster, ada, `${item}`)
+  let reads = 0
+  cluster.peer(ada).storage.onAsked = ({ kind }) => void (reads += Number(kind === 'read'))
+  const { entries } = await cluster.ask(ada, peer => peer.range('list', { limit: 2, reverse: true }))
+  expect(entries.map(({ itemText }) => itemText)).toEqual(['299', '298'])
+  expect(reads).toBeLessThan(20)
 })

@@ -106,3 +106,21 @@ test.each([2500, 6000])('hints go home over a round trip of %i ms that no reques
   await cluster.settle(300_000)
   expect(hintsLeft(cluster)).toBe(0)
 })
+
+test('a large value is read from the last owner that can be reached, as a small one is', async () => {
+  const cluster = await clusterOf(3)
+  const tab = await addTab(cluster, 0)
+  await cluster.put(ada, 'photo', megabyte)
+  for (const owner of [ben, cyd]) cluster.crash(owner)
+  await cluster.run(30_000)
+  expect((await cluster.ask(tab, peer => peer.get('photo'))).values[0]?.length).toBe(megabyte.length)
+})
+
+test('a list says that it is kept when a large item did not come in time', async () => {
+  const cluster = await clusterOf(3)
+  const tab = await addTab(cluster, 0)
+  await cluster.ask(tab, peer => peer.put(['album', 'photo'], null, 'old'))
+  await cluster.ask(ada, peer => peer.update(['album', 'photo'], () => megabyte))
+  cluster.network.lines.set(tab, lineOf(1))
+  expect(await cluster.ask(tab, peer => peer.range('album'))).toMatchObject({ from: 'kept', entries: [{ texts: ['old'] }] })
+})

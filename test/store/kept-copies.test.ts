@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import { actorOf, type ReplicaId, type RequestId } from '../../src/core/identifiers.ts'
+import { itemKey } from '../../src/core/ring/two-part-key.ts'
 import { emptyContext } from '../../src/core/versions/causal-context.ts'
 import { emptyRecord, isDeleted, mergeRecords, putSibling, type WholeRecord } from '../../src/core/versions/record.ts'
 import { memoryStorage, type Storage } from '../../src/entry/nodejs.ts'
 import { keptKey } from '../../src/protocol/machine/storage-layout.ts'
-import { KeptCopies } from '../../src/store/kept-copies.ts'
+import { KeptCopies, markOf } from '../../src/store/kept-copies.ts'
 import { virtualClock } from '../adapters/virtual-clock.ts'
 import { bytes } from './peers.ts'
 import { rottingStorage } from './rotting-storage.ts'
@@ -141,4 +142,18 @@ describe('kept copies', () => {
     await kept.stop()
     expect(storage.status().bytes).toBe(0)
   })
+})
+
+test.each([
+  ['is evicted', 4000],
+  ['is too large', 1500]
+])('a list is no longer marked as read when one of its items %s', async (_what, bytesMax) => {
+  const kept = new KeptCopies(await opened(memoryStorage()), virtualClock(), bytesMax)
+  await kept.load()
+  const list = bytes('list')
+  kept.keep(itemKey(list, bytes('a')), written(1))
+  kept.keep(markOf({ list }), emptyRecord)
+  expect(kept.has(markOf({ list }))).toBe(true)
+  kept.keep(itemKey(list, bytes('b')), written(2))
+  expect(kept.has(markOf({ list }))).toBe(false)
 })

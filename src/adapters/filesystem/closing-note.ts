@@ -3,7 +3,7 @@
  *
  * LevelDB never writes to a log again after it was closed, so an old note stays true and need not be removed. One that is missing or damaged says nothing.
  */
-import { readFile, writeFile } from 'node:fs/promises'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { decodeRow, encodeRow } from '../rows/row-checksum.ts'
 import { unlessMissing } from './filesystem-error.ts'
@@ -16,6 +16,8 @@ export type LogLengths = ReadonlyMap<string, number>
 
 /** Leaves the note in the database at `path`. */
 export async function writeClosingNote(path: string, lengths: LogLengths): Promise<void> {
+  // A new file: a snapshot of hard links shares the old one.
+  await rm(join(path, closingFile), { force: true })
   await writeFile(join(path, closingFile), encodeRow(KEY, Buffer.from(JSON.stringify([...lengths]))))
 }
 

@@ -322,6 +322,8 @@ export class GetCoordinator {
     if (pending.settled) return this.#finish(pending, effects)
     if (this.#isDisputed(pending)) return
     if (this.#askEmptyHanded(now, pending, effects)) return
+    // Without a quorum the caller is shown what there is, and that needs its values too.
+    if (!pending.isRefused && now.ms >= pending.waitUntilMs && this.#gather(now, pending, effects)) return
     const { detector, routing } = this.#parts
     const isUnmet = (owner: PeerId): boolean => owner !== routing.self && detector.isAwaited(now, owner)
     const mayAnswer = [...pending.late].some(peer => detector.isConnected(peer)) || ownersOf(pending).some(isUnmet)
