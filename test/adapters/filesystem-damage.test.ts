@@ -131,7 +131,7 @@ test.each([TABLE, LOG, /^MANIFEST/, /^CURRENT/, /^CLOSED/])(
 )
 
 test('a snapshot of hard links still opens after its original was used again', async () => {
-  const [original, snapshot] = [join(root, 'original'), join(root, 'snapshot')]
+  const [original, snapshot] = [join(place, 'original'), join(place, 'snapshot')]
   const use = async (folder: string): Promise<void> => {
     const storage = filesystemStorage(folder)
     await storage.open()

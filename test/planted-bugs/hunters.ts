@@ -22,7 +22,10 @@ export interface Catch {
 /** True when a test fails with the sources of `planting`. */
 export function isFoundBy({ folder }: Planting, test: string): Promise<boolean> {
   const vitest = join(folder, 'node_modules', 'vitest', 'vitest.mjs')
-  const child = spawn(process.execPath, [vitest, 'run', '--project', 'nodejs', join('test', test)], { cwd: folder, stdio: 'ignore' })
+  const child = spawn(process.execPath, [vitest, 'run', '--bail', '1', '--project', 'nodejs', join('test', test)], {
+    cwd: folder,
+    stdio: 'ignore'
+  })
   return once(child, 'exit').then(([code]) => code === 1)
 }
 

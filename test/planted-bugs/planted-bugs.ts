@@ -280,7 +280,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'an owner that has not got its copies yet answers as one that has',
     file: 'protocol/requests/replica-server.ts',
     find: 'return this.#parts.gaps.isIn(partitionOfKey(this.#parts.routing.ring(), key))',
-    replace: 'return this.#parts.gaps.isIn(partitionOfKey(this.#parts.routing.ring(), key)) && key.length === 0'
+    replace: 'return this.#parts.gaps.isIn(partitionOfKey(this.#parts.routing.ring(), key)) && key.length === 0',
+    foundBy: 'scenarios/lost-copies.test.ts'
   },
   // Repairs.
   {
@@ -309,14 +310,16 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'anti-entropy finds what a co-owner lacks, and does not give it',
     file: 'protocol/anti-entropy/anti-entropy.ts',
     find: 'giving.give(now, peer, lasting, effects)',
-    replace: 'giving.give(now, peer, lasting.slice(0, 0), effects)'
+    replace: 'giving.give(now, peer, lasting.slice(0, 0), effects)',
+    foundBy: 'scenarios/anti-entropy.test.ts'
   },
   {
     name: 'comparisons-never-begin',
     breaks: 'replicas that nobody reads are never compared',
     file: 'protocol/anti-entropy/anti-entropy.ts',
     find: 'else if (index.isComplete && !routing.isJoining(routing.self))',
-    replace: 'else if (!index.isComplete && !routing.isJoining(routing.self))'
+    replace: 'else if (!index.isComplete && !routing.isJoining(routing.self))',
+    foundBy: 'scenarios/anti-entropy.test.ts'
   },
   {
     name: 'compares-once',
@@ -427,7 +430,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a fallback that coordinates keeps hints only for owners that cannot be reached at the moment',
     file: 'protocol/requests/sending-plan.ts',
     find: 'for (const owner of owners) own.add(owner)',
-    replace: 'for (const owner of unreached) own.add(owner)'
+    replace: 'for (const owner of unreached) own.add(owner)',
+    foundBy: 'scenarios/last-copies.test.ts'
   },
   {
     name: 'kept-by-stranger',
@@ -442,7 +446,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a fallback is not told for whom it stands in',
     file: 'protocol/requests/put-coordinator.ts',
     find: "message: { type: 'replicate', id, key: put.key, record, hintFor }",
-    replace: "message: { type: 'replicate', id, key: put.key, record, hintFor: hintFor.slice(0, 0) }"
+    replace: "message: { type: 'replicate', id, key: put.key, record, hintFor: hintFor.slice(0, 0) }",
+    foundBy: 'scenarios/hints.test.ts'
   },
   {
     name: 'replica-kept-by-stranger',
@@ -466,7 +471,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'an owner that lacks a copy counts as one that confirmed it, though the hint for it could not be stored',
     file: 'protocol/handoff/giving.ts',
     find: 'const isDone = allKept && rows !== undefined',
-    replace: 'const isDone = rows !== undefined'
+    replace: 'const isDone = rows !== undefined',
+    foundBy: 'scenarios/last-copies.test.ts'
   },
   {
     name: 'newcomers-get-nothing',
@@ -536,7 +542,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a member says of one that left that it remembers it, and would not after a crash',
     file: 'protocol/membership/membership.ts',
     find: 'if (!this.#keeper.isAllKept) return',
-    replace: ''
+    replace: '',
+    foundBy: 'scenarios/last-word.test.ts'
   },
   {
     name: 'left-without-heirs',
@@ -677,7 +684,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'who watches a key is shown whatever the last replica says, also what is older',
     file: 'store/watch.ts',
     find: 'isAnew ? emptyRecord : mergeRecords(shown.record, reading.record)',
-    replace: 'isAnew ? emptyRecord : reading.record'
+    replace: 'isAnew ? emptyRecord : reading.record',
+    foundBy: 'scenarios/watching.test.ts'
   },
 
   // Lists.
@@ -709,7 +717,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'offline, a list that was never read is shown as empty',
     file: 'store/ranges.ts',
     find: 'items.length > 0 || wasRead',
-    replace: 'inside.length > 0 || wasRead',
+    replace: 'items.length >= 0 || wasRead',
     foundBy: 'scenarios/offline-lists.test.ts'
   },
   {

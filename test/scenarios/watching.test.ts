@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { decodeUtf8 } from '../../src/core/codec.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
-import { ada, ben, clusterOf, cyd, dee, eve } from './cast.ts'
+import { ada, addTab, ben, clusterOf, cyd, dee, eve } from './cast.ts'
 
 interface Seen {
   readonly values: string[]
@@ -96,4 +96,21 @@ test('what an owner tells while the network is cut is told again', async () => {
   cluster.heal()
   await cluster.run(3000)
   expect(seen.values.at(-1)).toContain('two')
+})
+
+test('a stale replica does not take back what was shown', async () => {
+  const cluster = await clusterOf(3)
+  const tab = await addTab(cluster, 0)
+  await cluster.put(ada, 'key', 'old', { quorum: 3 })
+  cluster.withholds = ({ to, message }) => to !== ada && (message.type === 'replicate' || message.type === 'handoff')
+  await cluster.put(ada, 'key', 'new', { quorum: 1, context: (await cluster.get(ada, 'key')).context })
+  cluster.peer(ben).pause(1000)
+  const shown: (string | undefined)[] = []
+  void cluster.peer(tab).call(async peer => {
+    for await (const { texts } of peer.watch('key')) shown.push(...texts)
+  })
+  await cluster.run(2000)
+  cluster.crash(ada)
+  await cluster.run(90_000)
+  expect(shown).toEqual(['new'])
 })
