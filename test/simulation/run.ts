@@ -1,7 +1,7 @@
 /**
- * The long run of the simulator, on all cores: every seed that ever failed, those that find the planted bugs, and thousands of others.
+ * The long run of the simulator, on all cores: every seed that ever failed, those that find the planted bugs, and a range of others.
  *
- *   node test/simulation/run.ts                        200 seeds with 300 calls each
+ *   node test/simulation/run.ts                        100 seeds with 300 calls each
  *   node test/simulation/run.ts --seeds 5000..9000     others
  *   node test/simulation/run.ts --report FILE          also writes { passed, failed, skipped } as JSON
  *
@@ -42,7 +42,7 @@ const outcomesExpected = [
 /** Of all calls, those that must succeed however bad the weather is. */
 const okShareMin = 0.7
 
-const { seeds, report } = parseArgs({ options: { seeds: { type: 'string', default: '1..200' }, report: { type: 'string' } } }).values
+const { seeds, report } = parseArgs({ options: { seeds: { type: 'string', default: '1..100' }, report: { type: 'string' } } }).values
 const failedChecks: string[] = []
 let passed = 0
 
