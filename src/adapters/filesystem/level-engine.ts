@@ -64,9 +64,10 @@ export class LevelEngine {
   static async open(folder: string, mayCreate = false): Promise<LevelEngine> {
     const path = join(folder, rowsFolder)
     const { ClassicLevel: Constructor } = await loadEngine()
+    // First: the engine begins to open by itself as soon as anything is awaited.
+    const before = await diaryNumber(join(path, DIARY))
     // Uncompressed, so that a flipped bit damages one row, which its checksum finds, and not a whole block.
     const level: Level = new Constructor(path, { keyEncoding: 'view', valueEncoding: 'view', compression: false })
-    const before = await diaryNumber(join(path, DIARY))
     await level.open({ createIfMissing: mayCreate })
     try {
       const dropped = await droppedStretches(path, before)
