@@ -183,8 +183,6 @@ function quorumMessage({ acknowledged, w, mayHaveHappened }: PutOutcome): string
   const stored =
     acknowledged.length < w ? `${counted(acknowledged.length, 'peer')} stored it in time` : 'not all that had to confirm it did so in time'
   const advice =
-    w > 1 && acknowledged.length > 0
-      ? 'Try again, or write with a smaller w.'
-      : 'Try again. A peer of weight 0 stores nothing itself, so it cannot write offline.'
+    w > 1 ? 'Try again, or write with a smaller w.' : 'Try again. A peer of weight 0 stores nothing itself, so it cannot write offline.'
   return `This write needs ${counted(w, 'peer')} to store it (W), and ${stored}: ${known}. ${advice} members() shows who is away; evict who will not come back.`
 }

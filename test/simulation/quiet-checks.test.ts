@@ -26,7 +26,7 @@ test('a storage operation that never answers is seen', async () => {
   const cluster = await writtenCluster()
   const [ada = cluster.add()] = cluster.peers
   const { storage } = cluster.peer(ada)
-  storage.read = () => new Promise(() => undefined)
+  storage.slowness = 1e9
   cluster.startGet(ada, 'never read before', {}, () => undefined)
   expect(await quietProblems(cluster)).toEqual([expect.stringContaining('never come to their end without traffic at ada: storage')])
 })

@@ -107,6 +107,7 @@ function checkCoverage({ faults, outcomes }: SimulationTotals): void {
 
 async function tellFailures(pool: WorkerPool, failures: readonly ReportedRun[]): Promise<void> {
   for (const { options } of failures.slice(0, failuresMax)) {
+    console.log(`${JSON.stringify(options)} fails; it is being made small`)
     const { reported } = await pool.run({ type: 'shrink', options, runsMax: shrinkRunsMax })
     for (const run of reported) console.log(`${failureStory(run, 'npm run simulate --')}\n`)
   }
