@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { ReplyTimes } from '../../src/protocol/membership/reply-times.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import type { Line } from '../../src/simulation/cluster/lines.ts'
 import { ada, addTab, ben, clusterOf, cyd, hintsLeft } from './cast.ts'
@@ -123,4 +124,10 @@ test('a list says that it is kept when a large item did not come in time', async
   await cluster.ask(ada, peer => peer.update(['album', 'photo'], () => megabyte))
   cluster.network.lines.set(tab, lineOf(1))
   expect(await cluster.ask(tab, peer => peer.range('album'))).toMatchObject({ from: 'kept', entries: [{ texts: ['old'] }] })
+})
+
+test('the replies of a peer that stood still for minutes do not make others wait for minutes', () => {
+  const times = new ReplyTimes()
+  for (let sentAtMs = 0; sentAtMs < 300_000; sentAtMs += 3000) times.replied({ ms: 300_000, wallMs: 0 }, ada, sentAtMs)
+  expect(times.dueMs(ada, 0, 0)).toBeLessThan(30_000)
 })

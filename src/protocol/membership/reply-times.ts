@@ -14,6 +14,8 @@ import type { Instant } from '../machine/instant.ts'
 const surpriseMax = 2
 /** A reply that is later than this says that the peer, or the way to it, has slowed down, also when nothing was measured before. */
 const usualMs = 1000
+/** No link takes longer. A later reply comes from a peer that stood still, and many such come at once: they are not measured. */
+const roundTripMsMax = 15_000
 
 interface ReplyTime {
   /** `NaN` until the first reply. */
@@ -38,7 +40,9 @@ export class ReplyTimes {
   replied(now: Instant, peer: PeerId, sentAtMs: number): void {
     const time = this.#timeOf(peer)
     // What a large message took says nothing of the way, but for what came after its last part.
-    const tookMs = Math.min(now.ms - Math.max(sentAtMs, time.movedMs), surpriseMax * (usualMs + wayMs(time)))
+    const sinceMs = now.ms - Math.max(sentAtMs, time.movedMs)
+    if (sinceMs > roundTripMsMax) return
+    const tookMs = Math.min(sinceMs, surpriseMax * (usualMs + wayMs(time)))
     if (Number.isNaN(time.smoothedMs)) {
       time.smoothedMs = tookMs
       time.variationMs = tookMs / 2
