@@ -1,5 +1,5 @@
 /**
- * `npm test`: every check there is, one after the other, and one line at the end that adds up what the runners reported.
+ * `npm test`: every check there is, and one line at the end that adds up what the runners reported.
  *
  *   npm test                    everything
  *   npm test -- lint nodejs     only these steps
@@ -10,7 +10,7 @@
  */
 import { spawn } from 'node:child_process'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { constants, setPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { addTallies, commandTally, failuresOf, type Report, type Tally, toolTally, vitestTally } from './setup/tally.ts'
@@ -19,6 +19,8 @@ import { ensureBrowser } from './setup/browser.ts'
 interface Step {
   readonly name: string
   readonly run: () => Promise<Tally>
+  /** It runs beside the later steps, in the processor time that they leave: for what does not depend on real time. */
+  readonly isBackground?: boolean
 }
 
 /** What failed, told again at the end. */
@@ -29,9 +31,10 @@ const projectFolder = fileURLToPath(new URL('..', import.meta.url))
 const env = { NODE_COMPILE_CACHE: join(projectFolder, 'node_modules', '.cache', 'compiled'), ...process.env }
 
 /** Runs a command with its output shown, and answers its exit code. */
-function run(command: string, args: readonly string[]): Promise<number> {
+function run(command: string, args: readonly string[], isBackground = false): Promise<number> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, { cwd: projectFolder, stdio: 'inherit', shell: process.platform === 'win32', env })
+    if (isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
     child.once('error', reject)
     child.once('exit', (code, signal) => resolve(code ?? (signal === null ? 1 : 128)))
   })
@@ -56,9 +59,10 @@ function runProject(name: string): Promise<Tally> {
 /** A command of our own that counts its checks and writes their tally to the file named by `--report`. */
 const counted = (name: string, script: string): Step => ({
   name,
+  isBackground: true,
   run: () =>
     withReport(async reportFile => {
-      const exitCode = await run('node', [script, '--report', reportFile])
+      const exitCode = await run('node', [script, '--report', reportFile], true)
       return commandTally(exitCode, (await readReport(reportFile)) as Tally | undefined)
     })
 })
@@ -95,8 +99,8 @@ const steps: readonly Step[] = [
   tool('unused', 'knip'),
   tool('build', 'npm', 'run', '--silent', 'build'),
   browser,
-  project('nodejs'),
   counted('simulation', 'test/simulation/run.ts'),
+  project('nodejs'),
   project('chromium'),
   project('package'),
   project('e2e')
@@ -119,11 +123,17 @@ async function runStep(step: Step): Promise<Tally> {
 async function runAll(names: readonly string[]): Promise<void> {
   let total: Tally = { passed: 0, failed: 0, skipped: 0 }
   const failedSteps: string[] = []
-  for (const step of steps.filter(each => names.length === 0 || names.includes(each.name))) {
+  const take = async (step: Step): Promise<void> => {
     const tally = await runStep(step)
     total = addTallies(total, tally)
     if (tally.failed > 0) failedSteps.push(step.name)
   }
+  const background: Promise<void>[] = []
+  for (const step of steps.filter(each => names.length === 0 || names.includes(each.name))) {
+    if (step.isBackground === true) background.push(take(step))
+    else await take(step)
+  }
+  await Promise.all(background)
   if (failedSteps.length > 0) console.log(`\nFailed: ${failedSteps.join(', ')}`)
   for (const failure of failures) console.log(`  ${failure.replace(projectFolder, '')}`)
   if (total.skipped > 0) console.log(`\nSkipped tests: ${total.skipped}`)

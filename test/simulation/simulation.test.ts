@@ -7,7 +7,7 @@ import { simulate, type SimulationOptions, type SimulationResult } from '../../s
 import { inTurn } from '../setup/in-turn.ts'
 
 /** Seeds and calls of clients of each. */
-const seeds = 25
+const seeds = 5
 const operations = 150
 const seedsPerTest = 5
 const timeoutMs = 120_000

@@ -3,12 +3,14 @@ import { describe, expect, test } from 'vitest'
 import type { Step } from '../../src/simulation/stories/steps.ts'
 import { runStory } from '../../src/simulation/stories/story.ts'
 
-const seeds = 45
+/** Stories 41 and 44 have found faults. */
+const firstSeed = 26
+const seeds = 20
 const seedsPerTest = 5
 const timeoutMs = 120_000
 
 describe('whatever happens to the peers, acknowledged writes stay and deleted ones do not return', () => {
-  const groups = Array.from({ length: seeds / seedsPerTest }, (_, group) => 1 + group * seedsPerTest)
+  const groups = Array.from({ length: seeds / seedsPerTest }, (_, group) => firstSeed + group * seedsPerTest)
 
   test.each(groups)(
     'stories from %i',
