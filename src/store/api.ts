@@ -1,6 +1,4 @@
-/**
- * What a user of dynamesh touches: the types of the public interface. `local-peer.ts` implements them.
- */
+/** The types of the public API. `local-peer.ts` implements them. */
 import type { ErrorCode, WriteOutcome } from '../core/errors.ts'
 import type { Logger } from '../ports/logger.ts'
 import type { ConnectionInfo } from '../ports/network.ts'
@@ -11,8 +9,8 @@ import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChang
 /** Keys and values are bytes; a text stands for its UTF-8 bytes and must be well formed. No normalisation takes place. */
 export type KeyPart = string | Uint8Array
 /**
- * A key, or one of two parts, `[list, item]`: the first decides where it is stored, the second orders the items of the list, by their bytes. So a list is read with
- * one quorum: see {@link Peer.range}.
+ * A plain key, or a two-part key `[list, item]`. `list` decides where it is stored; `item` orders it within the list, by bytes. So one
+ * quorum can read a list: see {@link Peer.range}.
  */
 export type KeyInput = KeyPart | readonly [list: KeyPart, item: KeyPart]
 /** See {@link KeyPart}. */
@@ -25,11 +23,12 @@ export interface PeerOptions {
   /** Name of the cluster, 1..64 UTF-8 bytes. Peers of another name refuse each other. */
   readonly cluster: string
   /**
-   * What all peers of the cluster know and nobody else: it lets them in. `npx dynamesh secret` makes one. Of several the first is the new one, and the others
-   * are accepted beside it; see "Who gets in" in the README of `src/store`. @default none: the cluster stays on this machine
+   * The shared secret that admits peers to the cluster. `npx dynamesh secret` makes one. In a list, the first is the new secret and the
+   * others are still accepted; see "Who gets in" in the README of `src/store`.
+   * @default none: the cluster stays on this machine
    */
   readonly secret?: string | readonly string[]
-  /** True lets everybody in who can reach a peer, to read and write everything. @default false */
+  /** True lets anyone who can reach a peer read and write everything. @default false */
   readonly open?: boolean
   /** Addresses of peers to join by (multiaddrs, e.g. `/ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…`). @default [] */
   readonly join?: readonly string[]
@@ -39,24 +38,33 @@ export interface PeerOptions {
   readonly partitions?: number
   /** Owners of each partition (N); the same on all peers. @default 3 */
   readonly replicas?: number
-  /** Replies that a `get` waits for (R). With fewer, what this peer keeps is the answer, which says so. @default 2, or N where N is less */
+  /** Replies that a `get` waits for (R). With fewer, it returns this peer's local copy and says so. @default 2, or N where N is less */
   readonly r?: number
-  /** Durable acknowledgements that a `put` waits for (W). With fewer it fails, unless `durable` is false. @default 2, or N where N is less */
+  /**
+   * Durable acknowledgements that a `put` waits for (W). With fewer it fails, unless `durable` is false.
+   * @default 2, or N where N is less
+   */
   readonly w?: number
-  /** Longest wait of a request in milliseconds. @default 5000 */
+  /** Request timeout in milliseconds. @default 5000 */
   readonly timeoutMs?: number
   /** Share of the ring relative to other peers; 0 stores nothing. @default 4 under Node.js, 1 in a browser and with storage 'memory' */
   readonly weight?: number
   /**
-   * True for a peer that is expected to keep its disk and come back. Where it is false, on a user's device, a `put` that names no `w` also succeeds
-   * on this device's disk alone while others cannot be reached; it goes to its owners later. @default true under Node.js, false in a browser and with storage 'memory'
+   * True for a peer that is expected to keep its disk and come back. If false, as on a user's device, a `put` without an explicit `w`
+   * succeeds on the local disk alone while other peers are unreachable. The write is handed off to its owners later.
+   * @default true under Node.js, false in a browser and with storage 'memory'
    */
   readonly durable?: boolean
   /**
-   * What may fail together: a rack, a data centre. Owners of a partition are in different zones while there are enough, and in every zone where N is enough for that. @default none
+   * The failure domain: a rack, a data centre. Owners of a partition are in different zones while there are enough, and in every zone where
+   * N is enough for that.
+   * @default none
    */
   readonly zone?: string
-  /** Addresses to listen on. @default TCP and WebSocket on free ports under Node.js, of all interfaces where there is a secret; relays and WebRTC in a browser */
+  /**
+   * Addresses to listen on.
+   * @default TCP and WebSocket on free ports under Node.js, of all interfaces where there is a secret; relays and WebRTC in a browser
+   */
   readonly listen?: readonly string[]
   /** Addresses to publish instead of the ones observed, e.g. behind a proxy. @default [] */
   readonly announce?: readonly string[]
@@ -64,15 +72,19 @@ export interface PeerOptions {
   readonly relay?: boolean
   /** Absence in milliseconds after which this peer evicts a member that is not durable (a tab that was closed). @default 600,000 */
   readonly evictAfterMs?: number
-  /** Time in milliseconds after which a delete is forgotten, once all owners hold it. At least 60,000; best the same on all peers. @default 86,400,000 (24 hours) */
+  /**
+   * Time in milliseconds after which a delete is forgotten, once all owners hold it. At least 60,000; best the same on all peers.
+   * @default 86,400,000 (24 hours)
+   */
   readonly tombstoneGraceMs?: number
-  /** Most bytes to store. @default unlimited under Node.js, 256 MiB in a browser */
+  /** Maximum number of bytes to store. @default unlimited under Node.js, 256 MiB in a browser */
   readonly storageBytesMax?: number
-  /** Most keys to store. @default 10,000,000 */
+  /** Maximum number of keys to store. @default 10,000,000 */
   readonly keysMax?: number
   /**
-   * Most bytes of kept copies: what was read or written through this peer and is not in its replica, so that it can be shown offline. Part of
-   * `storageBytesMax`; they make room for everything else. 0 keeps nothing. @default 67,108,864 (64 MiB)
+   * Maximum bytes of kept copies: keys read or written through this peer that its replica does not hold, cached for offline reads. They
+   * count towards `storageBytesMax` and are evicted first. 0 keeps nothing.
+   * @default 67,108,864 (64 MiB)
    */
   readonly keptBytesMax?: number
   /** Where diagnostics go. @default nowhere */
@@ -81,39 +93,44 @@ export interface PeerOptions {
 
 /** Options that every request takes. */
 export interface RequestOptions {
-  /** Longest wait in milliseconds, 1..600,000. An `update` or `delete` reads and then writes: each step may take so long. @default the peer's `timeoutMs` */
+  /**
+   * Timeout in milliseconds, 1..600,000. An `update` or `delete` reads and then writes: each step gets the full timeout.
+   * @default the peer's `timeoutMs`
+   */
   readonly timeoutMs?: number
   /** Ends the wait early. */
   readonly signal?: AbortSignal
-  /** False asks for a quorum of owners, which is met or refused; true also counts fallbacks. @default true */
+  /** True counts fallbacks towards the quorum. False counts only owners, and fails without enough of them. @default true */
   readonly sloppy?: boolean
 }
 
 export interface GetOptions extends RequestOptions {
   /**
-   * Replies to wait for, 1..N. 2 and more are met, or refused with `ERR_READ_QUORUM`; 1 is content with what this peer keeps, as the default is when the
-   * owners cannot be reached. @default the peer's `r`
+   * Replies to wait for, 1..N. An explicit 2 or more fails with `ERR_READ_QUORUM` if it is not met. With 1 or the default, the read falls
+   * back to this peer's local copy when the owners are unreachable.
+   * @default the peer's `r`
    */
   readonly r?: number
 }
 
 export interface RangeOptions extends GetOptions {
-  /** The first item wanted, whether it is there or not. @default the first of the list */
+  /** Inclusive lower bound; the item need not exist. @default the first of the list */
   readonly from?: KeyPart
-  /** The first item not wanted any more. @default the end of the list */
+  /** Exclusive upper bound. @default the end of the list */
   readonly to?: KeyPart
-  /** Most items, 1..10,000. @default 100 */
+  /** Maximum number of items, 1..10,000. @default 100 */
   readonly limit?: number
-  /** The last items, the last first. @default false */
+  /** Read backwards from the end of the range. @default false */
   readonly reverse?: boolean
 }
 
 export interface PutOptions extends RequestOptions {
-  /** Durable acknowledgements to wait for, 1..N. Met, or refused with `ERR_WRITE_QUORUM`. @default the peer's `w` */
+  /** Durable acknowledgements to wait for, 1..N. With fewer, the write fails with `ERR_WRITE_QUORUM`. @default the peer's `w` */
   readonly w?: number
   /**
-   * Identifies the write over retries (32 hexadecimal digits, from an error's `details.requestId`): with the same value it counts once, with another one it
-   * is another write. In an id of your own the first 24 digits have to be new. @default a new one
+   * Identifies the write across retries (32 hexadecimal digits, from an error's `details.requestId`). A retry with the same value counts
+   * once; a different value is a separate write. If you make your own id, its first 24 digits must be unique.
+   * @default a new one
    */
   readonly requestId?: string
 }
@@ -125,7 +142,7 @@ export interface DeleteOptions extends PutOptions {
 
 export interface UpdateOptions extends GetOptions, PutOptions {}
 
-/** Makes the new value of a key of its concurrent values; `siblings` says who wrote each and when, deletes included. */
+/** Computes a key's new value from its concurrent values; `siblings` says who wrote each and when, deletes included. */
 export type UpdateChange = (values: readonly Uint8Array[], siblings: readonly SiblingInfo[]) => ValueInput | undefined
 
 /** One of the concurrent values of a key. */
@@ -138,11 +155,11 @@ export interface SiblingInfo {
   readonly writer: string | undefined
   /** Storage incarnation of the writer. */
   readonly writerReplica: string
-  /** When it was written by the coordinator's clock: milliseconds since 1970. For people; it decides nothing. */
+  /** When it was written by the coordinator's clock: milliseconds since 1970. For display only. */
   readonly wallTimeMs: number
   /** The same as a hybrid logical time, in 1/1024 ms: what `'last-write-wins'` compares. */
   readonly hybridTime: number
-  /** The request that wrote it, as its {@link PutResult} has it: so a writer knows its own writes. */
+  /** The request id of the write, as in its {@link PutResult}. Lets a writer recognise its own writes. */
   readonly requestId: string
   /** The write event, `actor:counter`. */
   readonly dot: string
@@ -161,13 +178,14 @@ export interface GetResult {
   /** To be given back to `put` or `delete`. */
   readonly context: Uint8Array
   /**
-   * Who says so. `'owners'`: R of them, or who stands in for them. `'kept'`: they cannot be reached, and this is what this device knows, as an owner or not;
-   * others may have written since. Then no values mean that there were none when it was read last. What the device never read is the error `ERR_NOT_KNOWN_YET`.
+   * Source of the result. `'owners'`: R owners or their fallbacks. `'kept'`: the owners are unreachable and this is the device's local
+   * copy, whether or not it is an owner. That copy may be stale; if it has no values, there were none at the last read. A key that the
+   * device never read fails with `ERR_NOT_KNOWN_YET`.
    */
   readonly from: Source
   /** Peers that answered before the result was given. */
   readonly replied: readonly string[]
-  /** R that was asked for, after shrinking to the peers that exist. */
+  /** The requested R, capped at the number of peers. */
   readonly r: number
   /** N at the moment: less than configured while fewer peers are known. */
   readonly n: number
@@ -186,8 +204,8 @@ export interface RangeResult extends Pick<GetResult, 'from' | 'r' | 'n'> {
   /** In the byte order of their items; without those that were deleted. */
   readonly entries: readonly RangeEntry[]
   /**
-   * Where the next page begins, for `from` (with `reverse`: for `to`); `undefined` when this was the last, with `from: 'kept'` the last that this device knows. A
-   * page may have fewer items than asked for, or none, and a next one all the same: some were deleted, or the owners stopped answering.
+   * Cursor for the next page: pass it as `from` (with `reverse`: as `to`). `undefined` on the last page, which with `from: 'kept'` is the
+   * last that this device knows. A short or empty page can still have a next one, if items were deleted or the owners stopped answering.
    */
   readonly next: Uint8Array | undefined
   /** Peers that answered for everything in it. */
@@ -199,9 +217,12 @@ export interface PutResult {
   readonly context: Uint8Array
   /** Peers that stored the write durably. */
   readonly acknowledged: readonly string[]
-  /** Those of them that hold it only as a hint for an owner. */
+  /** The acknowledging peers that hold the write only as a hint for an owner. */
   readonly hinted: readonly string[]
-  /** True when at least one of them is durable: the write survives the end of all tabs. False until a durable peer can be reached; it is sent there then. */
+  /**
+   * True when a durable peer acknowledged the write, so it survives the closing of all tabs. Otherwise the write is sent to a durable peer
+   * once one is reachable.
+   */
   readonly durable: boolean
   /** Peer that coordinated the write. */
   readonly coordinator: string
@@ -216,8 +237,8 @@ export interface PutResult {
 
 export interface DeleteResult {
   /**
-   * False when there was nothing to delete; then nothing was written. A context of a value that nobody who answered has heard of is proof enough: the delete
-   * is written, and the value does not come back.
+   * False when there was nothing to delete; then nothing was written. True also when the context covers a value that no responding replica
+   * has seen: the tombstone is written, so that the value cannot reappear.
    */
   readonly existed: boolean
   /** True when a durable peer has the delete, as in {@link PutResult}, or when nothing was written. */
@@ -226,7 +247,7 @@ export interface DeleteResult {
 }
 
 export interface RingInfo {
-  /** 64-bit name of the ring, 16 hexadecimal digits: equal on peers with the same view. */
+  /** 64-bit digest of the ring, 16 hexadecimal digits: equal on peers with the same view. */
   readonly digest: string
   readonly partitions: number
   readonly replicas: number
@@ -258,7 +279,7 @@ export interface KeyInfo {
   readonly owned: boolean
   /** True when every sibling is a delete. */
   readonly deleted: boolean
-  /** Name of what is stored, 16 hexadecimal digits: equal on peers whose copies agree. */
+  /** Hash of the stored record, 16 hexadecimal digits: equal on peers whose copies agree. */
   readonly hash: string
 }
 
@@ -270,7 +291,7 @@ export interface HintInfo {
 
 /** Why this peer is not let in. */
 export interface JoinRefusal {
-  /** Who does not take it. */
+  /** The peer that refused. */
   readonly peer: string | undefined
   /** `ERR_NOT_ADMITTED` where the secrets differ or one of the two has none. */
   readonly code: ErrorCode
@@ -283,25 +304,25 @@ export interface PeerStatus {
   readonly replicaId: string
   readonly cluster: string
   /**
-   * `isolated` while no other member can be reached though some are known or `join` was given; `storage-lost` while the storage is gone: nothing is served
-   * then, until it can be opened again.
+   * `isolated` while no other member can be reached though some are known or `join` was given; `storage-lost` while the storage is gone:
+   * nothing is served then, until it can be opened again.
    */
   readonly state: 'joining' | 'up' | 'isolated' | 'leaving' | 'left' | 'storage-lost' | 'stopped'
-  /** Why the others do not let this peer in, as with a secret that was replaced while it was away; `undefined` once one of them does. */
+  /** Why other peers refuse this one, for example because the secret was rotated while it was away. `undefined` once a peer admits it. */
   readonly refusal: JoinRefusal | undefined
   readonly addresses: readonly string[]
   readonly connections: readonly ConnectionInfo[]
   readonly storage: StorageStatus
-  /** Keys stored; about so many until all are counted, which takes a moment after a start, and seconds where there are a million. */
+  /** Keys stored. An estimate until the count after a start finishes, which takes seconds for a million keys. */
   readonly keys: number
   readonly hints: readonly HintInfo[]
   readonly ringDigest: string
   /** What the ring cannot do with its members, in plain sentences: too few members, durable ones or zones. */
   readonly warnings: readonly string[]
   readonly members: number
-  /** How far the last change of the ring has come at this peer. */
+  /** Progress of the last ring change at this peer. */
   readonly moves: MoveProgress
-  /** Records of handoff, moves and repair that this peer starts a second at most: fewer while requests have to wait for its disk. */
+  /** Current rate limit for handoff, moves and repair. It drops while requests wait for this peer's disk. */
   readonly backgroundRecordsPerSecond: number
   readonly networkCut: boolean
 }
@@ -320,28 +341,32 @@ export interface PeerEvents {
   'member:evicted': MemberInfo
   'member:suspect': MemberInfo
   'member:reachable': MemberInfo
-  /** Views were exchanged with another member for the first time since the start: `members()` and `ring()` are what that one knows. */
+  /**
+   * Views were exchanged with another member for the first time since the start: `members()` and `ring()` now include that member's view.
+   */
   'members:known': { readonly members: number }
   'ring:changed': RingInfo
-  /** Copies move because the ring changed: how far that has come. A few times a second at most, and once at the end. */
+  /** Progress of the moves after a ring change. Emitted at most a few times a second, and once at the end. */
   'moves:progress': MoveProgress
   'key:changed': { readonly key: Uint8Array }
   'hint:stored': { readonly target: string; readonly key: Uint8Array }
   'hint:delivered': { readonly target: string; readonly key: Uint8Array }
   'repair:sent': { readonly target: string; readonly key: Uint8Array }
-  /** A comparison in the background found that another owner of a partition lacks so many copies, or has them otherwise: it is given them. */
+  /** Anti-entropy found copies that are missing or different at another owner of a partition. They are sent to that owner. */
   'difference:found': { readonly peer: string; readonly partition: number; readonly copies: number }
   'connection:opened': ConnectionInfo
   'connection:closed': { readonly peer: string }
-  /** This peer went to another one, and the two do not take each other: see `refusal` in {@link PeerStatus}. */
+  /** An outbound handshake was refused, by either side: see `refusal` in {@link PeerStatus}. */
   'join:refused': JoinRefusal
-  /** Another peer came to this one, and the two do not take each other; or there was no room or time for it. */
+  /** An inbound handshake was refused by either side, hit a limit, or timed out. */
   'peer:refused': { readonly peer: string | undefined; readonly code: string; readonly message: string }
   'storage:full': { readonly message: string }
   'storage:corrupt': { readonly message: string }
-  /** The storage was deleted, unmounted or closed from under the peer, or site data was cleared. Nothing is served until `storage:reopened`. */
+  /**
+   * The storage was deleted, unmounted or closed from under the peer, or site data was cleared. Nothing is served until `storage:reopened`.
+   */
   'storage:lost': { readonly code: ErrorCode; readonly message: string }
-  /** It is there again. With a new `replicaId` when it was empty: then the other owners fill it. */
+  /** The storage is open again. If it was empty, it has a new `replicaId` and the other owners refill it. */
   'storage:reopened': { readonly replicaId: string }
   'network:cut': { readonly cut: boolean }
   error: { readonly code: ErrorCode; readonly message: string; readonly outcome: WriteOutcome }
@@ -356,13 +381,13 @@ export interface Codec<Value> {
 export interface CollectionOptions<Value> {
   readonly codec: Codec<Value>
   /**
-   * Makes one value of all siblings, one or more: must not depend on their order. `'last-write-wins'` takes the one with the latest hybrid time, and
-   * loses what was written at the same time: of five clients' adds to one set 6 or 7 in 10 (`npm run experiments -- one-key-set`).
+   * Merges one or more siblings into one value; must not depend on their order. `'last-write-wins'` takes the sibling with the latest
+   * hybrid time and loses concurrent writes: 6 or 7 in 10 when five clients add to one set (`npm run experiments -- one-key-set`).
    */
   readonly merge: ((values: readonly Value[]) => Value) | 'last-write-wins'
 }
 
-/** What is known of an item. */
+/** The result of reading an item. */
 export interface Item<Value> {
   /** All values merged; `undefined` when there is none. */
   readonly value: Value | undefined
@@ -392,17 +417,18 @@ export interface Peer {
   range(list: KeyPart, options?: RangeOptions): Promise<RangeResult>
   put(key: KeyInput, context: ContextInput, value: ValueInput, options?: PutOptions): Promise<PutResult>
   /**
-   * Reads, gives the values to `change`, writes its answer; an answer of `undefined` deletes. Repeated, with the answer among the values, while
-   * another peer's write comes in between: `change` must be able to take its own answer (add to a set, not to a number).
+   * Reads the key, passes its values to `change` and writes the result; `undefined` deletes. If another peer writes concurrently, `change`
+   * runs again with its own result among the values. So it must be idempotent (add to a set, not to a number).
    *
-   * Updates of one key through one peer take turns, in the order of their calls. A `timeoutMs` that is given bounds the wait for the turn, too: past it
-   * the update ends with `ERR_OVERLOADED`, and nothing was done. `change` answers at once; an update of the same key that it begins follows later.
+   * Updates of one key through one peer run one at a time, in call order. An explicit `timeoutMs` also limits the wait in that queue: the
+   * update then fails with `ERR_OVERLOADED` and has no effect. `change` must be synchronous. If it starts an update of the same key, that
+   * update runs afterwards.
    */
   update(key: KeyInput, change: UpdateChange, options?: UpdateOptions): Promise<PutResult>
   delete(key: KeyInput, context: ContextInput, options?: DeleteOptions): Promise<DeleteResult>
   /**
-   * The key's siblings now, after every change that this peer learns of, and whenever `from` changes. While the owners do not answer it begins with what
-   * this peer keeps, and with nothing where nothing is known yet.
+   * The key's siblings now, after every change that this peer learns of, and whenever `from` changes. If the owners do not answer, it
+   * starts with this peer's local copy, or yields nothing until the key is known.
    */
   watch(key: KeyInput, options?: { readonly signal?: AbortSignal }): AsyncIterable<WatchChange>
   collection<Value>(name: string, options: CollectionOptions<Value>): Collection<Value>
@@ -417,19 +443,19 @@ export interface Peer {
   join(addresses: readonly string[]): void
   /** Cuts or restores this peer's network: for demonstrations and tests. */
   cutNetwork(isCut: boolean): void
-  /** What a change of the members would do. Nothing is done. */
+  /** Dry run of a membership change. */
   planChange(change: MembershipChange): ChangePlan
   /**
-   * Leaves the ring for good, then stops. It serves until the other members have everything. While one that is durable has, tabs that were closed are not waited for; where nobody
-   * else can be reached it waits for somebody to come. It waits for durable members that are away, too, and names them to the logger: end the wait with a signal, or `evict` those that are
-   * gone for good. A second call waits for the same.
-   * The signal ends the wait, not the leaving.
+   * Leaves the ring for good, then stops. The peer keeps serving until it has handed off all its data. It does not wait for closed tabs
+   * once a durable member has the data. If no member is reachable, it waits for one. It also waits for absent durable members and logs
+   * their names: `evict` those that are gone for good. A second call joins the same wait. The signal aborts the wait, but the peer keeps
+   * leaving.
    */
   leave(options?: { readonly signal?: AbortSignal }): Promise<void>
   /**
-   * Declares another member gone for good: a durable one whose disk will not come back, which nobody else takes out of the ring. `peer` is its peer id, or a
-   * beginning or an end of it (6 characters or more) that no other member has. Others take over its partitions at once. Should it come back after all, it
-   * becomes a member again. Resolves when this is durable here and the others were told.
+   * Declares another member gone for good. Use it for a durable member whose disk is lost: durable members are never evicted automatically.
+   * `peer` is its peer id, or a unique prefix or suffix of it (6 characters or more). Others take over its partitions at once. Should it
+   * come back after all, it becomes a member again. Resolves when this is durable here and the others were told.
    */
   evict(peer: string, options?: EvictOptions): Promise<EvictResult>
   /** Stops; the data and the place in the ring stay. Calls in flight settle first. Stopping twice is fine. */

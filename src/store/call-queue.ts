@@ -1,24 +1,23 @@
 /**
- * Lets the calls of this peer's own callers go on a few at a time. The others wait here, where a call costs next to nothing; in the cluster each would cost
+ * Admission control for this peer's own callers. Excess calls wait here, where they cost almost nothing. In the cluster each would cost
  * several peers memory and time, and all would be late.
  *
- * How many go on follows from how long they take, as in TCP: a few more while they are quick, fewer as soon as they take clearly longer than the quickest of
- * late. Turns alternate between who has waited longest and who came last: in a flood a single call is quick, and nobody is forgotten. Where too many wait, the
- * one that has waited longest is refused.
+ * The concurrency limit follows latency, as in TCP: it grows while calls are fast, and shrinks when they take clearly longer than the
+ * recent minimum. The queue alternates between its oldest and newest call, so a single call stays fast during a flood and none starves. A
+ * full queue refuses its oldest call.
  */
 import { callsAtOnceMax, callsAtOnceMin, requestBytesInFlightMax } from '../core/limits.ts'
 import type { Clock } from '../ports/clock.ts'
 
-/** What a call needs of the queue. */
 export interface QueuedCall {
   /** Calls of one kind are compared with each other: a read is quicker than a write. */
   readonly kind: 'read' | 'range' | 'write' | 'other'
-  /** What it holds in memory. */
+  /** Memory held by the call. */
   readonly bytes: number
   readonly timeoutMs: number
-  /** Its turn has come, after so long. */
+  /** Starts the call after `waitedMs` in the queue. */
   begin(waitedMs: number): void
-  /** Its turn will not come: its time is over, or others need the room. */
+  /** Refuses the call: it timed out, or the queue is full. */
   refuse(isLate: boolean): void
 }
 
@@ -31,31 +30,31 @@ export interface Place {
 
 /** Bytes that count as much as a call. */
 const callBytes = 16_384
-/** Calls at once until their times are known. */
+/** Concurrency limit until latencies are known. */
 const atFirst = 64
-/** A call that takes so much longer than the quickest of late shows that too many go on. */
+/** Latency above the recent minimum that signals overload. */
 const slowerByMs = 400
-/** Age at which a call makes room for others: it waits for peers that are away, not for work. */
+/** Age at which a call frees its slot: by then it is waiting for absent peers and causes no load. */
 const busyMs = 1000
 /** How long the quickest call is remembered at least. */
 const recentMs = 60_000
-/** Pause between two looks at those whose time may be over. */
+/** Interval between checks for timed-out calls. */
 const lookMs = 50
 
 export class CallQueue {
   readonly #clock: Clock
-  /** From the oldest, at `#first`, to the newest. Those that ended meanwhile are passed over. */
+  /** Oldest first, starting at `#first`. Calls that have ended are skipped. */
   #waiting: Place[] = []
   #first = 0
   #waitingCount = 0
-  /** Calls that go on, the one that began first in front. */
+  /** Running calls, oldest first. */
   readonly #begun = new Set<Place>()
   #work = 0
   #bytes = 0
   #atOnce = atFirst
   #isNewestNext = true
   #reducedMs = Number.NEGATIVE_INFINITY
-  /** What a call took of late. */
+  /** Typical recent latency. */
   #usualMs = 0
   readonly #quickest = { read: new Quickest(), range: new Quickest(), write: new Quickest(), other: new Quickest() }
   #isLooking = false
@@ -64,23 +63,23 @@ export class CallQueue {
     this.#clock = clock
   }
 
-  /** Bytes of the calls that wait or go on. */
+  /** Bytes of queued and running calls. */
   get bytes(): number {
     return this.#bytes
   }
 
-  /** Calls that may go on at the same time. */
+  /** The current concurrency limit. */
   get atOnce(): number {
     return Math.floor(this.#atOnce)
   }
 
-  /** Makes room for a call of so many bytes by refusing who has waited longest; false when that is not enough. */
+  /** Makes room for `bytes` by refusing the oldest queued calls; false if that is not enough. */
   hasRoom(bytes: number): boolean {
     while (this.#bytes + bytes > requestBytesInFlightMax) if (!this.refuseOldest()) return false
     return true
   }
 
-  /** Refuses who has waited longest; false when nobody waits. */
+  /** False if the queue is empty. */
   refuseOldest(): boolean {
     const place = this.#take(false)
     if (place !== undefined) this.#refuse(place, false)
@@ -91,7 +90,7 @@ export class CallQueue {
     return { call, state: 'waiting', sinceMs: this.#clock.monotonicMs() }
   }
 
-  /** Begins a call now or later, or refuses it when its time is over. {@link leave} must follow. */
+  /** Begins a call now or later, or refuses it when it times out. {@link leave} must follow. */
   join(place: Place): void {
     this.#bytes += place.call.bytes
     this.#waiting.push(place)
@@ -99,7 +98,7 @@ export class CallQueue {
     this.#next()
   }
 
-  /** A call has ended, with or without its turn. The time of those that were served tells how many may go on. */
+  /** Removes a call that has ended, whether or not it ran. The latency of served calls adjusts the concurrency limit. */
   leave(place: Place, isServed: boolean): void {
     const { state, call, sinceMs } = place
     if (state === 'over') return
@@ -147,12 +146,12 @@ export class CallQueue {
     if (this.#begun.delete(place)) this.#work -= workOf(place)
   }
 
-  /** True for a call that has waited until what is left of its time will hardly do. */
+  /** True for a call that has too little time left to be likely to finish. */
   #isLate({ sinceMs, call }: Place, nowMs: number): boolean {
     return nowMs > sinceMs && nowMs - sinceMs + Math.min(this.#usualMs, call.timeoutMs / 2) >= call.timeoutMs
   }
 
-  /** Refuses those whose time is over. */
+  /** Refuses calls that have timed out. */
   #look(): void {
     this.#isLooking = false
     const nowMs = this.#clock.monotonicMs()
@@ -166,7 +165,7 @@ export class CallQueue {
     place.call.refuse(isLate)
   }
 
-  /** Takes the newest or the oldest out of those that wait. */
+  /** Dequeues the newest or the oldest call. */
   #take(isNewest: boolean): Place | undefined {
     while (this.#first < this.#waiting.length) {
       const place = isNewest ? this.#waiting.pop() : this.#waiting[this.#first++]
@@ -184,10 +183,10 @@ export class CallQueue {
     this.#usualMs += (tookMs - this.#usualMs) / 16
     const allowedMs = this.#quickest[kind].after(nowMs, tookMs) + slowerByMs
     if (tookMs <= allowedMs) {
-      // Only where all places are taken it is known that so many can go on.
+      // Raise the limit only when it is in full use: otherwise it is untested.
       if (this.#work >= this.#atOnce - 1) this.#atOnce = Math.min(this.#atOnce + 4 / this.#atOnce, callsAtOnceMax)
     } else if (nowMs - this.#reducedMs >= tookMs) {
-      // Those that began before the last reduction say nothing about it.
+      // Calls that began before the last reduction say nothing about the new limit.
       this.#atOnce = Math.max(this.#atOnce * 0.7, callsAtOnceMin)
       this.#reducedMs = nowMs
     }

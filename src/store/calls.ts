@@ -7,7 +7,7 @@ import type { Metrics } from '../ports/metrics.ts'
 import type { CallOutcome } from '../protocol/machine/effect.ts'
 import { CallQueue, type Place, type QueuedCall } from './call-queue.ts'
 
-/** What a call asks for, as far as its end is concerned. */
+/** The details of a call that are needed to settle it. */
 export interface CallSubject {
   readonly kind: QueuedCall['kind']
   /** The write, for a put that has begun. */
@@ -32,7 +32,7 @@ interface Waiting {
 export interface CallsParts {
   readonly clock: Clock
   readonly metrics: Metrics
-  /** Told which call nobody waits for any more. */
+  /** Called when a caller stops waiting. */
   abandon(call: number): void
 }
 
@@ -51,12 +51,12 @@ export class Calls {
     this.#queue = new CallQueue(parts.clock)
   }
 
-  /** Operations of callers under way: each makes one call after the other, or waits between two. */
+  /** Caller operations in progress. Each makes a sequence of calls and may wait between them. */
   get operations(): number {
     return this.#operations
   }
 
-  /** An operation may begin where there are fewer than the most. Otherwise the call that has waited longest for its turn, here or among `others`, is refused in its favour. */
+  /** Makes room for an operation. At the limit, it refuses the oldest queued call, here or in `others`. */
   mustHaveRoom(others?: { refuseOldest(error: StoreError): boolean }): void {
     if (this.#operations < requestsInFlightMax || this.#queue.refuseOldest()) return
     const error = this.#overloaded(tooMany)
@@ -102,10 +102,10 @@ export class Calls {
     if (this.#operations > 0) await new Promise<void>(resolve => this.#idle.push(resolve))
   }
 
-  /** Ends all that still wait with the code and the message of `reason`, and takes no further call. */
+  /** Fails all pending calls with the code and message of `reason`, and accepts no more. */
   close(reason: StoreError): void {
     this.#closed = reason
-    // Whoever still waits for a turn must not get that of one that ends now.
+    // End queued calls first, or they would start in the slots that running calls free.
     const open = [...this.#waiting].toSorted(([, a], [, b]) => Number(hasBegun(a)) - Number(hasBegun(b)))
     for (const [call, waiting] of open) {
       const error = ended(reason, writeOf(waiting))
@@ -138,7 +138,7 @@ export class Calls {
     return waiting
   }
 
-  /** Calls that are refused at the same moment for the same reason share an error: to make one costs more than all else about a refusal. */
+  /** Calls refused together for the same reason share one error: creating it is the main cost of a refusal. */
   #overloaded(reason: string): StoreError {
     this.#parts.metrics.count('request.overloaded')
     const nowMs = this.#parts.clock.monotonicMs()
@@ -151,7 +151,7 @@ export class Calls {
   }
 }
 
-/** How long refusals count as of the same moment. */
+/** How long refusals share one error. */
 const sharedMs = 10
 const tooMany = `This peer has as many requests in flight as it may: ${requestsInFlightMax}, or ${requestBytesInFlightMax} bytes of writes.`
 
@@ -168,7 +168,7 @@ function writeOf(waiting: Waiting): RequestId | undefined {
   return hasBegun(waiting) ? waiting.request?.() : undefined
 }
 
-/** The error of a call whose signal was aborted; a write that was begun is named. */
+/** The error for an aborted call. It includes the request id if a write has started. */
 export function aborted(request: RequestId | undefined, signal: AbortSignal): StoreError {
   const message = request === undefined ? 'The request was aborted.' : `The request was aborted; ${mayAppear}`
   return new StoreError('ERR_ABORTED', message, { ...known(request), cause: signal.reason })
@@ -180,7 +180,7 @@ function ended({ code, message }: StoreError, request: RequestId | undefined): S
 
 const mayAppear = 'it may still become visible. A retry with details.requestId cannot count twice.'
 
-/** What is known of a call that ends now: a write may have happened. */
+/** The outcome of an interrupted call: its write may have been applied. */
 function known(requestId: RequestId | undefined): { readonly outcome: WriteOutcome; readonly details: Readonly<Record<string, unknown>> } {
   return requestId === undefined ? { outcome: 'none', details: {} } : { outcome: 'indeterminate', details: { requestId } }
 }

@@ -1,4 +1,4 @@
-/** Plans a change of the members: who is meant, the ring without and with it, and how much this peer thinks would move. */
+/** Plans a membership change: resolves member names, computes the ring before and after, and estimates how much would move. */
 import { counted } from '../core/counted.ts'
 import { ringChange, type RingChange } from '../core/ring/change-plan.ts'
 import type { PeerId } from '../core/identifiers.ts'
@@ -11,7 +11,7 @@ import type { ChangePlan, MoveSize } from './member-api.ts'
 import { OptionReader } from './option-reader.ts'
 import { kindOf } from './text.ts'
 
-/** Weight of a newcomer unless it is said: that of an edge peer. */
+/** Default weight of a new member: that of an edge peer. */
 const newWeightDefault = 4
 
 export interface PlanParts {
@@ -21,7 +21,7 @@ export interface PlanParts {
   readonly bytes: number
 }
 
-/** Who would come and go, checked. */
+/** The validated joins and departures. */
 interface Change {
   readonly join: readonly RingMember[]
   readonly leave: readonly PeerId[]
@@ -31,7 +31,7 @@ interface Change {
 /**
  * What `change` would do to the ring that this peer sees.
  *
- * @throws `ERR_OPTIONS` for a change that is none, or contradicts itself; `ERR_MEMBER_UNKNOWN`, `ERR_MEMBER_AMBIGUOUS`
+ * @throws `ERR_OPTIONS` for an empty or contradictory change; `ERR_MEMBER_UNKNOWN`, `ERR_MEMBER_AMBIGUOUS`
  */
 export function planChange(parts: PlanParts, change: unknown): ChangePlan {
   const { ringPeer, cluster } = parts
@@ -94,7 +94,7 @@ function newMember(newcomer: unknown, index: number): RingMember {
   return member
 }
 
-/** What moves, by what this peer has itself; where it is no owner, the mean of its own partitions stands for the others. */
+/** Estimates the data that moves. For partitions that this peer does not own, it uses the mean of its own. */
 function sizeOf({ ringPeer, bytes }: PlanParts, { moves }: RingChange): MoveSize | undefined {
   const ring = ringPeer.ring()
   const owned = ring.partitionsOf(ringPeer.self)
@@ -112,7 +112,7 @@ function sizeOf({ ringPeer, bytes }: PlanParts, { moves }: RingChange): MoveSize
   }
 }
 
-/** What the new ring cannot do and the old one could, and what nobody could give. */
+/** Warnings that the new ring adds, and partitions that no peer could hand off. */
 function warningsOf({ before, after, orphans }: RingChange): readonly string[] {
   const worse = after.warnings.filter(warning => !before.warnings.includes(warning))
   if (orphans === 0) return worse

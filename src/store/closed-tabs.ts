@@ -1,6 +1,6 @@
 /**
- * Writes that a tab made offline wait in its database. Where that tab is closed and no other takes its database up, the next tab that is connected
- * sends them to their owners: by a second peer on that database, which owns nothing, and stops when all have arrived.
+ * A tab's offline writes wait in its database. If the tab closes and no other tab reuses the database, the next connected tab hands them
+ * off. It runs a second peer on that database, which owns nothing and stops once the owners have all writes.
  */
 import type { Clock } from '../ports/clock.ts'
 import type { Storage } from '../ports/storage.ts'
@@ -8,20 +8,20 @@ import { prefixes } from '../protocol/machine/storage-layout.ts'
 import type { Peer } from './api.ts'
 import { someRows } from './storage-state.ts'
 
-/** How often it is looked whether there is a connection, and whether all have arrived. */
+/** Polling interval for a connection and for the end of the handoff. */
 const lookEveryMs = 500
-/** Longest time for the writes of one tab; what is left then waits for the next tab that opens. */
-const patienceMs = 60_000
+/** Timeout for handing off one tab's writes. The rest waits for the next tab that opens. */
+const timeoutMs = 60_000
 
 export interface ClosedTabs {
   readonly clock: Clock
-  /** The storages of all tabs. Opening one that a tab has is refused. */
+  /** The storages of all tabs. One that is in use fails to open. */
   storages(): AsyncIterable<Storage>
-  /** Starts a peer on one of them that owns nothing. */
+  /** Starts a peer that owns nothing on `storage`. */
   start(storage: Storage): Promise<Peer>
 }
 
-/** Sends what waits in the storages of closed tabs, once `peer` is connected and until it stops. */
+/** Sends the pending writes in the storages of closed tabs, once `peer` is connected and until it stops. */
 export async function sendForClosedTabs(peer: Peer, tabs: ClosedTabs): Promise<void> {
   const isRunning = (): boolean => peer.status().state !== 'stopped'
   const isConnected = (): boolean => peer.status().connections.length > 0
@@ -31,12 +31,12 @@ export async function sendForClosedTabs(peer: Peer, tabs: ClosedTabs): Promise<v
     try {
       if (await isOwing(storage)) await sendAll(await tabs.start(storage), storage, isRunning, tabs.clock)
     } catch {
-      // A tab has it open, or it cannot be read: whoever opens it next sees to it.
+      // The storage is in use or unreadable. The next tab that opens it sends its writes.
     }
   }
 }
 
-/** True where there are writes for others: with hints, or made before the tab had met anybody. */
+/** True if the storage has writes to hand off: hints, or writes made before the tab met any peer. */
 async function isOwing(storage: Storage): Promise<boolean> {
   await storage.open()
   try {
@@ -47,9 +47,9 @@ async function isOwing(storage: Storage): Promise<boolean> {
   }
 }
 
-/** A peer that owns nothing holds a copy until the owners have it. The disk is asked: a busy peer counts its keys only later. */
+/** A peer that owns nothing holds a copy until the owners have it. Check the disk, because a busy peer counts its keys only later. */
 async function sendAll(peer: Peer, storage: Storage, mayGoOn: () => boolean, clock: Clock): Promise<void> {
-  const untilMs = clock.monotonicMs() + patienceMs
+  const untilMs = clock.monotonicMs() + timeoutMs
   try {
     while (mayGoOn() && clock.monotonicMs() < untilMs && (await someRows(storage, prefixes.row)) > 0) await pause(clock)
   } finally {

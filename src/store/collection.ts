@@ -39,8 +39,8 @@ type Read = Pick<GetResult, 'siblings' | 'context' | 'from'>
 type Decoded<Value> = Pick<Item<Value>, 'value' | 'values'>
 
 /**
- * Applies `change` to what was read first. When another write came in between, the result of `change` is among the siblings that are read
- * then: they are merged, and nothing is changed twice.
+ * Applies `change` only to the first read. After a concurrent write, its result is among the siblings of the next read, so those are only
+ * merged.
  */
 function onceOnly<Value>(
   codec: Codec<Value>,
@@ -83,8 +83,8 @@ function checkOptions<Value>(name: unknown, options: CollectionOptions<Value>): 
 }
 
 /**
- * The values of all siblings, and the one that `merge` makes of them: also of a single one, so that its form does not depend on whether there was a
- * conflict. There is none where a delete was written last and the last write wins.
+ * The decoded siblings and their merged value. `merge` also runs on a single value, so that the result has the same form with or without a
+ * conflict. Under last-write-wins there is no value if the last write was a delete.
  */
 function decoded<Value>(siblings: readonly SiblingInfo[], codec: Codec<Value>, merge: CollectionOptions<Value>['merge']): Decoded<Value> {
   const live = siblings.filter(({ value }) => value !== undefined)

@@ -1,20 +1,21 @@
 /**
- * Which peers count for a quorum that the caller did not name.
+ * Which peers count for a default quorum.
  *
- * A closed tab keeps its place in the ring for minutes, and nobody knows whether it comes back. What it acknowledged is at a durable peer as well, unless none could be
- * reached then. So while one can be reached, tabs that are away do not count: one server serves its visitors, however many have come and gone.
+ * A closed tab keeps its place in the ring for minutes, and nobody knows whether it comes back. The writes it acknowledged are also on a
+ * durable peer, unless none was reachable then. So absent tabs do not count while a durable peer is reachable: one server serves its
+ * visitors, however many have come and gone.
  */
 import type { PeerId } from '../core/identifiers.ts'
 import { partitionOfKey, type Routing } from '../protocol/partition/routing.ts'
 
-/** Those of some peers that count. */
+/** Filters `peers` to those that count for a default quorum. */
 export function countedOf(routing: Routing, peers: readonly PeerId[]): readonly PeerId[] {
   const isThere = (peer: PeerId): boolean => routing.isReachable(peer)
   if (!peers.some(peer => routing.isDurable(peer) && isThere(peer))) return peers
   return peers.filter(peer => routing.isDurable(peer) || isThere(peer))
 }
 
-/** The owners of a key that count, in the ring where they are fewer: a quorum has to answer in both. */
+/** The counted owners of a key, from whichever ring has fewer: the quorum must be met in both rings. */
 export function countedOwners(routing: Routing, key: Uint8Array): readonly PeerId[] {
   const { serving, next } = routing.rings()
   const partition = partitionOfKey(next, key)

@@ -1,4 +1,4 @@
-/** Numbers that a peer keeps about its own work, for `peer.metrics()`. They start at nothing with each start and are lost with the process. */
+/** Metrics for `peer.metrics()`. They are not persisted, and start at zero in each run. */
 import type { Metrics } from '../ports/metrics.ts'
 
 /** Counters and gauges in memory. */

@@ -37,15 +37,16 @@ import { SpaceReclaimer } from './space-reclaimer.ts'
 import { utf8 } from './text.ts'
 import { forgetCluster, loadStorageState, ownTicket, someRows, type RememberedPeer, type StorageState } from './storage-state.ts'
 
-/** Longest wait of a start for the count of keys. */
-const indexPatienceMs = 100
+/** How long startup waits for the key count. */
+const indexWaitMs = 100
 
 /**
- * Creates a peer on `platform` and starts it. With addresses to join by, a peer that is new to the cluster waits until it can answer a first read, for
- * `timeoutMs` at most: without an answer it starts isolated, and joins when it can. One that is refused and has nothing of its own does not start.
+ * Creates a peer on `platform` and starts it. With addresses to join by, a peer that is new to the cluster waits until it can answer a
+ * first read, for `timeoutMs` at most: without an answer it starts isolated, and joins when it can. A refused peer without data of its own
+ * does not start.
  *
- * @throws `ERR_OPTIONS` and its kin for bad options; `ERR_STORE_*`, `ERR_IO`, `ERR_IDB_*` when the storage cannot be opened; `ERR_LISTEN` when an
- * address cannot be listened on; `ERR_NOT_ADMITTED` and its kin when it is new and nobody lets it in
+ * @throws `ERR_OPTIONS` and related codes for bad options; `ERR_STORE_*`, `ERR_IO`, `ERR_IDB_*` when the storage cannot be opened;
+ * `ERR_LISTEN` when an address cannot be listened on; `ERR_NOT_ADMITTED` and related codes when it is new and nobody lets it in
  */
 export async function createPeerOn(platform: Platform, options: unknown): Promise<Peer> {
   const given = checkPeerOptions(platform, options)
@@ -64,7 +65,7 @@ export async function createPeerOn(platform: Platform, options: unknown): Promis
     ended: forgetGoodbye
   })
   await run.indexed
-  // What a device keeps can be read at once.
+  // A returning device can serve its local copies at once.
   const isNewcomer = !run.hasMetOthers && checked.join.length > 0
   if (isNewcomer) await firstReadable(run, lasting.events, platform.clock, checked)
   else if (checked.join.length > 0 && run.ringPeer.ring().members.every(({ peerId }) => peerId === run.ringPeer.self))
@@ -82,7 +83,7 @@ export async function createPeerOn(platform: Platform, options: unknown): Promis
   throw notAdmitted(refusal)
 }
 
-/** Opens the storage and starts a peer on it. `remembered` is what the peer knew whose storage is gone. */
+/** Opens the storage and starts a peer on it. `remembered` is the in-memory state of a peer that lost its storage. */
 async function startRun(
   platform: Platform,
   options: CheckedPeerOptions,
@@ -96,13 +97,13 @@ async function startRun(
   try {
     return await startOn(platform, options, storage, lasting, remembered)
   } catch (error) {
-    // What went wrong first is what the caller must hear of.
+    // Report the original error, not a failure to close.
     await storage.close().catch(() => undefined)
     throw error
   }
 }
 
-/** What outlives the storage of a peer. */
+/** The parts of a peer that survive the loss of its storage. */
 interface LastingParts extends Pick<LocalPeerParts, 'metrics' | 'events' | 'watchers'> {
   /** The cluster's keys, the new one first; none without a secret. */
   readonly issuers: Promise<readonly Identity[]>
@@ -227,7 +228,7 @@ async function startOn(
 function indexRead(platform: Platform): { readonly read: Promise<void>; done(): void } {
   let done: () => void = () => undefined
   const read = new Promise<void>(resolve => {
-    const cancel = platform.clock.schedule(indexPatienceMs, resolve)
+    const cancel = platform.clock.schedule(indexWaitMs, resolve)
     done = () => {
       cancel()
       resolve()
@@ -247,7 +248,7 @@ function createRingPeer(
   const ticket = ownTicket(configuration.cluster, identity.peerId, issuers)
   const { weight, durable, zone, keysMax, evictAfterMs, tombstoneGraceMs } = options
   const own = state.view.get(identity.peerId)
-  // One that was not up when it ended, or is new, has not got its keys: others may have, whom it knows or is told of.
+  // A peer that is new, or was not up when it stopped, lacks its keys. Known members or `join` peers may have them.
   const othersAreThere = state.view
     .all()
     .some(({ peerId, status, weight: share }) => peerId !== identity.peerId && share > 0 && !isGone(status))
@@ -283,7 +284,7 @@ function createRingPeer(
   })
 }
 
-/** Contexts are sealed by the oldest of the secrets, which all peers know; while it is replaced, those under the others are good, too. */
+/** Contexts are sealed with the oldest secret, which all peers know. During a rotation the other secrets are accepted too. */
 function sealOf(cluster: string, issuers: readonly Identity[]): ContextSeal {
   const seals = issuers.map(issuer => contextSeal(cluster, issuer.sign(utf8('dynamesh contexts'))))
   const oldest = seals.at(-1)
@@ -301,8 +302,7 @@ interface ReporterParts extends Pick<HandlerParts, 'ringPeer' | 'network' | 'eve
   readonly reads: Reads
 }
 
-const unheard =
-  'No member has answered that it knows of the leaving: one that waits for this peer goes on only after an eviction (dynamesh evict).'
+const unheard = 'No member confirmed that this peer left: members that wait for it are blocked until it is evicted (dynamesh evict).'
 
 /** Turns the protocol's news into events, metrics and log lines. */
 function reporter({
@@ -315,10 +315,10 @@ function reporter({
   reclaimer,
   reads
 }: ReporterParts): (event: ProtocolEvent) => void {
-  // Clients come and go without end; whose status is forgotten is at worst told twice.
+  // Bounded, because clients keep coming and going. At worst, a forgotten status is reported twice.
   const statuses = new RecentMap<PeerId, string>(membersMax)
   type MemberEvent = `member:${MemberRecord['status'] | 'suspect' | 'reachable'}`
-  // Nobody may be listening, and there may be thousands of members.
+  // Build the event only if it has a listener: there may be thousands of members.
   const emitMember = (name: MemberEvent, peer: PeerId): void => {
     const info = events.hears(name) ? memberOf(ringPeer, peer, network.connections()) : undefined
     if (info !== undefined) events.emit(name, info)

@@ -1,8 +1,7 @@
-/** A peer's leaving, as those see it who asked for it: it happens once, and each of them may stop waiting without stopping it. */
+/** The departure shared by all callers of `leave`. It runs once, and a caller can stop waiting without cancelling it. */
 import { StoreError } from '../core/errors.ts'
 import type { PeerEventEmitter } from './peer-events.ts'
 
-/** A leaving under way. */
 export interface Departure {
   /** Resolves when the peer has left. Rejects with `ERR_ABORTED` when the signal ends the wait, `ERR_CLOSED` when the peer stops before. */
   left(signal: AbortSignal | undefined): Promise<void>
@@ -13,7 +12,7 @@ export interface Departure {
 /** Begins to leave. */
 export function departureOf(events: PeerEventEmitter, begin: (failed: (error: StoreError) => void) => void): Departure {
   const { promise, resolve, reject } = Promise.withResolvers<void>()
-  // Whoever waits is told; nobody has to.
+  // Avoids an unhandled rejection when no caller is waiting.
   promise.catch(() => undefined)
   const over = new AbortController()
   void promise.finally(() => over.abort()).catch(() => undefined)

@@ -1,11 +1,11 @@
 /**
  * Runs a {@link RingPeer}: feeds it messages, time and storage results, and performs the effects that it answers with.
  *
- * One step at a time, to the end: what a step sends to its own peer, and what others ask for meanwhile (a listener that calls the peer),
- * is stepped next, in order. The effects of a write wait until the storage says that it is durable.
+ * Each step runs to completion. Messages to the peer itself and re-entrant calls (from a listener) are queued and run next, in order. The
+ * effects of a write wait until the storage says that it is durable.
  *
- * A step that fails is a mistake of ours. It is reported, what it had decided before is performed, and the peer goes on: one key that
- * cannot be served must not take the others with it.
+ * A step that throws is a bug. It is reported, the effects it had already produced are performed, and the peer continues: one failing key
+ * must not affect the others.
  */
 import { isStoreError, StoreError } from '../core/errors.ts'
 import type { PeerId } from '../core/identifiers.ts'
@@ -29,14 +29,14 @@ export interface DriverParts {
   /** Answers a caller. */
   settle(call: number, outcome: CallOutcome): void
   report(event: ProtocolEvent): void
-  /** Something of ours failed. Must not throw. */
+  /** Reports an internal error. Must not throw. */
   broke(error: StoreError): void
-  /** The storage serves nothing any more until it is opened again. Must not throw. */
+  /** The storage is unusable until it is reopened. Must not throw. */
   storageGone(error: StoreError): void
   readonly inspection: Inspection | undefined
 }
 
-/** What a storage says that was taken away from under its peer: deleted, unmounted, closed by the browser, or taken over by another opener. */
+/** Error codes of a lost storage: deleted, unmounted, closed by the browser, or taken over by another opener. */
 const goneCodes: ReadonlySet<string> = new Set(['ERR_STORE_EVICTED', 'ERR_STORE_LOCKED', 'ERR_IDB_CONNECTION_LOST'])
 
 /** Something for the peer to do. */
@@ -58,7 +58,7 @@ export class Driver {
     this.#parts = parts
   }
 
-  /** Lets the peer take one step and performs what it wants done. Never throws; `undefined` when the step failed, or has to wait for another. */
+  /** Runs one step and performs its effects. Never throws; returns `undefined` if the step failed or was queued behind another. */
   step<Answer>(step: Step<Answer>): Answer | undefined {
     if (this.#stopped) return undefined
     if (this.#stepping) {
@@ -89,14 +89,14 @@ export class Driver {
     })
   }
 
-  /** A frame of another peer. The bytes are only lent: records keep views of a copy. Throws when they are not a message. */
+  /** Handles a frame from another peer. Copies the borrowed bytes, because records keep views of them. Throws if they are malformed. */
   frame(from: PeerId, frame: Uint8Array): void {
     const read = this.#parts.inspection?.readMessage ?? readMessage
     const message = read(frame.slice())
     this.step((now, effects) => this.#parts.peer.receive(now, from, message, effects))
   }
 
-  /** Takes no further step; resolves when the storage is done with what was begun. */
+  /** Stops stepping; resolves when pending storage operations have finished. */
   async stop(): Promise<void> {
     this.#stopped = true
     this.#cancelWake()
@@ -214,7 +214,7 @@ export class Driver {
     }
   }
 
-  /** A call of the storage ended. The peer hears of damaged rows before it takes the result. Never throws. */
+  /** Handles a storage result. Damaged rows are reported to the peer first. Never throws. */
   #answered(damaged: readonly Uint8Array[], step: Step<void>): void {
     this.#storageCalls -= 1
     if (this.#storageCalls === 0 && this.#stopped) for (const resolve of this.#idle.splice(0)) resolve()
@@ -235,7 +235,7 @@ export class Driver {
     }
   }
 
-  /** Keeps one timer, for the earliest deadline. Steps come in batches, which share one look at the deadlines. */
+  /** Keeps one timer, for the earliest deadline. Steps come in batches, which share one check of the deadlines. */
   async #schedule(): Promise<void> {
     this.#isScheduling = true
     await Promise.resolve()
@@ -257,7 +257,7 @@ export class Driver {
   }
 }
 
-/** An error that nobody expected, as callers and listeners see it. */
+/** Wraps an unexpected error for callers and listeners. */
 function internalError(error: unknown): StoreError {
   if (isStoreError(error)) return error
   return new StoreError('ERR_INTERNAL', `Something inside dynamesh failed: ${reasonOf(error)}. Please report this.`, {

@@ -1,6 +1,6 @@
 /**
- * Whether the peers that this one goes to let it in. A wrong secret must not look like an empty network: a peer that is new to the cluster does not start with
- * one, and a member, which can be of use without the others, says so in its status.
+ * Tracks whether the peers that this one dials admit it. A wrong secret must not look like an empty network. A new peer fails to start; an
+ * existing member, which is still useful alone, reports the refusal in its status.
  */
 import type { ErrorCode } from '../core/errors.ts'
 import { StoreError } from '../core/errors.ts'
@@ -10,7 +10,7 @@ import type { JoinRefusal } from './api.ts'
 import type { CheckedPeerOptions } from './options.ts'
 import type { PeerEventEmitter } from './peer-events.ts'
 
-/** Refusals that pass by themselves: no room, or no time. */
+/** Transient refusals: overload and timeout. */
 const passing: ReadonlySet<string> = new Set(['ERR_OVERLOADED', 'ERR_WIRE_IDLE'])
 
 type EntranceOptions = Pick<CheckedPeerOptions, 'cluster' | 'secrets' | 'join' | 'logger'>
@@ -21,7 +21,7 @@ export class Entrance {
   readonly #refusing = new Set<PeerId | undefined>()
   readonly #network: Pick<Network, 'connections'>
   #refusal: JoinRefusal | undefined
-  /** True while a refusal may become the error that the start ends with: then it is told once. */
+  /** True while a refusal may still fail the start. Keeps it from being reported twice. */
   #isStarting = true
 
   constructor(options: EntranceOptions, events: PeerEventEmitter, network: Pick<Network, 'connections'>) {
@@ -35,10 +35,10 @@ export class Entrance {
     return this.#network.connections().length > 0
   }
 
-  /** True when all that were to be joined by have refused. */
+  /** True when all `join` peers have refused. */
   get isShut(): boolean {
     const { join } = this.#options
-    // Several addresses may lead to one peer, which their last part names.
+    // Several addresses may lead to one peer; their last part is its id.
     return (
       this.#refusing.size > 0 && this.#refusing.size >= new Set(join.map(address => /\/p2p\/([^/]+)$/.exec(address)?.[1] ?? address)).size
     )
@@ -49,7 +49,7 @@ export class Entrance {
     return this.isOpen ? undefined : this.#refusal
   }
 
-  /** The peer runs, whoever lets it in. */
+  /** Startup has finished, whether or not this peer was admitted. */
   started(): void {
     this.#isStarting = false
     this.#warn()
@@ -60,7 +60,7 @@ export class Entrance {
     this.#refusal = undefined
   }
 
-  /** A connection that this peer made came to nothing. Answers whether that will be so again. */
+  /** Records a refused outbound connection. Returns true if the refusal is permanent. */
   refused(peer: PeerId | undefined, refusal: Refusal): boolean {
     if (passing.has(refusal.code)) return false
     const message = this.#words(peer, refusal)
@@ -78,7 +78,7 @@ export class Entrance {
   #words(peer: PeerId | undefined, { code, message, by }: Refusal): string {
     const { cluster, secrets } = this.#options
     const name = `The peer ${peer ?? 'at an address to join by'}`
-    if (code !== 'ERR_NOT_ADMITTED') return `${name} and this one do not take each other: ${message}`
+    if (code !== 'ERR_NOT_ADMITTED') return `${name} and this one cannot connect: ${message}`
     if (by === 'self')
       return `${name} does not show that it knows the secret that was given here: it has none, or another one. Give both the same secret, or neither one.`
     return secrets.length === 0
@@ -92,7 +92,7 @@ export function notAdmitted({ code, message, peer }: JoinRefusal): StoreError {
   return new StoreError(code, message, { details: { peer } })
 }
 
-/** Others say what they like; to a caller it is one of two things. */
+/** A remote peer can send any code. Unexpected ones become `ERR_CLUSTER_CONFIG_MISMATCH`. */
 function codeOf({ code }: Refusal): ErrorCode {
   if (code === 'ERR_NOT_ADMITTED' || code === 'ERR_DUPLICATE_IDENTITY' || code === 'ERR_WIRE_UNSUPPORTED') return code
   return 'ERR_CLUSTER_CONFIG_MISMATCH'

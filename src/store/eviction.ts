@@ -1,4 +1,4 @@
-/** Refuses evictions that are clear mistakes: of nobody, of several, of the peer itself, or of one that answers. */
+/** Refuses evictions that are clear mistakes: an unknown or ambiguous name, the peer itself, or a reachable member. */
 import { StoreError } from '../core/errors.ts'
 import type { MemberRecord } from '../core/members/member-record.ts'
 import { memberNamed } from '../core/members/member-name.ts'
@@ -7,7 +7,6 @@ import type { RingPeer } from '../protocol/ring-peer.ts'
 import { OptionReader } from './option-reader.ts'
 import { kindOf } from './text.ts'
 
-/** An eviction that may be done. */
 export interface CheckedEviction {
   readonly member: MemberRecord
   readonly signal: AbortSignal | undefined

@@ -1,6 +1,6 @@
 /**
- * When a peer that joins can answer its first read. It need not own anything for that: it asks the owners, as a client does. So it waits until it knows the
- * members and reaches enough owners, and not for the copies that it is to own itself.
+ * Decides when a joining peer can answer its first read. It need not own anything for that: it asks the owners, as a client does. So it
+ * waits until it knows the members and reaches enough owners. It does not wait for its own copies.
  */
 import type { Clock } from '../ports/clock.ts'
 import { waits } from '../protocol/partition/routing.ts'
@@ -10,10 +10,10 @@ import type { Entrance } from './entrance.ts'
 import type { CheckedPeerOptions } from './options.ts'
 import type { PeerEventEmitter } from './peer-events.ts'
 
-/** What may change the answer. */
+/** Events that may change whether a read can be answered. */
 const news = ['members:known', 'member:up', 'member:reachable', 'connection:opened', 'join:refused'] as const
 
-/** True when a read with this R finds its owners, whatever the key. Closed tabs are not waited for beside a durable peer. */
+/** True when a read with this R finds its owners, whatever the key. Closed tabs are not waited for while a durable peer is reachable. */
 export function canRead(ringPeer: RingPeer, r: number): boolean {
   if (ringPeer.status !== 'joining') return true
   if (!ringPeer.knowsMembers) return false
@@ -43,7 +43,7 @@ export async function firstReadable(
 }
 
 /**
- * Resolves when a peer that takes itself for the whole cluster knows better, or nobody is there to tell it: a cluster may have begun without it while it was
+ * For a peer that believes it is the only member: resolves when it learns of others, or finds none. A cluster may have formed while it was
  * stopped.
  */
 export async function firstMet(

@@ -1,8 +1,9 @@
 /**
- * The hello of a cluster with a secret is encrypted. A stranger who listens where a member was reads nothing, and one who calls cannot make a peer check
- * signatures, which takes milliseconds each. While one secret replaces another, a hello is sealed for both.
+ * The hello of a cluster with a secret is encrypted. An attacker who listens on a member's old address learns nothing, and one who dials
+ * cannot make a peer check signatures, which takes milliseconds each. While one secret replaces another, a hello is sealed for both.
  *
- * A sealed hello is their number (1 byte), then for each key: nonce (24) | XChaCha20-Poly1305 of the hello, bound to the id of who says it. 0 stands for a plain hello.
+ * A sealed hello is the number of keys (1 byte), then for each key: nonce (24) | XChaCha20-Poly1305 of the hello, bound to the sender's
+ * peer id. 0 stands for a plain hello.
  */
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
 import { concatBytes } from '../core/bytes.ts'
@@ -18,10 +19,10 @@ const nonceBytes = 24
 const purpose = encodeUtf8('dynamesh hellos')
 
 export interface HelloSeal {
-  /** Encrypts what `self` says. */
+  /** Encrypts the hello of `self`. */
   close(self: PeerId, hello: Uint8Array): Uint8Array
   /**
-   * What `peer` said.
+   * Decrypts the hello of `peer`.
    *
    * @throws `ERR_NOT_ADMITTED` when it was sealed with no key of this cluster
    */

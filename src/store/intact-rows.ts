@@ -1,8 +1,8 @@
-/** Reads and scans that go on past damaged rows: one flipped bit must not hide everything behind it. */
+/** Reads and scans that skip damaged rows: one flipped bit must not hide all later rows. */
 import { isStoreError } from '../core/errors.ts'
 import type { ScanRange, Storage, StorageRow } from '../ports/storage.ts'
 
-/** The undamaged rows of a range, in order. `damaged` hears of each row that is left out, and that no limit counts. */
+/** The undamaged rows of a range, in order. Skipped rows are reported to `damaged` and do not count towards the limit. */
 export async function* intactRows(
   storage: Storage,
   range: ScanRange,
@@ -29,7 +29,7 @@ export async function* intactRows(
   }
 }
 
-/** Values of `keys` in their order. A damaged row counts as absent, and `damaged` hears of it: the others must not suffer for it. */
+/** Values of `keys`, in order. A damaged row is reported to `damaged` and treated as absent, so it does not fail the whole read. */
 export async function intactValues(
   storage: Storage,
   keys: readonly Uint8Array[],
@@ -48,7 +48,7 @@ export async function intactValues(
   }
 }
 
-/** The value of a row, or `'damaged'`, which `damaged` hears of, too. */
+/** The value of a row, or `'damaged'` after reporting it to `damaged`. */
 export async function readOrDamaged(
   storage: Storage,
   key: Uint8Array,

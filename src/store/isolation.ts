@@ -1,17 +1,17 @@
-/** Knows for how long this peer has been without a connection: one that is cut off need not wait for others in each of its requests. */
+/** Tracks how long this peer has had no connection, so that an isolated peer does not wait for a timeout in every request. */
 import type { Clock } from '../ports/clock.ts'
 import type { Network } from '../ports/network.ts'
 import { waits } from '../protocol/partition/routing.ts'
 import type { PeerEventEmitter } from './peer-events.ts'
 
-/** Time that others have to be there after a start, before what is kept is shown without them: a device's user waits for it, a server has time. */
+/** How long to wait for a first connection before serving kept copies. Shorter on a device, where a user is waiting. */
 const firstPatienceMs = { device: 250, server: waits.patienceMs } as const
 
 export class Isolation {
   readonly #clock: Clock
   readonly #firstMs: number
   readonly #waiting = new Set<() => void>()
-  /** When it is taken for lasting; `Infinity` while there is a connection. */
+  /** When the isolation starts to count as lasting; `Infinity` while connected. */
   #lastsFromMs: number
 
   /** Listens until `signal` aborts. */
@@ -30,7 +30,7 @@ export class Isolation {
     events.addEventListener('connection:closed', closed, { signal })
   }
 
-  /** From now on others are dialled. */
+  /** Call when dialling starts. */
   begin(): void {
     if (this.isThere) this.#lastsFromMs = this.#clock.monotonicMs() + this.#firstMs
   }
@@ -40,12 +40,12 @@ export class Isolation {
     return this.#lastsFromMs !== Number.POSITIVE_INFINITY
   }
 
-  /** True when nobody came back within the time that a request would wait for it. */
+  /** True when no peer has reconnected within the time that a request would wait for it. */
   get isLasting(): boolean {
     return this.#clock.monotonicMs() >= this.#lastsFromMs
   }
 
-  /** Resolves when there is a connection, or its lack is lasting. */
+  /** Resolves when a connection opens or the isolation becomes lasting. */
   async decided(): Promise<void> {
     const restMs = this.#lastsFromMs - this.#clock.monotonicMs()
     if (!this.isThere || restMs <= 0) return

@@ -1,13 +1,13 @@
-/** JSON as a codec that refuses what JSON would lose without a word. */
+/** A JSON codec that rejects values that JSON would silently change. */
 import { StoreError } from '../core/errors.ts'
 import { jsonDepthMax } from '../core/limits.ts'
 import type { Codec } from './api.ts'
 import { kindOf, reasonOf, textOf, utf8 } from './text.ts'
 
 /**
- * Values as UTF-8 JSON. Anything that would not come back the same is refused: cycles, BigInt, NaN, Infinity, -0, undefined and holes inside
- * arrays, functions, symbols, Date, Map and other class instances. A property whose value is undefined is left out. An own `__proto__` key
- * stays an own key.
+ * Values as UTF-8 JSON. Anything that would not come back the same is refused: cycles, BigInt, NaN, Infinity, -0, undefined and holes
+ * inside arrays, functions, symbols, Date, Map and other class instances. A property whose value is undefined is left out. An own
+ * `__proto__` key stays an own key.
  *
  * `encode` throws `ERR_VALUE_NOT_SERIALIZABLE` with the path, or `ERR_VALUE_TOO_DEEP` beyond 64 levels; `decode` throws
  * `ERR_VALUE_MALFORMED`.

@@ -1,10 +1,9 @@
 /**
- * What callers have read or written through this peer and its replica does not hold: kept on its disk, so that it can be shown while the
- * owners cannot be reached.
+ * An on-disk cache of keys that were read or written through this peer and are not in its replica. It serves reads while the owners are
+ * unreachable.
  *
- * A kept copy is no replica. It answers this peer's own callers only, is compared with nobody and given to nobody, so it cannot bring back what
- * others have deleted. That a key was not there is kept, too. The copies used longest ago go first, when there are too many bytes of them and whenever
- * the storage is full.
+ * A kept copy is not a replica. It serves only local callers and takes no part in anti-entropy or handoff, so it cannot resurrect deleted
+ * values. The absence of a key is cached too. The least recently used copies are evicted at the byte limit and when the storage is full.
  */
 import { concatBytes, equalBytes, toMapKey } from '../core/bytes.ts'
 import { encodeUtf8, Reader, Writer } from '../core/codec.ts'
@@ -19,18 +18,18 @@ import { keptKey, keyOfRow, prefixes } from '../protocol/machine/storage-layout.
 import { intactRows } from './intact-rows.ts'
 import type { CheckedRange } from './options.ts'
 
-/** A copy that is used again is written again when its row is older than this: the order on the disk need not be exact. */
+/** A use rewrites the row only if it is older than this: the LRU order on disk need not be exact. */
 const usedEveryMs = 24 * 3_600_000
 
 interface Entry {
   readonly key: Uint8Array
   readonly bytes: number
   readonly usedMs: number
-  /** Name of the record, to tell whether it is another one. */
+  /** Hash of the record, to detect changes. */
   readonly hash: string
 }
 
-/** A row on its way to the disk; without a value, its deletion. */
+/** A pending row write; a deletion if it has no value. */
 interface Unwritten {
   readonly key: Uint8Array
   readonly value: Uint8Array | undefined
@@ -40,9 +39,9 @@ export class KeptCopies {
   readonly #storage: Storage
   readonly #clock: Clock
   readonly #bytesMax: number
-  /** The copy used longest ago first. */
+  /** Least recently used first. */
   #entries = new Map<string, Entry>()
-  /** Keys of the items of each list, but for those that were not there, and of the marks of each. */
+  /** For each list, the keys of its items (except those cached as absent) and of its marks. */
   readonly #lists = new Map<string, Map<string, Uint8Array>>()
   #bytes = 0
   readonly #unwritten = new Map<string, Unwritten>()
@@ -59,13 +58,13 @@ export class KeptCopies {
     this.#bytesMax = bytesMax
   }
 
-  /** Finds out what the last run has kept. Copies can be read and kept meanwhile. */
+  /** Indexes the copies kept by the last run. Copies can be read and kept meanwhile. */
   load(): Promise<void> {
     this.#loading ??= this.#load().catch(() => undefined)
     return this.#loading
   }
 
-  /** The copy of a key; `undefined` when nothing is known of it, an empty record when it was not there. A storage that fails has none. */
+  /** The copy of a key: an empty record if the key was absent, `undefined` if it is unknown or the storage fails. */
   async find(key: Uint8Array): Promise<WholeRecord | undefined> {
     const unwritten = this.#unwritten.get(toMapKey(key))
     try {
@@ -81,7 +80,7 @@ export class KeptCopies {
     return this.#lists.get(toMapKey(list))?.values() ?? []
   }
 
-  /** Keeps `record` in the place of what was kept of the key. */
+  /** Replaces the key's kept copy with `record`. */
   keep(key: Uint8Array, record: WholeRecord): void {
     const mapKey = toMapKey(key)
     const known = this.#entries.get(mapKey)
@@ -108,7 +107,7 @@ export class KeptCopies {
     return this.#entries.size > 0 && this.#entries.has(toMapKey(key))
   }
 
-  /** Adds what `record` tells to what is kept of the key. */
+  /** Merges `record` into the key's kept copy. */
   async add(key: Uint8Array, record: WholeRecord): Promise<void> {
     const mapKey = toMapKey(key)
     let entry: Entry | undefined
@@ -116,23 +115,23 @@ export class KeptCopies {
     do {
       entry = this.#entries.get(mapKey)
       before = this.mayHave(key) ? await this.find(key) : undefined
-      // What was kept meanwhile is to be added to.
+      // Retry if the copy changed during the read.
     } while (this.#entries.get(mapKey) !== entry)
     this.keep(key, before === undefined ? record : mergeRecords(before, record))
   }
 
-  /** The replica gave up its copy: it becomes a kept one, where that takes the place of no other. A delete is news only of a key that is kept. */
+  /** Keeps a copy that the replica dropped, unless the cache is full. A tombstone only updates a key that is already kept. */
   dropped(key: Uint8Array, record: WholeRecord): void {
     const isNews = !isDeleted(record) && this.hasRoom(keptRowBytesMin)
     if (isNews || this.has(key)) void this.add(key, record)
   }
 
-  /** True when so many bytes take the place of no other copy. */
+  /** True if `bytes` fit without evicting a copy. */
   hasRoom(bytes: number): boolean {
     return this.#bytes + bytes <= this.#bytesMax
   }
 
-  /** The replica holds the key from now on, or nothing is to be said of it. */
+  /** Removes a copy, because the replica now holds the key or its state is unknown. */
   forget(key: Uint8Array): void {
     if (!this.mayHave(key)) return
     const mapKey = toMapKey(key)
@@ -140,7 +139,7 @@ export class KeptCopies {
     this.#write(mapKey, { key, value: undefined })
   }
 
-  /** The storage as all others write to it: where it is full, kept copies make room. */
+  /** Wraps the storage for all other writers: when it is full, kept copies are evicted to make room. */
   makingRoom(): Storage {
     const storage = this.#storage
     return {
@@ -154,7 +153,7 @@ export class KeptCopies {
     }
   }
 
-  /** Resolves when all is on the disk. */
+  /** Resolves when all pending writes are on disk. */
   async stop(): Promise<void> {
     await this.#loading
     await this.#writing
@@ -190,7 +189,7 @@ export class KeptCopies {
     const newer = this.#entries
     this.#entries = new Map()
     this.#bytes = 0
-    // What was kept or forgotten since is known better.
+    // Changes made since the scan began take precedence.
     const older = found.filter(([mapKey]) => !newer.has(mapKey) && !this.#unwritten.has(mapKey))
     for (const [mapKey, entry] of older.sort(([, a], [, b]) => a.usedMs - b.usedMs)) this.#add(mapKey, entry)
     for (const [mapKey, entry] of newer) this.#add(mapKey, entry)
@@ -221,7 +220,7 @@ export class KeptCopies {
     if (items?.size === 0) this.#lists.delete(list)
   }
 
-  /** A list that has lost an item may look empty and not be: its marks go. */
+  /** A list that has lost an item may wrongly look empty, so remove its marks. */
   #lost(entry: Pick<Entry, 'key' | 'hash'> | undefined): void {
     const list = entry && listOfItem(entry)
     if (list === undefined) return
@@ -229,7 +228,7 @@ export class KeptCopies {
     for (const mark of this.items(marksOf(list))) this.forget(mark)
   }
 
-  /** Gives up at least `bytes` bytes, as far as there are any. */
+  /** Evicts at least `bytes` bytes, or everything if there is less. */
   #evict(bytes: number): void {
     let left = bytes
     for (const [mapKey, entry] of this.#entries) {
@@ -248,9 +247,9 @@ export class KeptCopies {
     })
   }
 
-  /** Writes all that waits, one batch after the other: what changes several times meanwhile is written once. */
+  /** Flushes pending rows one batch at a time, coalescing repeated changes of a key. */
   async #writeAll(): Promise<void> {
-    // All that one step of the peer leaves goes into one batch.
+    // Collect all changes of one step into one batch.
     await Promise.resolve()
     while (this.#unwritten.size > 0) {
       const batch = this.#nextBatch()
@@ -258,7 +257,7 @@ export class KeptCopies {
       try {
         await this.#storage.write(batch.map(([, unwritten]) => operationOf(unwritten)))
       } catch (error) {
-        // Then there is no such copy. Where the storage is full, older ones make room for the next.
+        // Forget the copies that were not written. If the storage is full, evict older ones to make room for the next write.
         for (const [mapKey] of batch.filter(isCurrent)) {
           this.#lost(this.#entries.get(mapKey))
           this.#remove(mapKey)
@@ -281,7 +280,7 @@ export class KeptCopies {
   }
 }
 
-/** Key of the empty copy which says that a range of a list was read to its end. */
+/** Key of a mark: an empty copy that records that a range of a list was read to its end. */
 export function markOf({ list, from, to }: Pick<CheckedRange, 'list'> & Partial<CheckedRange>): Uint8Array {
   return itemKey(marksOf(list), concatBytes(...[from, to].map(bound => listPrefix(bound ?? new Uint8Array(0)))))
 }
@@ -293,7 +292,7 @@ function marksOf(list: Uint8Array): Uint8Array {
 
 const MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
 
-/** The list of an item that is there, or was deleted lately. */
+/** The list of an item that exists or was recently deleted. */
 function listOfItem({ key, hash }: Pick<Entry, 'key' | 'hash'>): Uint8Array | undefined {
   const list = partsOf(key)?.[0]
   return list !== undefined && hash !== recordHash(emptyRecord) ? list : undefined
@@ -318,7 +317,7 @@ function rowBytes({ key, value }: Unwritten): number {
   return key.length + (value?.length ?? 0)
 }
 
-/** What a copy counts for the bound: small ones more than their bytes, because each is known in memory, too. */
+/** The size charged against the limit. Small copies are charged extra for their in-memory entry. */
 function accounted(key: Uint8Array, value: Uint8Array): number {
   return Math.max(rowBytes({ key, value }), keptRowBytesMin)
 }
@@ -327,7 +326,7 @@ function isFull(error: unknown): boolean {
   return isStoreError(error) && error.code === 'ERR_QUOTA'
 }
 
-/** `undefined` for a record that is past the limits of what can be stored. */
+/** `undefined` if the record exceeds the storage limits. */
 function encodeKept(usedMs: number, record: WholeRecord): Uint8Array | undefined {
   const out = new Writer()
   try {
@@ -340,7 +339,7 @@ function encodeKept(usedMs: number, record: WholeRecord): Uint8Array | undefined
   }
 }
 
-/** `undefined` for bytes that are no kept copy: it counts as lost. */
+/** `undefined` for malformed bytes: the copy counts as lost. */
 function decodeKept(value: Uint8Array): { readonly usedMs: number; readonly record: WholeRecord } | undefined {
   try {
     const reader = new Reader(value)

@@ -1,6 +1,6 @@
 /**
- * What callers give as keys, values and contexts, turned into bytes of our own before anything else happens: a view that the caller
- * changes later must not change what is stored.
+ * Validates and copies the keys, values and contexts that callers pass. A caller that later changes its buffer must not change what is
+ * stored.
  */
 import { StoreError } from '../core/errors.ts'
 import { contextTokenBytesMax, keyBytesMax, valueBytesMax } from '../core/limits.ts'
@@ -8,7 +8,7 @@ import { itemKey } from '../core/ring/two-part-key.ts'
 import { kindOf, utf8, utf8Bytes } from './text.ts'
 
 /**
- * Bytes of a key; of one with two parts, `[list, item]`, both together.
+ * Bytes of a plain key, or of a two-part key `[list, item]`.
  *
  * @throws `ERR_KEY_TYPE`, `ERR_KEY_EMPTY`, `ERR_KEY_NOT_UTF8` (a lone surrogate), `ERR_KEY_TOO_LARGE`
  */
@@ -19,7 +19,7 @@ export function keyBytes(key: unknown): Uint8Array {
   return partBytes(itemKey(partBytes(parts[0]), partBytes(parts[1])))
 }
 
-/** The parts of an array; `undefined` for anything else, and for what throws when it is looked at. */
+/** The elements of an array; `undefined` for any other value, or if reading it throws. */
 function partsGiven(key: unknown): readonly unknown[] | undefined {
   try {
     return Array.isArray(key) ? key.slice(0, 3) : undefined
@@ -28,7 +28,7 @@ function partsGiven(key: unknown): readonly unknown[] | undefined {
   }
 }
 
-/** Bytes of a key that is whole, or of one of the parts. */
+/** Bytes of a plain key, or of one part of a two-part key. */
 export function partBytes(key: unknown): Uint8Array {
   if (typeof key === 'string' && !key.isWellFormed()) {
     throw new StoreError(
@@ -71,7 +71,7 @@ export function valueBytes(value: unknown): Uint8Array {
 }
 
 /**
- * A context as it was given, in bytes of our own.
+ * A private copy of the caller's context.
  *
  * @throws `ERR_CONTEXT_MALFORMED` when it is neither text nor bytes
  */
@@ -100,7 +100,7 @@ function valueHint(value: unknown): string {
     : ''
 }
 
-/** Bytes of a text or Uint8Array, `undefined` for anything else. Calls nothing that belongs to the input. */
+/** Byte length of a string or Uint8Array, otherwise `undefined`. Never runs code of the input. */
 function byteLength(input: unknown): number | undefined {
   if (typeof input === 'string') return utf8Bytes(input)
   if (typedArrayName.call(input) !== 'Uint8Array' || isDetached(input as Uint8Array)) return undefined
@@ -112,8 +112,8 @@ function copied(input: string | Uint8Array): Uint8Array {
 }
 
 /**
- * The platform's own getters, which tell a real Uint8Array, a Buffer or one of another realm included, from anything that only looks like one. They
- * never run code of the input.
+ * The platform's own getters, which tell a real Uint8Array, a Buffer or one of another realm included, from anything that only looks like
+ * one. They never run code of the input.
  */
 const typedArray = Object.getPrototypeOf(Uint8Array.prototype) as object
 const typedArrayName: (this: unknown) => unknown = getterOf(Symbol.toStringTag)
@@ -123,7 +123,7 @@ function getterOf(name: PropertyKey): (this: unknown) => unknown {
   return Object.getOwnPropertyDescriptor(typedArray, name)?.get as (this: unknown) => unknown
 }
 
-/** A view whose memory was transferred away, or shrunk away under it, has no bytes that could be taken. */
+/** True for a view whose buffer was transferred, or shrunk below the view. */
 function isDetached(view: Uint8Array): boolean {
   if (lengthOf.call(view) !== 0) return false
   try {

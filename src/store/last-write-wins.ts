@@ -1,18 +1,17 @@
 /**
- * Last-write-wins: of several concurrent values, the one that was written last by the hybrid clocks of the coordinators; by the name of the
- * write event where two clocks say the same (the paper, section 6, "timestamp based reconciliation").
+ * Last-write-wins picks the sibling with the latest hybrid time, and breaks ties by dot (the paper, section 6, "timestamp based
+ * reconciliation").
  *
- * All peers choose alike, and that is all it promises. **It loses acknowledged writes**: whatever was written at the same time as the chosen
- * value is gone with the next write, and a clock that runs ahead wins over everything (of five
- * clients' adds to one set it loses 6 or 7 in 10: `npm run experiments -- one-key-set`). So a
- * caller asks for it by name, for values of which only the newest is of any use.
+ * It only guarantees that all peers pick the same one. **It loses acknowledged writes**: the next write discards the concurrent values, and
+ * a clock that runs ahead always wins. When five clients add to one set, it loses 6 or 7 adds in 10 (`npm run experiments -- one-key-set`).
+ * So it is opt-in, for data where only the newest value matters.
  */
 import type { SiblingInfo } from './api.ts'
 
-/** What the choice looks at. */
+/** The fields that decide the winner. */
 export type DatedSibling = Pick<SiblingInfo, 'hybridTime' | 'dot'>
 
-/** The sibling that wins; `undefined` of none. A delete wins like a value. */
+/** The sibling that wins; `undefined` if there is none. A delete wins like a value. */
 export function lastWritten<Each extends DatedSibling>(siblings: readonly Each[]): Each | undefined {
   let last: Each | undefined
   for (const sibling of siblings) if (last === undefined || isLater(sibling, last)) last = sibling

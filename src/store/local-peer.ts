@@ -1,6 +1,4 @@
-/**
- * The peer that callers hold: one object over requests, membership, events and the life of the parts under it.
- */
+/** The public peer object: a facade over requests, membership, events and the lifecycle of its parts. */
 import { StoreError } from '../core/errors.ts'
 import { toMapKey } from '../core/bytes.ts'
 import { isGone } from '../core/members/member-record.ts'
@@ -51,9 +49,9 @@ import type { RememberedPeer } from './storage-state.ts'
 import { kindOf, reasonOf, textOf } from './text.ts'
 import { watchKey } from './watch.ts'
 
-/** How long requests in flight may take to come to their end, when the peer stops or its storage is gone. */
-const endPatienceMs = 2000
-/** Pause before a storage that is gone is tried again; doubled each time, up to the second. */
+/** Grace period for requests in flight when the peer stops or loses its storage. */
+const drainTimeoutMs = 2000
+/** Bounds of the exponential backoff for reopening a lost storage. */
 const [reopenMsMin, reopenMsMax] = [250, 10_000]
 
 export interface LocalPeerParts extends Omit<RequestParts, 'mustRun'> {
@@ -61,18 +59,18 @@ export interface LocalPeerParts extends Omit<RequestParts, 'mustRun'> {
   readonly network: JoiningNetwork
   readonly events: PeerEventEmitter
   readonly entrance: Entrance
-  /** Called for every change of a key by those who watch it. */
+  /** Callbacks of each key's watchers, called on every change. */
   readonly watchers: Map<string, Set<() => void>>
-  /** Ends what listens or waits beside the driver. */
+  /** Releases listeners and timers outside the driver. */
   readonly release: () => void
   readonly seed: Uint8Array
-  /** Resolves when the storage serves nothing any more until it is opened again. */
+  /** Resolves when the storage becomes unusable and must be reopened. */
   readonly storageGone: Promise<StoreError>
 }
 
-/** Where a peer comes from. */
+/** Lifecycle hooks supplied by the peer's creator. */
 export interface LocalPeerOrigin {
-  /** Opens the storage again and starts the peer on it, with what it remembers should the storage know of no peer. */
+  /** Reopens the storage and restarts the peer on it. Uses `remembered` if the storage is empty. */
   restart(remembered: RememberedPeer): Promise<LocalPeerParts>
   /** The peer was stopped. */
   ended(): void
@@ -83,7 +81,7 @@ export class LocalPeer implements Peer {
   #parts: LocalPeerParts
   #requests: Requests
   #phase: 'running' | 'storage-lost' | 'stopped' = 'running'
-  /** Starting again after the storage was gone; true when the parts run. */
+  /** The restart after a storage loss; resolves to true if the peer is running. */
   #returning: Promise<boolean> = Promise.resolve(true)
   #endPause: () => void = () => undefined
   #stopping: Promise<void> | undefined
@@ -280,8 +278,8 @@ export class LocalPeer implements Peer {
   }
 
   /**
-   * The storage was taken away: nothing is served, until it can be opened again. Where it is empty then, the peer is a new replica: the same member, which the
-   * other owners fill again.
+   * Recovers from a lost storage. Nothing is served until it reopens. If it is empty then, the peer is the same member with a new replica,
+   * which the other owners refill.
    */
   async #return(error: StoreError): Promise<boolean> {
     this.#phase = 'storage-lost'
@@ -293,7 +291,7 @@ export class LocalPeer implements Peer {
     try {
       await this.#end(error)
     } catch (failure) {
-      // What is gone need not be closed.
+      // Failing to close a lost storage is harmless.
       options.logger.warn('the storage could not be closed', { reason: reasonOf(failure) })
     }
     for (let waitMs = reopenMsMin; this.#phase === 'storage-lost'; waitMs = Math.min(waitMs * 2, reopenMsMax)) {
@@ -327,11 +325,11 @@ export class LocalPeer implements Peer {
     this.#origin.ended()
   }
 
-  /** Ends what runs on the storage. Calls in flight come to their end first; those that take too long fail with `reason`. */
+  /** Ends the current run. Calls in flight get a grace period, then fail with `reason`. */
   async #end(reason: StoreError): Promise<void> {
     const { calls, clock, driver, kept, network, release, ringPeer, storage } = this.#parts
     await new Promise<void>(resolve => {
-      const cancel = clock.schedule(endPatienceMs, resolve)
+      const cancel = clock.schedule(drainTimeoutMs, resolve)
       void calls.idle().then(() => {
         cancel()
         resolve()
@@ -352,7 +350,7 @@ export class LocalPeer implements Peer {
     try {
       await storage.write([leaveMintingId(ringPeer, clock.wallMs())])
     } catch {
-      // Then the next run numbers its writes under a new id; that is all.
+      // Harmless: the next run mints its dots under a new id.
     }
   }
 

@@ -1,6 +1,4 @@
-/**
- * What a user of dynamesh sees of the members and of changes among them: the part of the public interface beside `api.ts`.
- */
+/** The public types for members and membership changes. The rest of the API is in `api.ts`. */
 import type { RingChange } from '../core/ring/change-plan.ts'
 import type { ConnectionInfo } from '../ports/network.ts'
 
@@ -10,7 +8,7 @@ export interface MemberInfo {
   readonly peerId: string
   readonly self: boolean
   readonly status: MemberStatus
-  /** What this peer thinks of it right now. */
+  /** This peer's current view of the member. */
   readonly reachability: 'self' | 'reachable' | 'suspect' | 'unknown'
   readonly weight: number
   readonly durable: boolean
@@ -24,13 +22,13 @@ export interface MemberInfo {
 }
 
 export interface EvictOptions {
-  /** Evict a member that answers, too: it comes back at once if it is really there. @default false */
+  /** Evict the member even if it is reachable. A live member rejoins at once. @default false */
   readonly force?: boolean
   readonly signal?: AbortSignal
 }
 
 export interface EvictResult {
-  /** The whole id of the member that was meant. */
+  /** The member's full peer id. */
   readonly peerId: string
   /** False when it had left or was evicted before; then nothing was done. */
   readonly changed: boolean
@@ -38,7 +36,7 @@ export interface EvictResult {
 
 /** A peer that does not exist yet. */
 export interface NewMember {
-  /** Its peer id, when it is known; which partitions it would get depends on it, how many hardly does. @default a made-up one */
+  /** Its peer id, if known. The id decides which partitions it gets, but hardly how many. @default a made-up one */
   readonly peerId?: string
   /** @default 4 */
   readonly weight?: number
@@ -47,7 +45,7 @@ export interface NewMember {
   readonly zone?: string
 }
 
-/** Changes of who is in the cluster, all at once. Members are named as in {@link Peer.evict}. */
+/** Membership changes, applied together. Members are named as in {@link Peer.evict}. */
 export interface MembershipChange {
   readonly join?: readonly NewMember[]
   readonly leave?: readonly string[]
@@ -58,7 +56,7 @@ export interface MembershipChange {
 export interface MoveSize {
   readonly keys: number
   readonly bytes: number
-  /** True when this peer owns everything that moves, and has counted it. Otherwise its own partitions stand for those that it does not know. */
+  /** True when this peer owns everything that moves, and has counted it. Otherwise the number is extrapolated from its own partitions. */
   readonly keysAreExact: boolean
 }
 
@@ -69,8 +67,8 @@ export interface ChangePlan extends RingChange {
   /** Members that would leave or be evicted, by their whole ids. */
   readonly leaving: readonly string[]
   readonly evicted: readonly string[]
-  /** Size of all copies that move; bytes are always an estimate, by the mean of this peer's keys. None at a peer that stores nothing. */
+  /** Size of all copies that move. Bytes are estimated from this peer's mean size per key. `undefined` on a peer that stores nothing. */
   readonly size: MoveSize | undefined
-  /** What would be worse than it is, in plain sentences. */
+  /** Problems that the change would introduce, in plain sentences. */
   readonly warnings: readonly string[]
 }

@@ -1,4 +1,4 @@
-/** What the network calls: frames, connections and gossip become steps of the peer. */
+/** Network callbacks: frames, connections and gossip become steps of the peer. */
 import { StoreError } from '../core/errors.ts'
 import type { PeerId } from '../core/identifiers.ts'
 import { greetedPeersMax } from '../core/limits.ts'
@@ -40,7 +40,7 @@ export function handlers({
   entrance,
   seal
 }: HandlerParts): NetworkHandlers {
-  // Whoever says hello and goes before its connection is open leaves its greeting here.
+  // Bounded, because a peer that disconnects during the handshake leaves its greeting here.
   const admitted = new RecentMap<PeerId, Greeting>(greetedPeersMax)
   return {
     hello: () => {
@@ -69,7 +69,7 @@ export function handlers({
     },
     refused: (peer, refusal) => {
       metrics.count('hello.refused')
-      // Members that are refused, while nobody else is there, have another secret since: it is this peer that is out.
+      // If this peer refuses members and has no other connection, the cluster has rotated its secret: this peer is the one locked out.
       const isMember = peer !== undefined && ringPeer.view.get(peer) !== undefined
       if ((!refusal.isGuest || (isMember && !entrance.isOpen)) && entrance.refused(peer, refusal)) return
       const { code, message } = refusal

@@ -1,8 +1,8 @@
 /**
- * Reads an options object once, into values of our own, and reports all that is wrong with it together.
+ * Reads and copies an options object once, and reports all its problems together.
  *
- * Only own properties of a plain object count: what a class instance, a Map or a polluted prototype would bring along is not an option
- * that somebody wrote down. Whatever throws while it is looked at is a fault of the option, not of ours.
+ * Only own properties of a plain object count, so a class instance, a Map or a polluted prototype cannot supply options. A getter that
+ * throws is reported as an invalid option, not as an internal error.
  */
 import { StoreError, type ErrorCode } from '../core/errors.ts'
 import { kindOf, reasonOf, utf8Bytes } from './text.ts'
@@ -15,7 +15,7 @@ interface Problem {
 
 export class OptionReader {
   readonly #what: string
-  /** Options that were given, and their values in the same order: they are few, and read for every request. */
+  /** Names and values of the given options, as parallel arrays: they are few, and are read for every request. */
   readonly names: string[] = []
   readonly #values: unknown[] = []
   readonly #problems: Problem[] = []
@@ -60,7 +60,7 @@ export class OptionReader {
     this.#problems.push({ code, message })
   }
 
-  /** Runs a check of the option `name`; `undefined` and a problem when looking at it throws. */
+  /** Runs a check of the option `name`. If it throws, records a problem and returns `undefined`. */
   check<Result>(name: string, look: () => Result): Result | undefined {
     try {
       return look()
@@ -113,14 +113,14 @@ export class OptionReader {
   signal(name: string): AbortSignal | undefined {
     const value = this.get(name)
     if (value === undefined) return undefined
-    // Reading `aborted` fails for what only inherits from AbortSignal.
+    // Reading `aborted` fails for an object that only inherits from AbortSignal.
     const isSignal = this.check(name, () => value instanceof AbortSignal && typeof value.aborted === 'boolean')
     if (isSignal === true) return value as AbortSignal
     this.problem('ERR_OPTIONS', `${name} must be an AbortSignal, got ${kindOf(value)}`)
     return undefined
   }
 
-  /** An object with certain functions. */
+  /** Reads an option that must be an object with the given methods. */
   parts<Value>(name: string, functions: readonly string[]): Value | undefined {
     const value = this.get(name)
     if (typeof value !== 'object' || value === null) return undefined

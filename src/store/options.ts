@@ -29,7 +29,7 @@ export interface CheckedPeerOptions {
   readonly cluster: string
   /** The first is the new one. */
   readonly secrets: readonly string[]
-  /** The cluster has neither a secret nor is it open. */
+  /** True if the cluster has no secret and is not open. */
   readonly isLocalOnly: boolean
   readonly join: readonly string[]
   readonly storage: string | Storage
@@ -92,7 +92,7 @@ export function checkPeerOptions(platform: Platform, options: unknown): CheckedP
   const replicas = reader.integer('replicas', 3, 1, replicasMax)
   const secrets = secretsOption(reader)
   const isLocalOnly = secrets.length === 0 && !reader.boolean('open', false)
-  // A peer whose data goes with its process is nobody that others should wait for.
+  // Other peers should not wait for a peer that loses its data on exit.
   const keepsData = reader.get('storage') !== 'memory'
   const checked: CheckedPeerOptions = {
     cluster: reader.text('cluster', 'unnamed', nameBytesMax),
@@ -135,7 +135,7 @@ function beyond(address: string): string {
   return `${JSON.stringify(shownAddress(address))} reaches beyond this machine, and this cluster has no secret: give all its peers the same one (option secret; "npx dynamesh secret" makes one), or say open: true to let in everybody`
 }
 
-/** Secrets that can be used; the others are problems that do not quote them. */
+/** Returns the valid secrets. Invalid ones are reported without being quoted. */
 function secretsOption(reader: OptionReader): readonly string[] {
   const given = reader.get('secret')
   if (given === undefined) return []
@@ -155,7 +155,7 @@ export interface SortedAddresses {
   readonly problems: readonly string[]
 }
 
-/** Tells usable addresses from others. A bad one beside good ones is left to the log. */
+/** Separates usable addresses from bad ones. A bad address is only logged if another is usable. */
 export function sortAddresses(platform: Platform, addresses: readonly string[]): SortedAddresses {
   const usable: string[] = []
   const problems: string[] = []
@@ -168,9 +168,10 @@ export function sortAddresses(platform: Platform, addresses: readonly string[]):
 }
 
 /**
- * Checks what `join` is called with.
+ * Checks the argument of `join`.
  *
- * @throws `ERR_OPTIONS` when it is no list of texts, `ERR_SECRET_REQUIRED` for an address beyond this machine in a cluster without a secret, `ERR_BOOTSTRAP_ADDR` when no address in it can be used
+ * @throws `ERR_OPTIONS` when it is not a list of strings, `ERR_SECRET_REQUIRED` for an address beyond this machine in a cluster without a
+ * secret, `ERR_BOOTSTRAP_ADDR` when no address in it can be used
  */
 export function checkJoin(platform: Platform, addresses: unknown, { isLocalOnly }: CheckedPeerOptions): SortedAddresses {
   const reader = new OptionReader('join', { addresses: addresses ?? null }, ['addresses'])
@@ -239,7 +240,6 @@ export interface CheckedRange {
   readonly reverse: boolean
 }
 
-/** Items that a range has unless the caller says how many. */
 const rangeLimitDefault = 100
 const rangeLimitMax = 10_000
 
@@ -262,7 +262,7 @@ export function checkRange(list: unknown, options: unknown): CheckedRange {
   return checked
 }
 
-/** True for a quorum that the caller asked for: a default one is met as far as it can be, and a quorum of one by this peer alone. */
+/** True for a strict quorum (`sloppy: false`), or an explicit one above 1. Any other is best effort. */
 export function mustBeMet(request: CheckedRequestOptions, quorum: 'r' | 'w'): boolean {
   return (request.named.includes(quorum) && request[quorum] > 1) || !request.sloppy
 }
@@ -314,12 +314,12 @@ function storageOption(reader: OptionReader): string | Storage {
 function storageBytesOption(reader: OptionReader, fallback: number | undefined): number | undefined {
   const bytesMax = reader.integer('storageBytesMax', fallback, 1, Number.MAX_SAFE_INTEGER)
   if (reader.get('storageBytesMax') !== undefined && typeof reader.get('storage') === 'object') {
-    reader.problem('ERR_OPTIONS', 'storageBytesMax bounds a storage that is made by name; give a Storage of your own its bound yourself')
+    reader.problem('ERR_OPTIONS', 'storageBytesMax applies only to a storage given by name; set the limit on your own Storage directly')
   }
   return bytesMax
 }
 
-/** The caller's logger, behind a guard: a diagnosis that fails must not disturb what it is about. */
+/** Wraps the caller's logger, so that an exception in it cannot break the operation being logged. */
 function loggerOption(reader: OptionReader): Logger {
   if (reader.get('logger') === undefined) return silent
   const logger = reader.parts<Logger>('logger', ['debug', 'info', 'warn'])
@@ -332,7 +332,7 @@ function guarded(logger: Logger, level: keyof Logger): Logger['warn'] {
     try {
       logger[level](message, details)
     } catch {
-      // There is nobody to tell.
+      // A failing logger cannot be reported anywhere.
     }
   }
 }

@@ -39,7 +39,7 @@ export class PeerEventEmitter {
     listeners?.delete(listener as AnyListener)
   }
 
-  /** True when somebody listens: what nobody hears need not be put together. */
+  /** True if the event has a listener. Lets callers skip building it. */
   hears(name: keyof PeerEvents): boolean {
     return (this.#listeners.get(name)?.size ?? 0) > 0
   }

@@ -47,7 +47,7 @@ export function placement(ring: Ring, key: Uint8Array): KeyPlacement {
   return { key, position: toHex(at), partition, owners: ring.owners(partition), preferenceList: ring.preferenceList(partition) }
 }
 
-/** `isolated` while others should be there and none can be reached. */
+/** `isolated` while other members are expected and none is reachable. */
 export function peerState(peer: RingPeer, phase: 'running' | 'storage-lost' | 'stopped', expectsOthers: boolean): PeerStatus['state'] {
   if (phase !== 'running') return phase
   const { status } = peer
@@ -57,7 +57,7 @@ export function peerState(peer: RingPeer, phase: 'running' | 'storage-lost' | 's
   return status === 'joining' ? 'joining' : 'up'
 }
 
-/** Peers whose reachability or status an event is about. */
+/** The member that a reachability or status event describes. */
 export function memberOf(peer: RingPeer, peerId: PeerId, connections: readonly ConnectionInfo[]): MemberInfo | undefined {
   const record = peer.view.get(peerId)
   return record === undefined ? undefined : memberInfo(peer, record, connections)

@@ -1,4 +1,4 @@
-/** What a peer needs of the place it runs in. The entry points put one together from the adapters, the simulator and tests put together their own. */
+/** A peer's dependencies on its platform. The entry points build them from the adapters; the simulator and tests build their own. */
 import type { StoreError } from '../core/errors.ts'
 import type { RequestId } from '../core/identifiers.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -25,7 +25,7 @@ export interface NetworkSettings {
   /** The cluster must not reach beyond this machine. */
   readonly isLocalOnly: boolean
   readonly listen: readonly string[]
-  /** Where the last run on this storage was reached. */
+  /** Addresses of the last run on this storage. */
   readonly earlier: readonly string[]
   readonly announce: readonly string[]
   readonly relay: boolean
@@ -43,23 +43,26 @@ export interface PlatformDefaults {
   /** Where a cluster without a secret listens. */
   readonly listenLocally: readonly string[]
   readonly storageBytesMax: number | undefined
-  /** Members that a connection is kept to. @default all */
+  /** Maximum number of members to stay connected to. @default all */
   readonly neighboursMax?: number
-  /** Bytes of values in one part of a record. @default `partBytesMaxDefault`; the simulator's are smaller, so that large records cost it nothing */
+  /**
+   * Bytes of values in one part of a record.
+   * @default `partBytesMaxDefault`; the simulator's are smaller, so that large records cost it nothing
+   */
   readonly partBytesMax?: number
 }
 
 /**
- * Looks into the peers of a simulation: it watches what they do, ends them between any two effects, and lets them share the work that a thousand peers
- * in one process would each do for themselves.
+ * Hooks for the simulator. They observe peers, crash them between any two effects, and share computations among the many peers of one
+ * process.
  */
 export interface Inspection extends Pick<RingPeerOptions, 'ringOf' | 'recordOf'> {
   readMessage(frame: Uint8Array): Message
   /** A peer is about to start. */
   starts(ringPeer: RingPeer): void
-  /** Called before an effect is performed; `false` and it never happens. */
+  /** Called before an effect is performed; `false` drops it. */
   performs(effect: Effect): boolean
-  /** True for a write that its peer is not to show from memory: reads then tell what the replicas hold. */
+  /** True for a write that its peer must not serve from memory, so that reads show what the replicas hold. */
   hides(request: RequestId): boolean
   /** Something inside the peer failed. */
   broke(error: StoreError): void
@@ -73,14 +76,14 @@ export interface Platform {
   identity(seed: Uint8Array): Identity
   storage(name: string, bytesMax: number | undefined): Storage
   network(settings: NetworkSettings): JoiningNetwork
-  /** The key that follows from a cluster's secret. */
+  /** Derives the cluster key from a secret. */
   clusterKey(secret: string, cluster: string): Promise<Identity>
-  /** True for an address that leads to this machine and nowhere else, or to relays that are reached by one. */
+  /** True for a loopback address, or an address via relays reached over loopback. */
   isLocal(address: string): boolean
   /** Why an address cannot be used, or `undefined` when it can. */
   checkAddress(address: string): string | undefined
-  /** Calls `goodbye` when the platform is about to take the process away without asking; returns how to stop that. */
+  /** Calls `goodbye` when the platform is about to end the process. Returns a function that unsubscribes. */
   onGoodbye(goodbye: () => void): () => void
-  /** @default nobody looks */
+  /** @default none */
   readonly inspection?: Inspection
 }

@@ -52,7 +52,7 @@ export class Ranges {
     return { ...reading, from }
   }
 
-  /** Items that were deleted are passed over. The more there are, the larger the pages: a queue begins with all that was ever taken from it. */
+  /** Skips deleted items. Pages grow with the number skipped, because a list used as a queue starts with a long run of tombstones. */
   async #read(range: CheckedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
     const isFirm = mustBeMet(asked, 'r')
     const anyItem = itemKey(range.list, ZERO)
@@ -65,14 +65,14 @@ export class Ranges {
     let bounds = first
     const own = await this.#reads.ownItems(range.list)
     const ownNames = inOrder(own.keys(), range)
-    /** The owners do not answer any more. What they have told is a page, and the next one begins where they stopped. */
+    /** If the owners stop answering, return the items so far as a page. The next page resumes there. */
     const unmet = async ({ replied: some, r, n }: Pick<Reading, 'replied' | 'r' | 'n'>): Promise<RangeReading> => {
       if (bounds !== first) return { status: 'ok', from: 'owners', items, next: startOf(range, bounds), replied: replied ?? [], r, n }
       const unknown: RangeReading = { status: 'quorum', from: 'kept', items, next: undefined, replied: some, r, n }
       return isFirm ? unknown : this.#kept(range, unknown, Math.max(endsAtMs, this.#parts.clock.monotonicMs() + keptMs))
     }
     for (let passed = 0; ;) {
-      // One more than is wanted tells whether there is another page.
+      // One extra item shows whether there is another page.
       const limit = Math.min(Math.max(range.limit + 1, passed), rangeRowsMax)
       const canAsk = await this.#reads.canAsk(anyItem, request.r, isFirm)
       const ownLeft = canAsk ? ownNames.filter(isWithin(bounds)) : []
@@ -125,8 +125,8 @@ export class Ranges {
   }
 
   /**
-   * What this device knows of a range, where the owners do not answer. Only a range that was read to its end can be empty, and one that takes
-   * longer than `untilMs` is shown up to there.
+   * Reads a range locally when the owners do not answer. The result can be empty only if the range was once read to its end. At `untilMs`
+   * it returns the items found so far.
    */
   async #kept(range: CheckedRange, unknown: RangeReading, untilMs: number): Promise<RangeReading> {
     const isLate = (): boolean => this.#parts.clock.monotonicMs() > untilMs
@@ -156,7 +156,7 @@ export class Ranges {
 }
 
 const ZERO = Uint8Array.of(0)
-/** Time for what is kept here, where the owners used up that of the caller. */
+/** Extra time for the local read when waiting for the owners used up the caller's timeout. */
 const keptMs = 500
 
 function inOrder(names: Iterable<string>, { reverse }: CheckedRange): readonly string[] {
@@ -169,8 +169,8 @@ function isWithin({ from, before }: Bounds): (name: string) => boolean {
 }
 
 /**
- * A page of the owners and one of this device, as far as both reach. Items that only the device knows have not reached the owners yet, or were deleted and
- * forgotten there.
+ * Merges a page from the owners with a local page, over the range that both cover. Items that only the device knows have not reached the
+ * owners yet, or were deleted and reaped there.
  */
 function joined(range: CheckedRange, told: Page<Item>, own: Page<OwnItem>): Page<Item> {
   const items = new Map(told.entries.map(entry => [toMapKey(entry.key), entry]))
@@ -188,12 +188,12 @@ function boundsOf({ list, from, to }: CheckedRange): Bounds {
   return { from: from === undefined ? undefined : itemKey(list, from), before: to === undefined ? undefined : itemKey(list, to) }
 }
 
-/** What is left of a range behind (backwards: in front of) a key. */
+/** The rest of a range after a key (in reverse: before it). */
 function beyond({ reverse }: CheckedRange, bounds: Bounds, key: Uint8Array): Bounds {
   return reverse ? { ...bounds, before: key } : { ...bounds, from: concatBytes(key, ZERO) }
 }
 
-/** Where a page of what is left begins (backwards: ends). */
+/** Where the remaining range begins (in reverse: ends). */
 function startOf({ reverse }: CheckedRange, { from, before }: Bounds): Uint8Array {
   return itemOf((reverse ? before : from) as Uint8Array).slice()
 }
@@ -207,7 +207,7 @@ function inBoth(before: readonly string[] | undefined, now: readonly string[]): 
   return before === undefined ? now : before.filter(peer => now.includes(peer))
 }
 
-/** True for an item whose values were read by themselves, and found no quorum: some may be missing. */
+/** True for an item whose separate read missed its quorum, so values may be missing. */
 function isUnknown({ status }: Reading): boolean {
   return status !== 'ok' && status !== 'too-large'
 }

@@ -1,8 +1,8 @@
 /**
- * Reads a key: from its owners, or, while they cannot be reached, from what this peer keeps of it.
+ * Reads a key from its owners, or from this peer's local copy while they are unreachable.
  *
- * "Not there" is an answer of owners, or what they answered the last time. Whoever cannot say so does not know yet, which is an error and never an
- * empty result: nobody should draw an empty list because the network is slow.
+ * Only the owners can report a key as absent, now or in a cached answer. Otherwise the key is unknown, which is an error and never an empty
+ * result: an application must not show an empty list because the network is slow.
  */
 import { toMapKey } from '../core/bytes.ts'
 import { keptReadsMax, readBytesMax } from '../core/limits.ts'
@@ -37,7 +37,7 @@ export interface ReadParts {
   readonly options: CheckedPeerOptions
 }
 
-/** What is known of a key, and who says so. A status other than `ok` means that it is not known. */
+/** The result of a read, with its source. Any status but `ok` means that the key's state is unknown. */
 export interface Reading extends GetOutcome {
   readonly from: 'owners' | 'kept'
 }
@@ -52,14 +52,14 @@ export class Reads {
   #recent = new RecentWrites()
   /** Keys of large copies that the replica gave up, by {@link toMapKey}. */
   readonly #toReadAgain = new Map<string, Uint8Array>()
-  /** Absences of this peer when the first of these writes was noted. */
+  /** This peer's absence count when the first of the recent writes was recorded. */
   #absences = 0
 
   constructor(parts: ReadParts) {
     this.#parts = parts
   }
 
-  /** Values in `known` do not travel again: what the caller has read before. */
+  /** `known` holds values that the caller has already read; they are not transferred again. */
   async read(key: Uint8Array, asked: CheckedRequestOptions, known?: WholeRecord): Promise<Reading> {
     const isFirm = mustBeMet(asked, 'r')
     const request = isFirm ? asked : { ...asked, r: this.quorum(key, asked.r) }
@@ -69,7 +69,7 @@ export class Reads {
       const kept = isFirm ? undefined : await this.kept(key, unasked)
       if (kept !== undefined || this.#hasMetNobody) return kept ?? { ...unasked, from: 'kept' }
     }
-    // An owner may lack what waits here for it. It may reach it, and leave this peer, while the owners are asked.
+    // Read the hinted copy first: it may be handed off and dropped here during the read, after the owner has replied without it.
     const owed = this.#parts.ringPeer.owes(key) ? await this.#ownCopy(key) : undefined
     const outcome = await this.#ask(key, request, known)
     const record = this.withOwn(key, outcome.record, owed)
@@ -77,11 +77,11 @@ export class Reads {
     if (outcome.status === 'ok' && from === 'owners') this.#keep(key, record, outcome.isHere)
     const reading: Reading = { ...outcome, record, from }
     if (outcome.status === 'ok' || outcome.status === 'too-large' || isFirm) return reading
-    // Some values of a large key did not come: what others said of it is not shown in part.
+    // If some values of a large key did not arrive, ignore the partial remote result.
     return (await this.kept(key, outcome.status === 'unfinished' ? this.#unasked(key, request.r) : reading)) ?? reading
   }
 
-  /** What this peer knows by itself, with what `outcome` adds; `undefined` when that is nothing. */
+  /** The local copy merged with `outcome`; `undefined` if the key is unknown. */
   async kept(key: Uint8Array, outcome: GetOutcome = this.#unasked(key, 0)): Promise<Reading | undefined> {
     const found = await Promise.all([this.#parts.kept.find(key), this.#ownCopy(key)])
     const records = found.filter(record => record !== undefined)
@@ -104,14 +104,14 @@ export class Reads {
     return { key, owed: this.#parts.ringPeer.owes(key) ? await this.#ownCopy(key) : undefined }
   }
 
-  /** The owners said what an item of a list has. Returns that with this device's own writes, and keeps it. */
+  /** Merges the owners' record of a list item with this device's own writes, then keeps and returns the result. */
   met(key: Uint8Array, told: WholeRecord, owed: WholeRecord | undefined, isHere: boolean | undefined): WholeRecord {
     const record = this.withOwn(key, told, owed)
     if (this.sourceOf(key) === 'owners') this.#keep(key, record, isHere)
     return record
   }
 
-  /** False where nobody can be asked what a key has: this peer has met nobody, or has no connection and none is about to open. */
+  /** False if no owner can be queried: this peer has met nobody, or has no connection and none is about to open. */
   async canAsk(key: Uint8Array, r: number, isFirm: boolean): Promise<boolean> {
     const { isolation } = this.#parts
     if (this.#hasMetNobody) return false
@@ -120,12 +120,12 @@ export class Reads {
     return !isolation.isLasting
   }
 
-  /** R for a read of which the caller did not name it. */
+  /** R for a read without an explicit `r`. */
   quorum(key: Uint8Array, r: number): number {
     return Math.max(Math.min(r, countedOwners(this.#parts.ringPeer, key).length), 1)
   }
 
-  /** Who speaks in an answer: an owner that is cut off speaks for the others only as far as it has heard of them. */
+  /** The source to report. An owner that is cut off from the other owners may be stale. */
   sourceOf(key: Uint8Array): Reading['from'] {
     return this.#parts.isolation.isThere && countedOwners(this.#parts.ringPeer, key).length > 1 ? 'kept' : 'owners'
   }
@@ -138,13 +138,13 @@ export class Reads {
     else void kept.add(key, this.withOwn(key, written))
   }
 
-  /** The replica here has something new of a key. */
+  /** Called when the local replica stores a change of the key. */
   stored(key: Uint8Array): void {
     const { kept } = this.#parts
     if (kept.mayHave(key) && this.#isHeld(key)) kept.forget(key)
   }
 
-  /** The replica here gave up its copy: it becomes a kept one. The values of a large copy are gone with it, and read once more. */
+  /** Turns a copy that the replica dropped into a kept copy. A large copy loses its values when dropped, so they are read again. */
   dropped(key: Uint8Array, record: StoredRecord): void {
     const { kept } = this.#parts
     if (isWhole(record)) return kept.dropped(key, record)
@@ -156,7 +156,7 @@ export class Reads {
   async #readAgain(): Promise<void> {
     const request = checkRequestOptions(this.#parts.options, 'get', undefined)
     for (const [mapKey, key] of this.#toReadAgain) {
-      // What cannot be read now is not kept.
+      // Best effort: if the read fails, no copy is kept.
       await this.read(key, request).catch(() => undefined)
       this.#toReadAgain.delete(mapKey)
     }
@@ -175,14 +175,16 @@ export class Reads {
     return outcome as GetOutcome
   }
 
-  /** The records together with what was written here a moment ago. */
+  /** Merges the records with this peer's recent writes. */
   withOwn(key: Uint8Array, ...records: readonly (WholeRecord | undefined)[]): WholeRecord {
     let merged = emptyRecord
     for (const record of records) if (record !== undefined) merged = mergeRecords(merged, record)
     return this.#ownWrites().merged(this.#parts.clock.monotonicMs(), key, merged)
   }
 
-  /** What was written here a moment ago. A device that slept for long has not counted the time: what it wrote before may have been deleted since. */
+  /**
+   * This peer's recent writes. They do not age while a device sleeps, so a long absence discards them: they may have been deleted since.
+   */
   #ownWrites(): RecentWrites {
     const { absences } = this.#parts.ringPeer
     if (absences !== this.#absences) this.#recent = new RecentWrites()
@@ -190,7 +192,7 @@ export class Reads {
     return this.#recent
   }
 
-  /** What the owners said is kept, unless the replica here holds it. It holds nothing of a key that is not there. */
+  /** Keeps the owners' answer unless the local replica holds it. The replica has no row for an absent key. */
   #keep(key: Uint8Array, record: WholeRecord, isHere = false): void {
     if (isHere && record.siblings.length > 0 && this.#isHeld(key)) this.#parts.kept.forget(key)
     else this.#parts.kept.keep(key, record)
@@ -201,12 +203,12 @@ export class Reads {
     const { ringPeer } = this.#parts
     const ring = ringPeer.ring()
     const isOwner = ring.isOwner(ringPeer.self, partitionOfKey(ring, key))
-    // An item that other owners lack is kept as well: a read of its list finds it there.
+    // Also keep a list item that other owners lack, so that a range read finds it.
     if (partsOf(key) !== undefined && ringPeer.owes(key)) return false
     return isOwner && ringPeer.status === 'up' && !ringPeer.isMoving && !ringPeer.isIncomplete(key)
   }
 
-  /** The copy in the replica here. A storage that fails has none. */
+  /** The local replica's copy; `undefined` if the storage fails. */
   async #ownCopy(key: Uint8Array): Promise<WholeRecord | undefined> {
     try {
       const { storage } = this.#parts
@@ -222,19 +224,19 @@ export class Reads {
     }
   }
 
-  /** True for a peer that is to join others and has not met them: it takes itself for the whole cluster, and must not say what is not there. */
+  /** True for a joining peer that has met no member yet. It sees itself as the whole cluster, so it must not report keys as absent. */
   get #hasMetNobody(): boolean {
     const { ringPeer } = this.#parts
     return ringPeer.status === 'joining' && ringPeer.view.size <= 1
   }
 
-  /** True when this peer is all the owners that a read needs. */
+  /** True when this peer alone meets the read quorum. */
   #isOwnedAlone(key: Uint8Array, r: number): boolean {
     const owners = countedOwners(this.#parts.ringPeer, key)
     return Math.min(r, owners.length) <= 1 && owners.includes(this.#parts.ringPeer.self)
   }
 
-  /** The outcome of a read that nobody was asked for. */
+  /** The outcome of a read that was sent to no peer. */
   #unasked(key: Uint8Array, r: number): GetOutcome {
     const n = ownersOf(this.#parts.ringPeer, key).length
     return { kind: 'get', status: 'quorum', record: emptyRecord, replied: [], r: Math.min(r, Math.max(n, 1)), n }

@@ -1,8 +1,8 @@
 /**
- * What callers wrote through this peer a moment ago. A read may be answered by replicas that have not heard of it yet (with `r: 1`, or after a
- * partition): it is merged into their answer, so that nobody loses sight of their own write, or conflicts with it.
+ * Recent writes through this peer, for read-your-writes. Stale replicas may answer a read (with `r: 1`, or after a network partition).
+ * These writes are merged into the answer, so a caller neither misses its own write nor conflicts with it.
  *
- * Only for a while, within which no delete is forgotten: merged later, a write could bring back what others have deleted since.
+ * Entries expire before any tombstone can be reaped. Merged later, a write could resurrect a deleted value.
  */
 import { toMapKey } from '../core/bytes.ts'
 import { recentWriteBytesMax, recentWritesMax, siblingsMax, tombstoneGraceMsMin } from '../core/limits.ts'
@@ -25,7 +25,7 @@ export class RecentWrites {
   note(nowMs: number, key: Uint8Array, written: WholeRecord): void {
     const mapKey = toMapKey(key)
     const merged = this.#merged(nowMs, mapKey, written)
-    // So many were accepted only because the earlier ones are superseded.
+    // The write was accepted, so siblings beyond the limit must have been superseded.
     const record = merged.siblings.length > siblingsMax ? written : merged
     const bytes = key.length + valueBytes(record)
     this.#forget(mapKey)
@@ -38,7 +38,7 @@ export class RecentWrites {
     }
   }
 
-  /** `record` with what was written here a moment ago. */
+  /** Merges the key's recent writes into `record`. */
   merged(nowMs: number, key: Uint8Array, record: WholeRecord): WholeRecord {
     return this.#writes.size === 0 ? record : this.#merged(nowMs, toMapKey(key), record)
   }

@@ -1,7 +1,4 @@
-/**
- * What callers ask of the store, from their input to their result: checked first, then carried through the protocol, then told as a
- * result or as a typed error.
- */
+/** Handles callers' requests: validates the input, runs the protocol, and returns a result or a typed error. */
 import { openContext, sealContext, type ContextSeal } from '../core/versions/context-token.ts'
 import { afterPut, descends } from '../core/versions/causal-context.ts'
 import { isStoreError, StoreError } from '../core/errors.ts'
@@ -142,7 +139,7 @@ export class Requests {
     }
   }
 
-  /** What is known of a key at the moment; `undefined` when nothing is, or not yet. Values in `shown` do not travel again. */
+  /** Reads a key; `undefined` if its state is unknown. Values in `shown` are not transferred again. */
   async peek(key: Uint8Array, shown: WholeRecord | undefined, timeoutMs: number): Promise<Reading | undefined> {
     const request = this.#check('get', { timeoutMs })
     const reading = await this.#reads.read(key, request, shown)
@@ -154,7 +151,7 @@ export class Requests {
     return this.#reads.kept(key)
   }
 
-  /** What was read as someone who watches the key sees it. */
+  /** Converts a reading into a change for watchers. */
   change(key: Uint8Array, reading: Reading): WatchChange {
     return watchChange(
       key,
@@ -172,14 +169,14 @@ export class Requests {
     const current = await this.#reads.read(key, request)
     const found = this.#result(key, current)
     const { record, status, from } = current
-    // What the caller has read was there. It is gone only if those who answered know all of it, and have no value.
+    // The values that the caller read existed. They are gone only if the replies cover its whole context and have no value.
     const isUnmet = seen !== nothingSeen && (status !== 'ok' || from !== 'owners' || !descends(record.context, seen.context))
     const isRepeated = request.requestId !== undefined && writeOf(record, requestOf(request.requestId, undefined)) !== undefined
     const existed = found.values.length > 0 || isUnmet || isRepeated
     if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
     if (!existed) return { existed: false, durable: true, context: found.context }
     if (isBlind && !request.force && !isRepeated) throw contextRequired()
-    // A repetition must not take what was written since for seen.
+    // A retry must not supersede writes made since the first attempt.
     const covered = request.force && !isRepeated ? seenOf(record, seen) : seen
     const written = await this.#put(key, covered, undefined, request)
     const { durable, context } = this.#written(key, isRepetition(request, written) ? seen : covered, written)
@@ -195,7 +192,7 @@ export class Requests {
       try {
         written = await this.#updateOnce(key, change, { ...request, requestId: undefined })
       } catch (error) {
-        // The change itself was acknowledged. What this round could not merge is left to whoever reads next.
+        // The change itself was acknowledged. The next reader merges the remaining siblings.
         if (isStoreError(error)) return written
         throw error
       }
@@ -203,14 +200,17 @@ export class Requests {
     return written
   }
 
-  /** A repeated update whose change is there already, perhaps within a later value: that is written again as it is, so that enough peers hold it. */
+  /**
+   * Handles a retried update that was already applied, perhaps as part of a later value. That value is rewritten unchanged to reach the
+   * quorum.
+   */
   async #repeated(key: Uint8Array, request: CheckedRequestOptions): Promise<PutResult | undefined> {
     if (request.requestId === undefined) return undefined
     const outcome = await this.#reads.read(key, request)
     const earlier = writeOfAnyValue(outcome.record, request.requestId)
     if (earlier?.current === undefined) return undefined
     const { current, dot } = earlier
-    // A coordinator that has not met it must not let it replace what its writer had not seen.
+    // At a coordinator that lacks this write, it must supersede only what its original writer had seen.
     const seen = { ...nothingSeen, writes: current.superseded.slice(0, seenWritesMax) }
     const written = await this.#put(key, seen, current.value, { ...request, requestId: current.request })
     const own = current.superseded.find(write => compareDots(write.dot, dot) === 0)
@@ -237,7 +237,7 @@ export class Requests {
     return request
   }
 
-  /** Says once that quorums do not meet: that is a choice, and no mistake. */
+  /** Warns once that read and write quorums do not overlap. That is a valid choice, not an error. */
   #warnOfGap({ r, w }: Pick<CheckedRequestOptions, 'r' | 'w'>): void {
     const { replicas, logger } = this.#parts.options
     if (this.#hasWarnedOfGap || r + w > replicas) return
@@ -245,7 +245,7 @@ export class Requests {
     logger.warn('a read may miss the latest write: r and w together are not more than the number of owners', { r, w, owners: replicas })
   }
 
-  /** Does nothing before the call's turn has come, and is no async function: under overload most calls are refused, and that must cost little. */
+  /** Does no work until the call leaves the queue, and is not async: under overload most calls are refused, which must be cheap. */
   #put(key: Uint8Array, seen: Seen, value: Uint8Array | undefined, options: CheckedRequestOptions, isUpdate = false): Promise<PutOutcome> {
     const { calls, driver, ringPeer, metrics, isolation } = this.#parts
     const { timeoutMs, sloppy, signal } = options
@@ -263,12 +263,12 @@ export class Requests {
     return calls.run(subject, begin).then(outcome => this.#acknowledged(put, outcome as PutOutcome, counted, options))
   }
 
-  /** Where others are expected to keep the data, a device takes its user's writes also when they cannot be reached. */
+  /** A device that is not durable accepts its user's writes even when the other peers are unreachable. */
   #mayStandAlone(options: CheckedRequestOptions): boolean {
     return !this.#parts.options.durable && !mustBeMet(options, 'w')
   }
 
-  /** The outcome of a put that counts as acknowledged, with the W that was `counted` for it; else its error. */
+  /** Returns the outcome of an acknowledged put, with `counted` as its W. Otherwise throws the put's error. */
   #acknowledged(put: PutCall, outcome: PutOutcome, counted: number, options: CheckedRequestOptions): PutOutcome | Promise<never> {
     const { status, acknowledged, n } = outcome
     if (status === 'ok' || (status === 'quorum' && acknowledged.length > 0 && this.#mayStandAlone(options))) {
@@ -287,7 +287,7 @@ export class Requests {
     this.#reads.wrote(key, { context: afterPut(seen.context, dot, stamp), siblings: [sibling] })
   }
 
-  /** What there is to merge of a key that has too many siblings. Where many writes are refused at once, all are told what one read found. */
+  /** Reads the values to merge for a key with too many siblings. Writes that are refused together share one read. */
   async #toMerge(key: Uint8Array, options: CheckedRequestOptions): Promise<Readonly<Record<string, unknown>>> {
     const name = toMapKey(key)
     const reading = this.#readsToMerge.get(name) ?? this.#reads.read(key, { ...options, r: 1, signal: undefined })
@@ -296,7 +296,7 @@ export class Requests {
       const { values, context } = this.#result(key, await reading)
       return { values, context }
     } catch {
-      // The refusal itself is what the caller must hear of.
+      // Report the refusal, not the failed read.
       return {}
     } finally {
       this.#readsToMerge.delete(name)
@@ -334,7 +334,7 @@ export class Requests {
     return sealContext(this.#parts.seal, key, seen)
   }
 
-  /** Names the writer's storage incarnation and the request, by a number that begins anywhere in each run of the process; see {@link requestOf}. */
+  /** A request id: the writer's storage incarnation and a counter that starts at random in each run. See {@link requestOf}. */
   #nextRequest(): RequestId {
     this.#count = (this.#count + 1) >>> 0
     const replica = this.#parts.ringPeer.member?.replica ?? ('0'.repeat(16) as ReplicaId)
@@ -342,7 +342,7 @@ export class Requests {
   }
 }
 
-/** True for a call that was answered with the write that it repeats. That has not superseded what this call has read. */
+/** True for a retry that was answered with the original write. That write has not superseded what the retry read. */
 function isRepetition({ requestId }: CheckedRequestOptions, { wallTime }: PutOutcome): boolean {
   return requestId !== undefined && wallTime === 0
 }

@@ -40,7 +40,6 @@ export function sealedOnce(seal: SealedContext): SealedContext {
   return () => (sealed ??= seal())
 }
 
-/** The result of a get. */
 export function getResult(outcome: Reading, view: MembershipView, context: SealedContext): GetResult {
   return {
     ...contents(outcome, view),
@@ -53,7 +52,6 @@ export function getResult(outcome: Reading, view: MembershipView, context: Seale
   }
 }
 
-/** What one who watches a key is shown. */
 export function watchChange(key: Uint8Array, reading: Reading, view: MembershipView, context: SealedContext): WatchChange {
   return {
     key: key.slice(),
@@ -74,7 +72,7 @@ function contents({ record, from }: Reading, view: MembershipView): Pick<GetResu
 export function putResult(outcome: PutOutcome, context: SealedContext): PutResult {
   const { dot, acknowledged, hinted, durable, coordinator, request, siblings, w, n } = outcome
   if (dot === undefined || coordinator === undefined) throw putError(outcome)
-  // Copies: the coordinator remembers its own for retries of the same request.
+  // Copy the arrays: the coordinator keeps the originals for retries of the request.
   return {
     get context() {
       return context()
@@ -92,8 +90,8 @@ export function putResult(outcome: PutOutcome, context: SealedContext): PutResul
 }
 
 /**
- * The error of a get that did not reach its quorum. Where the caller asked for that, what did come back is in the details, and is no quorum read; where not,
- * nothing at all is known. Of a key with more values than a read returns, or than came in time, `details` has the first.
+ * The error of a get that missed its quorum. With an explicit quorum, `details` has the partial result; otherwise nothing is known of the
+ * key. If a key has more values than a read returns, or than arrived in time, `details` has the first ones.
  */
 export function getError(outcome: GetOutcome, partial: GetResult, isFirm: boolean): StoreError {
   const details = { needed: outcome.r, n: outcome.n, replied: outcome.replied, values: partial.values, context: partial.context }
@@ -113,7 +111,7 @@ export function getError(outcome: GetOutcome, partial: GetResult, isFirm: boolea
   })
 }
 
-/** Replies may be enough in number, and not count: who stands in for an owner, or lacks copies, cannot say that there is nothing newer. */
+/** R replies may not be enough: a fallback or an owner with incomplete copies cannot rule out a newer version. */
 function readShort({ replied, r, n }: Pick<GetOutcome, 'replied' | 'r' | 'n'>): string {
   const needs = `This read needs replies of ${r} of the ${counted(n, 'owner')} (R)`
   if (replied.length < r) return `${needs}, and ${counted(replied.length, 'peer')} replied in time.`
@@ -151,7 +149,10 @@ const PUT_ERRORS: { readonly [Status in Exclude<PutOutcome['status'], 'ok'>]: re
     'ERR_MAX_KEYS',
     'The peers that store this key hold as many keys as they may. Existing keys can still be written; delete some, or raise keysMax.'
   ],
-  'not-owner': ['ERR_NOT_OWNER', 'The peers asked do not know this key as theirs: their view of the ring differs. Try again in a moment.'],
+  'not-owner': [
+    'ERR_NOT_OWNER',
+    'The peers asked do not consider themselves owners of this key: their view of the ring differs. Try again in a moment.'
+  ],
   'too-many-siblings': [
     'ERR_TOO_MANY_SIBLINGS',
     `The key has as many concurrent values, or bytes of them, as it may (${siblingsMax} values, ${recordBytesMax} bytes). Read it, merge the values (details.values) and write with the context (details.context).`

@@ -1,11 +1,11 @@
-/** The secret of a cluster, as people hold it: made strong, and judged before a cluster trusts it. */
+/** Generates cluster secrets, and checks the strength of those that users supply. */
 import type { Random } from '../ports/random.ts'
 
-/** Letters and digits that are not taken for each other; 5 bits each. */
+/** Letters and digits that are hard to confuse; 5 bits each. */
 const LETTERS = '23456789abcdefghijkmnpqrstuvwxyz'
 const groups = 5
 const groupLetters = 5
-/** What nobody finds by trying, though each try costs little. */
+/** Enough entropy to resist brute force, even with cheap guesses. */
 const bitsMin = 90
 /** A word is guessed as a whole, whatever its length. */
 const wordsMin = 6
@@ -13,7 +13,7 @@ const wordsMin = 6
 const KEYS =
   '1234567890qwertyuiopasdfghjklzxcvbnm qwertzuiop yxcv azertyuiopqsdfghjklmwxcv !@#$%^&*() 1qaz2wsx3edc4rfv5tgb6yhn7ujm qazwsxedcrfvtgbyhnujm'
 const WALKS = `${KEYS} ${KEYS.split('').reverse().join('')}`
-/** The forms of {@link newSecret} and of padded base64: what reads like words in them does so by chance. */
+/** Matches {@link newSecret} output and padded base64. Any words in these are coincidence. */
 const MADE = new RegExp(`^([${LETTERS}]{${groupLetters}}(-|$)){${groups}}$|^[\\w+/]+=+$`)
 /** Longest secret in characters. */
 export const secretLengthMax = 1024
@@ -41,14 +41,14 @@ function isFewWords(secret: string): boolean {
   return words.length > 0 && words.length < wordsMin && words.every(isPlain)
 }
 
-/** At most so many bits, as if what does not follow from the text before were chosen at random from the kinds of characters in it. */
+/** An upper bound on entropy. Assumes that each character not predictable from earlier ones is random within the character classes used. */
 function bitsOf(secret: string): number {
   const kinds = [/\d/, /[a-z]/, /[A-Z]/, /[^\da-zA-Z]/]
   const choice = [10, 26, 26, 32].reduce((sum, count, kind) => sum + (kinds[kind]?.test(secret) === true ? count : 0), 0)
   const isStep = (place: number): boolean => Math.abs(secret.charCodeAt(place) - secret.charCodeAt(place - 1)) <= 1
   let surprises = 0
   for (let place = 0; place < secret.length; place++) {
-    // It takes three: chance often puts two neighbours side by side.
+    // Require a run of three: two adjacent characters often occur by chance.
     const three = secret.slice(place - 2, place + 1)
     const isRun = place >= 2 && ((isStep(place) && isStep(place - 1)) || WALKS.includes(three.toLowerCase()))
     const isRepeated = place >= 3 && secret.slice(0, place).includes(three)

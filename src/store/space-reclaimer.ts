@@ -1,23 +1,23 @@
 /**
- * Gives the space of dropped copies back to the disk: a log-structured engine keeps deleted rows until it merges them away, which it may never do in
- * parts of the storage that nobody writes to.
+ * Gives the space of dropped copies back to the disk: a log-structured engine keeps deleted rows until it compacts them, which it may never
+ * do in parts of the storage that nobody writes to.
  *
- * After many rows were dropped, and none for a while, the storage is asked to rewrite itself, a stretch at a time. Between two stretches it rests
- * three times as long as the last one took, so that requests have the disk for most of the time. What is cut short is done with the next drop.
+ * Compaction starts after many rows were dropped and a quiet period has passed. It runs one key range at a time, and pauses three times as
+ * long as the last range took, so requests have the disk most of the time. An interrupted pass is made up after the next drop.
  */
 import { reclaimAfterRows, reclaimStretchRows } from '../core/limits.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Storage } from '../ports/storage.ts'
 
-/** Time without a further drop after which it begins. */
+/** Time without drops before compaction starts. */
 const quietMs = 5000
-/** Rest between two stretches, by the time that a stretch took. */
+/** Pause between ranges, as a multiple of the time that the last range took. */
 const restShare = 3
 
 export class SpaceReclaimer {
   readonly #storage: Pick<Storage, 'reclaim'>
   readonly #clock: Clock
-  /** Called when all was rewritten. */
+  /** Called when compaction is complete. */
   readonly #done: () => void
   #dropped = 0
   #isRunning = false
@@ -42,7 +42,7 @@ export class SpaceReclaimer {
     this.#cancel()
   }
 
-  /** One stretch after the other. A storage that is closed meanwhile, or fails, is left as it is. */
+  /** Compacts range by range. Gives up if the storage closes or fails. */
   async #run(after?: Uint8Array): Promise<void> {
     this.#isRunning = true
     if (after === undefined) this.#dropped = 0

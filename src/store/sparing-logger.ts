@@ -1,4 +1,4 @@
-/** A logger that strangers cannot fill: of each kind of warning a few a minute, and how many there were beside them. */
+/** A rate-limited logger, so that strangers cannot flood the log: a few warnings of each kind a minute, and a count of the rest. */
 import type { Clock } from '../ports/clock.ts'
 import type { Logger } from '../ports/logger.ts'
 

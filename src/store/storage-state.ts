@@ -1,7 +1,4 @@
-/**
- * What a storage knows of the peer it belongs to: key pair, replica id, cluster, members, hints. Read, and where the storage is new made,
- * before the peer starts.
- */
+/** A peer's persistent state: key pair, replica id, cluster, members, hints. It is loaded or created before the peer starts. */
 import { toHex } from '../core/bytes.ts'
 import { decodeUtf8 } from '../core/codec.ts'
 import { isStoreError, StoreError } from '../core/errors.ts'
@@ -35,24 +32,24 @@ import { distrustIndex, ensureIndexed, storedSums } from './stored-index.ts'
 import type { StoredSums } from '../protocol/partition/partition-sums.ts'
 import { utf8 } from './text.ts'
 
-/** What a peer still knows in memory that lost its storage. */
+/** The in-memory state of a peer that lost its storage. */
 export interface RememberedPeer {
   readonly seed: Uint8Array
   readonly view: MembershipView
 }
 
 export interface LoadOptions {
-  /** What the peer still knows that had this storage, or the one in its place. */
+  /** The peer's in-memory state, when it reopens a lost or replaced storage. */
   readonly remembered?: RememberedPeer | undefined
   readonly recordOf?: ((bytes: Uint8Array) => MemberRecord) | undefined
   /** The cluster's keys where it has a secret. @default none */
   readonly issuers?: readonly Identity[]
-  /** False refuses a storage that was used with a secret, where there is none now. @default true */
+  /** If false, a storage that was used with a secret cannot be opened without one. @default true */
   readonly mayBeUnguarded?: boolean
 }
 
 export interface StorageState {
-  /** True when the storage knew of no peer. */
+  /** True if the storage held no peer state. */
   readonly isNew: boolean
   /** 32 secret bytes of the peer's key. */
   readonly seed: Uint8Array
@@ -62,7 +59,7 @@ export interface StorageState {
   readonly settledRing: string
   readonly absenceRows: AbsenceRows
   readonly hintRows: readonly StorageRow[]
-  /** What the last run left for this one. */
+  /** The minting id that the last run saved for this one. */
   readonly mintingId: Uint8Array | undefined
   /** Storage keys of rows that were found damaged and left out. */
   readonly damagedRows: readonly Uint8Array[]
@@ -71,22 +68,22 @@ export interface StorageState {
   readonly fixedRows: readonly StorageOperation[]
 }
 
-/** Meta row of the cluster's keys that the tickets in the stored records were issued by. */
+/** Meta row naming the cluster keys that issued the tickets in the stored member records. */
 const keysKey = metaKey('ticket-keys')
 const secretMissing =
   'This storage belongs to a cluster that has a secret: pass the same one (option secret). To give the secret up for good, say open: true.'
 
-/** What cannot be had again from anybody lies in two rows each: as long as one can be read, the other is written again. */
+/** Irreplaceable values are stored in two rows each. A damaged row is restored from the other. */
 const seedKeys = twoKeys('seed')
 const clusterKeys = twoKeys('cluster')
 
 /**
- * Loads the state of an open storage; a new one gets a key pair, a replica id and its cluster, durably. A storage that lost some of its memory
- * gets a new replica id: it might mint again what it has forgotten. Rows that are damaged are left out: they count as lost. A new storage in the place of one
- * that is gone gets the `remembered` key pair and members: the peer is the same, and a new replica. One that came back damaged gets its key pair again.
+ * Loads the state of an open storage; a new one gets a key pair, a replica id and its cluster, durably. A storage that lost data gets a new
+ * replica id: it might otherwise mint the same dots twice. Rows that are damaged are left out: they count as lost. An empty replacement for
+ * a lost storage gets the `remembered` key pair and members: same peer, new replica. A damaged storage gets its key pair restored.
  *
- * @throws `ERR_STORE_CLUSTER` when the storage belongs to another cluster or configuration; `ERR_RECORD_CORRUPT` when both rows of its key pair or
- * its cluster are damaged, and nobody remembers them
+ * @throws `ERR_STORE_CLUSTER` when the storage belongs to another cluster or configuration; `ERR_RECORD_CORRUPT` when both rows of its key
+ * pair or its cluster are damaged, and `remembered` is not given
  */
 export async function loadStorageState(
   storage: Storage,
@@ -136,14 +133,14 @@ export async function forgetCluster(storage: Storage): Promise<void> {
   await storage.write([...clusterKeys, keysKey].map(key => ({ type: 'delete', key })))
 }
 
-/** Rows of a kind, two at most: whether there are any, whatever a peer has counted so far. */
+/** Counts up to two rows with a prefix. Shows whether any exist without waiting for the peer's own count. */
 export async function someRows(storage: Storage, prefix: Uint8Array): Promise<number> {
   let rows = 0
   for await (const _row of storage.scan({ prefix, limit: 2 })) rows += 1
   return rows
 }
 
-/** What a storage says of the peer that it belongs to, and how much of it there is. Nothing is written. */
+/** Reads which peer a storage belongs to and how much it holds. Writes nothing. */
 export async function describeStorage(
   storage: Storage,
   peerIdOf: (seed: Uint8Array) => string
@@ -179,7 +176,7 @@ function rowsOf(keys: TwoKeys, value: Uint8Array): readonly StorageOperation[] {
   return keys.map(key => ({ type: 'put', key, value }))
 }
 
-/** A value that lies in two rows, or the `remembered` one where neither can be read; `made` gets the rows that are missing or damaged. */
+/** Loads a value stored in two rows, or uses `remembered` if neither is readable. Adds rewrites of missing or damaged rows to `made`. */
 async function loadTwice(
   storage: Storage,
   keys: TwoKeys,
@@ -202,7 +199,7 @@ function unknownPeerError(location: string): StoreError {
 
 type Memory = Pick<StorageState, 'replica' | 'epochLease' | 'settledRing' | 'absenceRows' | 'mintingId'>
 
-/** What the storage remembers of its own doings; nothing, once a part of it was lost. */
+/** Loads the replica's bookkeeping. Discards all of it if any part was lost. */
 async function loadMemory(
   storage: Storage,
   random: Random,
@@ -212,7 +209,7 @@ async function loadMemory(
   const rows = await Promise.all(keys.map(key => readOrDamaged(storage, key, damaged)))
   const [replica, lease, settled, contact, discard, mintingId] = rows
   const isLost = storage.status().recovered > 0 || replica === 'damaged' || lease === 'damaged' || settled === 'damaged'
-  // A note of contacts that cannot be read says that there were some: an empty one stands for a long absence.
+  // A damaged contact row still shows that there was contact. An empty value means a long absence.
   const absenceRows = { contact: contact === 'damaged' ? new Uint8Array(0) : contact, discard: unless(discard) }
   if (replica === undefined && !isLost) return newMemory(random, undefined, absenceRows)
   if (isLost || replica === undefined) return newMemory(random, await firstEpochBehindCopies(storage, damaged), absenceRows)
@@ -245,14 +242,14 @@ function newMemory(
 }
 
 /**
- * First epoch of a new storage, in the lower half of their range. A peer that comes back from a long absence knows its own latest writes by their epoch, whatever id
- * they were numbered under: so epochs of others must be different ones.
+ * First epoch of a new storage, in the lower half of the epoch range. After a long absence a peer recognises its own latest writes by
+ * epoch, whatever id they were minted under. So different storages must use different epochs.
  */
 function anyEpoch(replica: ReplicaId): number {
   return (Number.parseInt(replica.slice(0, 8), 16) >>> 1) + 1
 }
 
-/** Copies keep their epochs under the new replica id, so one that is born again must not get an epoch that any of them has. */
+/** Copies keep their epochs under the new replica id, so a re-created copy needs an epoch that none of them has. */
 async function firstEpochBehindCopies(storage: Storage, damaged: (key: Uint8Array) => void): Promise<number> {
   let most = 0
   for await (const { value } of intactRows(storage, { prefix: prefixes.row }, damaged)) most = Math.max(most, epochOf(value))
@@ -293,7 +290,7 @@ function parseDescription(stored: Uint8Array): readonly unknown[] {
   }
 }
 
-/** The row that names the cluster's keys, where they are not those of the last run. */
+/** The row that names the cluster's keys, if they changed since the last run. */
 async function changedKeys(storage: Storage, issuers: readonly Identity[], mayBeUnguarded: boolean): Promise<StorageOperation | undefined> {
   const keys = issuers.map(({ peerId }) => peerId).join(' ')
   const before = textOf(unless(await readOrDamaged(storage, keysKey)) ?? new Uint8Array())
@@ -307,8 +304,8 @@ export function ownTicket(cluster: string, peer: PeerId, issuers: readonly Ident
 }
 
 /**
- * The members that this peer knew, with tickets by the keys of today: a peer that starts with a new secret issues them again. Otherwise those that have not
- * started with it yet would be no members, and the ring would be another one until they have.
+ * The stored members, with tickets reissued under the current keys. Otherwise members that have not restarted with a new secret would drop
+ * out of the ring until they do.
  */
 function withTickets(view: MembershipView, cluster: string, issuers: readonly Identity[]): MembershipView {
   return viewOf(view.all().map(record => ({ ...record, ticket: ownTicket(cluster, record.issuer, issuers) })))

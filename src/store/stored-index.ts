@@ -1,6 +1,6 @@
 /**
- * Gives a storage its index, one small row per key, where it is new or lost some of its memory: one pass over
- * its replica rows, which a crash may cut short.
+ * Builds the key index, one small row per key, for a storage that is new or lost data. It takes one pass over the replica rows, which a
+ * crash may interrupt.
  */
 import { isStoreError } from '../core/errors.ts'
 import { scanPageRows } from '../core/limits.ts'
@@ -11,7 +11,7 @@ import { prefixes } from '../protocol/machine/storage-layout.ts'
 import { tombstoneRowsOf } from '../protocol/replica/tombstone-index.ts'
 import { intactRows, readOrDamaged } from './intact-rows.ts'
 
-/** Takes down what vouches for the index: written with whatever else says that the storage lost some of its memory, as a crash may follow. */
+/** Marks the index as invalid. Must be in the same batch that records the data loss, because a crash may follow. */
 export const distrustIndex: readonly StorageOperation[] = [indexedKey, summedKey].map(key => ({ type: 'delete', key }))
 
 /** Makes sure that every replica row has its index row. */
@@ -29,7 +29,7 @@ export async function ensureIndexed(storage: Storage): Promise<void> {
   await writer.flush()
 }
 
-/** What the storage says of its partitions. */
+/** Loads the stored partition sums. */
 export async function storedSums(storage: Storage): Promise<StoredSums> {
   const damaged: Uint8Array[] = []
   const rows: StorageRow[] = []

@@ -18,7 +18,7 @@ export function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Number of UTF-8 bytes of a text, counted without making them. */
+/** Number of UTF-8 bytes of a text, counted without encoding it. */
 export function utf8Bytes(text: string): number {
   let bytes = text.length
   for (let index = 0; index < text.length; index++) {
@@ -30,7 +30,7 @@ export function utf8Bytes(text: string): number {
   return bytes
 }
 
-/** Names the kind of a value without calling anything that belongs to it. */
+/** Names the kind of a value without running any of its code. */
 export function kindOf(value: unknown): string {
   if (value === null) return 'null'
   if (value === undefined) return 'undefined'
@@ -38,7 +38,7 @@ export function kindOf(value: unknown): string {
   return typeof value === 'function' ? 'a function' : `a ${typeof value}`
 }
 
-/** What an error says, whatever was thrown. */
+/** The message of any thrown value. */
 export function reasonOf(error: unknown): string {
   try {
     return error instanceof Error ? error.message : typeof error === 'string' ? error : `${kindOf(error)} was thrown`

@@ -1,20 +1,20 @@
 /**
- * Updates of one key take turns, in the order of their calls: each reads what the one before it wrote. Without that, a peer would conflict with itself
- * whenever its user is quicker than the network.
+ * Serialises the updates of a key in call order, so that each reads what the previous one wrote. Without that, a peer would conflict with
+ * itself whenever its user is quicker than the network.
  */
 import { toMapKey } from '../core/bytes.ts'
 import { StoreError } from '../core/errors.ts'
 import type { Clock } from '../ports/clock.ts'
 import { aborted } from './calls.ts'
 
-/** How long somebody waits for a turn. */
+/** Limits on the wait for a turn. */
 export interface TurnPatience {
   readonly signal: AbortSignal | undefined
-  /** `undefined` waits for as long as those before take. */
+  /** `undefined` waits until all earlier updates have ended. */
   readonly timeoutMs: number | undefined
 }
 
-/** What lets each waiting update go on, with what refuses it. */
+/** Maps each queued update's resolve function to its reject function. */
 type Queue = Map<() => void, (error: StoreError) => void>
 
 export class Turns {
@@ -27,7 +27,7 @@ export class Turns {
   }
 
   /**
-   * Carries out `action` when all that were called before it for the same key have ended, well or not.
+   * Runs `action` once all earlier actions for the same key have settled.
    *
    * @throws `ERR_ABORTED`, or `ERR_OVERLOADED` when the turn did not come in time; then `action` was not begun
    */

@@ -1,9 +1,9 @@
 /**
- * Follows one key: what this peer stores is seen at once, and what others store as soon as an owner tells. Where none can, others are asked once a second.
+ * Watches one key. Local changes are seen at once, and remote changes when an owner sends a notification. If no owner can, the key is
+ * polled once a second.
  *
- * A slow reader loses no last state: while it is busy, changes are folded into the newest one. What was shown once is never taken
- * back by a replica that has not heard of it yet: each read is merged into what was shown before. Only what this peer kept, or has shown before a long
- * absence, gives way to what the owners say.
+ * A slow reader always gets the latest state: changes are coalesced while it is busy. Each read is merged into the state already shown, so
+ * a stale replica cannot roll it back. Only a kept copy, or state from before a long absence, is replaced by the owners' answer.
  */
 import { equalContexts } from '../core/versions/causal-context.ts'
 import { emptyRecord, isDeleted, mergeRecords, type WholeRecord } from '../core/versions/record.ts'
@@ -11,34 +11,34 @@ import type { Clock } from '../ports/clock.ts'
 import type { WatchChange } from './api.ts'
 import type { Reading } from './reads.ts'
 
-/** How often it is looked whether others must be asked: nobody tells, or the way to them has changed; and how often they are asked although one tells. */
+/** How often to check whether the key must be polled, and how often it is polled even though an owner sends notifications. */
 export const watchPollMs = 1000
 const watchCheckMs = 60_000
-/** Pauses after which the owners are asked again once one has told of a change: those that answer first may not have it yet. */
+/** Delays before reading again after a notification: the owners that answer first may not have the change yet. */
 const confirmMs = [100, 1000] as const
-/** Time after which a reader that has seen nothing yet is shown what this peer keeps. */
-const firstPatienceMs = 100
-/** A read may take three times as long as the one before, within these bounds: nobody names a time for a watch, and a link may be slow. */
+/** How long to wait for the first read before showing the local copy. */
+const firstWaitMs = 100
+/** A read may take three times as long as the one before, within these bounds: a watch has no timeout option, and a link may be slow. */
 const readTimeoutMs = { least: 4000, most: 300_000 } as const
 
 export interface WatchParts {
   readonly clock: Clock
   readonly signal: AbortSignal | undefined
-  /** What is known of the key, `undefined` when nothing is. Of what was `shown` before, values do not travel again. */
+  /** Reads the key; `undefined` if its state is unknown. Values in `shown` are not transferred again. */
   read(shown: WholeRecord | undefined, timeoutMs: number): Promise<Reading | undefined>
-  /** The same without asking others. */
+  /** Reads only the local copy. */
   kept(): Promise<Reading | undefined>
-  /** What was read as the reader sees it. */
+  /** Converts a reading into a change for the reader. */
   change(reading: Reading): WatchChange
   /** True while there is nobody to ask. */
   isCutOff(): boolean
-  /** How often this peer was away for so long that deletes may have been forgotten since. */
+  /** Number of absences long enough for tombstones to have been reaped. */
   absences(): number
-  /** Calls `changed` when this peer stored something new for the key; returns how to stop that. */
+  /** Calls `changed` when this peer stored something new for the key; returns a function that unsubscribes. */
   subscribe(changed: () => void): () => void
-  /** Has an owner tell of changes; nothing where one does already. */
+  /** Subscribes to changes at an owner, unless already subscribed. */
   follow(): void
-  /** True while it does. */
+  /** True while an owner sends notifications. */
   isFollowed(): boolean
   /** True once the peer is stopped. */
   isStopped(): boolean
@@ -108,7 +108,7 @@ async function* readings(
     parts.follow()
     const readMs = parts.clock.monotonicMs()
     const pauseMs = pausesMs.shift()
-    // What this peer keeps changes by its own doing alone.
+    // While this peer is cut off, its kept copy changes only locally and needs no polling.
     const isToAsk = (): boolean => {
       if (parts.isCutOff()) return shown()?.from !== 'kept'
       return shown()?.from === 'kept' || pauseMs !== undefined || !parts.isFollowed() || parts.clock.monotonicMs() - readMs >= watchCheckMs
@@ -123,7 +123,7 @@ async function* readings(
 
 async function isLate(reading: Promise<unknown>, clock: Clock): Promise<boolean> {
   return new Promise(resolve => {
-    const cancel = clock.schedule(firstPatienceMs, () => resolve(true))
+    const cancel = clock.schedule(firstWaitMs, () => resolve(true))
     void reading.then(() => {
       cancel()
       resolve(false)
@@ -131,15 +131,15 @@ async function isLate(reading: Promise<unknown>, clock: Clock): Promise<boolean>
   })
 }
 
-/** What the reader is to be shown after `reading`: what was kept gives way to what owners say, everything else is merged. */
+/** The state to show after `reading`. The owners' answer replaces a kept copy; everything else is merged. */
 function withNews(shown: Reading, reading: Reading): Reading {
   if (shown.from === 'kept' && reading.from === 'owners') return reading
-  // A deleted key of which nothing is left anywhere starts anew.
+  // A deleted key whose tombstone was reaped starts with a fresh history.
   const isAnew = isDeleted(shown.record) && equalContexts(reading.record.context, emptyRecord.context)
   return { ...reading, record: isAnew ? emptyRecord : mergeRecords(shown.record, reading.record) }
 }
 
-/** Who says so is news, too: whoever shows it need not ask again. */
+/** A change of source counts too, so a reader that displays it need not poll. */
 function isNews(shown: Reading, next: Reading): boolean {
   return shown.from !== next.from || dots(shown.record) !== dots(next.record)
 }
@@ -148,7 +148,7 @@ function dots({ siblings }: WholeRecord): string {
   return siblings.map(({ dot }) => `${dot.actor}:${dot.counter}`).join()
 }
 
-/** One read; a failed one is nothing new, the next may succeed. */
+/** A failed read counts as no change; the next may succeed. */
 async function readOnce(read: () => Promise<Reading | undefined>): Promise<Reading | undefined> {
   try {
     return await read()
@@ -157,7 +157,7 @@ async function readOnce(read: () => Promise<Reading | undefined>): Promise<Readi
   }
 }
 
-/** Whether something happened since it was last looked at, and waiting for it. */
+/** A change flag that can be awaited. */
 class News {
   isThere = false
   #wake: () => void = () => undefined
@@ -171,11 +171,11 @@ class News {
     this.isThere = false
   }
 
-  /** Resolves when there is news, after `patienceMs` at the latest. */
-  async within(patienceMs: number, clock: Clock): Promise<void> {
+  /** Resolves when there is news, after `timeoutMs` at the latest. */
+  async within(timeoutMs: number, clock: Clock): Promise<void> {
     if (this.isThere) return
     await new Promise<void>(resolve => {
-      const cancel = clock.schedule(patienceMs, resolve)
+      const cancel = clock.schedule(timeoutMs, resolve)
       this.#wake = () => {
         cancel()
         resolve()

@@ -63,7 +63,7 @@ describe('options of createPeer', () => {
     [
       'bytes for a storage of the caller',
       { ...good, storage: memoryStorage(), storageBytesMax: 5 },
-      /storageBytesMax bounds a storage that is made by name/
+      /storageBytesMax applies only to a storage given by name/
     ],
     ['no keys', { ...good, keysMax: 0 }, /keysMax/],
     ['a logger without warn', { ...good, logger: { debug: () => undefined, info: () => undefined } }, /logger must have the functions/],
