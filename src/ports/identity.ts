@@ -1,6 +1,6 @@
 /**
- * Who a peer is: its key pair, and the check of what other peers signed. A peer id contains its public key, so nobody has to be asked
- * whose key it is. Which key type is used is the adapter's business.
+ * A peer's key pair, and the verification of other peers' signatures. A peer id contains its public key, so no key lookup is needed. The
+ * adapter chooses the key type.
  */
 import type { PeerId } from '../core/identifiers.ts'
 

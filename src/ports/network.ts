@@ -1,8 +1,8 @@
 /**
- * Messages between peers. The port promises less than any real network: a message may be lost, repeated or reordered, never
- * altered. So the same protocol code meets real hiccups and simulated faults.
+ * Messages between peers. The port promises less than any real network: a message may be lost, duplicated or reordered, never altered. So
+ * the same protocol code handles real and simulated faults.
  *
- * Of repetitions it promises one thing, as a peer that starts anew remembers no message: what was sent to one run of a peer never reaches the next.
+ * A restarted peer cannot detect duplicates, so the port guarantees that a message sent to one run of a peer never reaches the next.
  * Messages travel on connections, and a connection ends with the process at either end.
  */
 import type { Writer } from '../core/codec.ts'
@@ -21,30 +21,30 @@ export interface ConnectionInfo {
   readonly address: string
 }
 
-/** Answer to another peer's hello: let it in, or why not. */
+/** Answer to another peer's hello: admitted, or refused with a reason. */
 export type Admission = { readonly admit: true } | { readonly admit: false; readonly code: string; readonly message: string }
 
-/** Why two peers do not take each other. */
+/** Why a handshake was refused. */
 export interface Refusal {
   readonly code: string
   readonly message: string
   /** Who refused. */
   readonly by: 'self' | 'other'
-  /** True when the other came to this peer; false when this peer went there. */
+  /** True for an inbound connection, false for an outbound one. */
   readonly isGuest: boolean
 }
 
-/** What the network calls in its user. Handlers must not throw. */
+/** Callbacks of the network. They must not throw. */
 export interface NetworkHandlers {
-  /** This peer's hello: opaque to the network, sent first on every connection by the end that dialled, and by the other once it has admitted that one. */
+  /** This peer's hello, opaque to the network. The dialler sends its hello first; the listener replies after admitting the dialler. */
   hello(): Uint8Array
-  /** Judges another peer's hello. Nothing else of that peer is delivered before it was admitted. */
+  /** Checks another peer's hello. No other message from that peer is delivered until it is admitted. */
   admit(peer: PeerId, hello: Uint8Array): Admission
   /** A frame arrived. `frame` is a view that is valid during the call only. Throwing marks the frame malformed and resets the stream. */
   frame(peer: PeerId, lane: Lane, frame: Uint8Array): void
   /**
-   * A part of a large message arrived from a peer, or was taken by it: the connection is slow, and not dead. Told a few times a second at most, while such a
-   * message is on its way.
+   * Part of a large message was received from or delivered to a peer, so the connection is slow but alive. Called at most a few times a
+   * second during the transfer.
    */
   partMoved(peer: PeerId): void
   /** A peer was admitted on both sides and can be sent to. */
@@ -57,7 +57,7 @@ export interface NetworkHandlers {
   gossip(peer: PeerId, bytes: Uint8Array): 'accept' | 'ignore' | 'reject'
   /** Addresses of a peer that is dialled only when something is sent to it; `undefined` for all others, wanted ones included. */
   distant(peer: PeerId): readonly string[] | undefined
-  /** Such a peer could not be dialled: what was sent to it is lost. */
+  /** A distant peer could not be dialled. Messages queued for it are lost. */
   unreachable(peer: PeerId): void
   /** This peer's own addresses changed. */
   addresses(addresses: readonly string[]): void
@@ -71,20 +71,20 @@ export interface WantedPeer {
 
 export interface Network {
   readonly peerId: PeerId
-  /** Starts listening and dialling. Starts degraded, not at all, when a relay or `join` address cannot be reached. */
+  /** Starts listening and dialling. An unreachable relay or `join` address does not fail the start: the network starts degraded. */
   start(handlers: NetworkHandlers): Promise<void>
   /** Says goodbye, closes connections and stops. Stopping twice is fine. */
   stop(): Promise<void>
   /**
-   * Queues one message; `encode` is called at once and writes it into the outgoing batch. A distant peer without a connection is dialled for it. Returns
-   * false when the peer is not connected and not distant, or its queue is full: the message is lost, as the port allows.
+   * Queues one message; `encode` is called at once and writes it into the outgoing batch. A distant peer without a connection is dialled
+   * for it. Returns false when the peer is not connected and not distant, or its queue is full: the message is lost, as the port allows.
    */
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean
   /** Spreads `bytes` to all peers of the cluster's topic, best effort. */
   publish(bytes: Uint8Array): void
   /**
-   * Replaces the set of peers to stay connected to; redials them for ever. Connections to distant peers may end when they are idle, or for want of
-   * room.
+   * Replaces the set of peers to stay connected to; redials them for ever. Connections to distant peers may end when they are idle, or at
+   * the connection limit.
    */
   want(peers: readonly WantedPeer[]): void
   /** Connections to admitted peers. */

@@ -19,19 +19,18 @@ export interface StorageRow {
 /** What to scan: keys that start with `prefix`, in byte order. */
 export interface ScanRange {
   readonly prefix: Uint8Array
-  /** Only this key and those behind it. */
+  /** Inclusive lower bound. */
   readonly from?: Uint8Array
-  /** Only keys behind this one. */
+  /** Exclusive lower bound. */
   readonly after?: Uint8Array
-  /** Only keys in front of this one. */
+  /** Exclusive upper bound. */
   readonly before?: Uint8Array
   /** From the last key to the first. @default false */
   readonly isBackwards?: boolean
-  /** Stop after so many rows. @default Infinity */
+  /** Maximum number of rows. @default Infinity */
   readonly limit?: number
 }
 
-/** What an opened storage says about itself. */
 export interface StorageStatus {
   /** Where the data is, for people: a folder, a database name, "memory". */
   readonly location: string
@@ -39,11 +38,11 @@ export interface StorageStatus {
   readonly persistent: boolean
   /** Accounted bytes of keys and values. */
   readonly bytes: number
-  /** Most accounted bytes, or `undefined` for as many as fit. */
+  /** Limit on accounted bytes; `undefined` for no limit. */
   readonly bytesMax: number | undefined
   /**
-   * Repairs, and stretches of its log that the storage could not read and left out. More than 0 means that acknowledged rows may be missing: treat the
-   * storage as one that lost its memory, not as one that never had it. After a crash it is said again, until the first write after the opening is durable.
+   * Number of repairs and of unreadable log sections that were skipped. Above 0, acknowledged rows may be missing: treat the storage as
+   * having lost data, not as new. It is reported again after a crash, until the first write after opening is durable.
    */
   readonly recovered: number
   /** What was wrong with the storage and was repaired when it was opened, as a sentence; `undefined` when nothing was. */
@@ -58,7 +57,10 @@ export interface Storage {
   open(): Promise<void>
   /** Waits for writes under way, then closes. Further calls reject with `ERR_CLOSED`. Closing twice is fine. */
   close(): Promise<void>
-  /** Values of `keys` in their order, `undefined` for absent ones. A row whose checksum fails rejects with `ERR_RECORD_CORRUPT` and `details.key` (Uint8Array). */
+  /**
+   * Values of `keys` in their order, `undefined` for absent ones. A row whose checksum fails rejects with `ERR_RECORD_CORRUPT` and
+   * `details.key` (Uint8Array).
+   */
   read(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>
   /**
    * Applies `batch` whole or not at all; durable when the promise resolves. Concurrent calls share one commit
@@ -66,13 +68,13 @@ export interface Storage {
    */
   write(batch: readonly StorageOperation[]): Promise<void>
   /**
-   * Rows in the byte order of keys, as they were when each was read; rows may be written and deleted meanwhile. A row whose
-   * checksum fails ends the scan with `ERR_RECORD_CORRUPT` and `details.key`: a new scan with `after: details.key` (backwards: `before`) goes on behind it.
+   * Rows in the byte order of keys, as they were when each was read; rows may be written and deleted meanwhile. A row whose checksum fails
+   * ends the scan with `ERR_RECORD_CORRUPT` and `details.key`: a new scan with `after: details.key` (backwards: `before`) resumes past it.
    */
   scan(range: ScanRange): AsyncIterable<StorageRow>
   /**
-   * Gives the space of deleted rows back to the disk, in a stretch of about `rowsMax` rows behind the key `after` (from the first one without it). Answers
-   * where to go on, `undefined` at the end. A storage where deleting is enough leaves it out.
+   * Frees the disk space of deleted rows in a range of about `rowsMax` rows after the key `after` (default: from the start). Returns the
+   * key to resume from, or `undefined` at the end. Omit it if deleting already frees the space.
    */
   reclaim?(after: Uint8Array | undefined, rowsMax: number): Promise<Uint8Array | undefined>
   status(): StorageStatus
