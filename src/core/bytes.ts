@@ -6,7 +6,7 @@
 
 const HEX_CHARACTERS: readonly number[] = Array.from('0123456789abcdef', digit => digit.charCodeAt(0))
 const HEX_BYTES: readonly string[] = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
-/** Arguments that every engine takes. */
+/** Number of call arguments that every engine accepts. */
 const charactersAtOnceMax = 4096
 const BASE64URL = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
 
@@ -45,7 +45,7 @@ export function toHex(bytes: Uint8Array): string {
 export function partAsHex(bytes: Uint8Array, start: number, end: number): string {
   let text = ''
   let index = start
-  // Identifiers become text with every message. Characters that are put together at once cost a third of single ones.
+  // Hot path: every message has identifiers. Building several characters at once is three times as fast.
   for (; index + 4 <= end; index += 4) text += fourAsHex(bytes, index)
   for (; index < end; index++) text += HEX_BYTES[bytes[index] as number]
   return text
@@ -106,7 +106,7 @@ export function fromBase64Url(text: string): Uint8Array | undefined {
 
 /** A text with one UTF-16 unit per byte: a cheap map key for a byte string, of no other meaning. */
 export function toMapKey(bytes: Uint8Array): string {
-  // With many characters at once the text is in one piece, which a map would have to make of it first.
+  // One call gives a flat string. A map would first have to flatten a concatenated one.
   if (bytes.length <= charactersAtOnceMax) return String.fromCharCode.apply(undefined, bytes as unknown as number[])
   return toMapKey(bytes.subarray(0, charactersAtOnceMax)) + toMapKey(bytes.subarray(charactersAtOnceMax))
 }

@@ -55,7 +55,7 @@ export class Writer {
     this.#length = 0
   }
 
-  /** Takes back what was written behind `length`. */
+  /** Discards the bytes after `length`. */
   truncate(length: number): void {
     this.#length = Math.min(this.#length, length)
   }
@@ -140,7 +140,7 @@ export class Writer {
     this.#sized(() => body(this))
   }
 
-  /** Writes a body behind its length: one byte is kept free, and the body moves up in the rare case that it needs more. */
+  /** Writes a length-prefixed body. One byte is reserved for the length; the body is shifted in the rare case that it needs more. */
   #sized(body: () => void): void {
     this.#reserve(1)
     const start = this.#length++
@@ -274,7 +274,7 @@ export class Reader {
     return new Reader(this.#bytes, start, end)
   }
 
-  /** Throws the error of a field that this message does not have. */
+  /** Throws the error for an unknown field. */
   unknown(field: number): never {
     throw malformed('ERR_WIRE_MALFORMED', `field ${field} is unknown`)
   }
@@ -302,7 +302,7 @@ export class Reader {
 /** Text of UTF-8 bytes, or `undefined` when they are not well formed (overlong forms and surrogates included). */
 export function decodeUtf8(bytes: Uint8Array): string | undefined {
   let text = ''
-  // A text that grows by single characters takes some seconds a megabyte.
+  // Appending single characters to a string takes seconds per megabyte.
   const points: number[] = []
   let index = 0
   while (index < bytes.length) {

@@ -1,6 +1,4 @@
-/**
- * CRC-32 (IEEE 802.3, as in zip and PNG): tells bytes that were damaged by accident from bytes that are whole. No protection against forgery.
- */
+/** CRC-32 (IEEE 802.3, as in zip and PNG): detects accidental corruption. No protection against forgery. */
 const REVERSED_POLYNOMIAL = 0xedb88320
 
 const TABLE: Uint32Array = Uint32Array.from({ length: 256 }, (_, byte) => {

@@ -1,8 +1,8 @@
 /**
  * The next moment at which something is due: a binary heap of (time, item).
  *
- * Entries are not removed when their item is done; whoever takes a due item checks whether it still matters. They outlive most of what
- * they are about by seconds, so times and items are kept in two plain arrays: items that are numbers then cost no object of their own.
+ * Entries are not removed when their item is done; the caller checks whether a due item still matters. Most entries outlive their work by
+ * seconds, so times and items are kept in two plain arrays: items that are numbers then cost no object of their own.
  */
 
 export class DeadlineQueue<Item> {
@@ -39,7 +39,7 @@ export class DeadlineQueue<Item> {
     return item
   }
 
-  /** Puts an entry where it belongs, from the empty top downwards. */
+  /** Sifts an entry down from the empty root. */
   #sink(atMs: number, item: Item): void {
     const times = this.#times
     let index = 0

@@ -209,7 +209,7 @@ export function errorCodes(): readonly { readonly code: ErrorCode; readonly clas
   return (Object.keys(CODES) as ErrorCode[]).map(code => ({ code, class: CODES[code][0], retryable: CODES[code][1] }))
 }
 
-/** Stops on a broken invariant: a mistake of ours, never of the caller. Kept on in production. */
+/** Throws on a broken invariant: a bug in this library, never the caller's fault. Stays enabled in production. */
 export function assert(condition: boolean, what: string): asserts condition {
   if (!condition)
     throw new StoreError('ERR_INTERNAL', `An invariant of dynamesh is broken: ${what}. Please report this.`, { outcome: 'indeterminate' })

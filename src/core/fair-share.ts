@@ -1,12 +1,12 @@
 /**
- * Shares room between those who ask for it: each may hold as much as there is left (the dynamic threshold of shared switch buffers, Choudhury and Hahne 1998). So one
- * alone gets half of it, and whoever comes next finds a place, however much the others ask for.
+ * Shares capacity among holders: each may hold as much as is still free (the dynamic threshold of shared switch buffers, Choudhury and
+ * Hahne 1998). A single holder gets half, and a newcomer finds room however much the others ask for.
  */
 export class FairShare<Holder> {
   readonly #held = new Map<Holder, number>()
   #total = 0
 
-  /** True while `holder` may take more, of `max` for all. */
+  /** True while `holder` may take more of the total capacity `max`. */
   hasRoom(holder: Holder, max: number): boolean {
     return (this.#held.get(holder) ?? 0) < max - this.#total
   }

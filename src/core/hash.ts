@@ -23,7 +23,10 @@ export function hmacSha256With(key: Uint8Array): HashFunction {
   return inPlace(hmac.create(nobleSha256, key))
 }
 
-/** Goes on from `prepared` with all bytes. Every hash works in the same memory: for a key or a dot, to allocate it would take as long as to hash. */
+/**
+ * A hash function that continues from the state `prepared`. It reuses one working state: for a key or a dot, allocating would take as long
+ * as hashing.
+ */
 function inPlace<State extends { clone(): State; _cloneInto(to: State): State; update(bytes: Uint8Array): State; digest(): Uint8Array }>(
   prepared: State
 ): HashFunction {

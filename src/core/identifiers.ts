@@ -1,6 +1,4 @@
-/**
- * Who is who. Identifiers are text in memory (cheap map keys, readable traces) and bytes on the wire.
- */
+/** Identifiers are text in memory (cheap map keys, readable traces) and bytes on the wire. */
 import { crc32 } from './crc32.ts'
 
 declare const brand: unique symbol
@@ -11,12 +9,13 @@ export type PeerId = Branded<'PeerId'>
 /** A storage incarnation: 8 random bytes as 16 hexadecimal digits. Losing, cloning or restoring the storage makes a new one. */
 export type ReplicaId = Branded<'ReplicaId'>
 /**
- * A replica's copy of one key, from birth until it is lost or contexts have forgotten it: replica id and epoch (32 bits), 12 bytes as 24 hexadecimal digits.
+ * A replica's copy of one key, from birth until it is lost or contexts have forgotten it: replica id and epoch (32 bits), 12 bytes as 24
+ * hexadecimal digits.
  */
 export type Actor = Branded<'Actor'>
 /**
- * One write request, however often it is sent: the writer's replica id, 4 bytes that tell its requests apart, and the CRC-32 of the value, 16 bytes as 32
- * hexadecimal digits. So a caller who repeats a request with another value makes another write ({@link requestOf}).
+ * One write request, however often it is sent: the writer's replica id, 4 bytes that tell its requests apart, and the CRC-32 of the value,
+ * 16 bytes as 32 hexadecimal digits. So a caller who retries a request with another value makes another write ({@link requestOf}).
  */
 export type RequestId = Branded<'RequestId'>
 
@@ -48,7 +47,7 @@ export function requestOf(request: RequestId, value: Uint8Array | undefined): Re
   return `${withoutValue(request)}${digest.toString(16).padStart(8, '0')}` as RequestId
 }
 
-/** What the writes of one request have in common, whatever their values. */
+/** The part of a request id that does not depend on the value. */
 export function withoutValue(request: RequestId): string {
   return request.slice(0, 24)
 }

@@ -28,13 +28,13 @@ export function ask(tally: QuorumTally, peer: PeerId): QuorumTally {
   return { needed, pending: [...pending, peer], acknowledged, failed: without(failed, peer) }
 }
 
-/** Asks `peer` once more: what it said does not count any longer. */
+/** Asks `peer` again and discards its earlier reply. */
 export function askAgain(tally: QuorumTally, peer: PeerId): QuorumTally {
   const { needed, pending, acknowledged, failed } = tally
   return { needed, pending: [...without(pending, peer), peer], acknowledged: without(acknowledged, peer), failed: without(failed, peer) }
 }
 
-/** Notes that `peer` said yes, even if it was given up before. */
+/** Records an acknowledgement from `peer`, even after it timed out. */
 export function acknowledge(tally: QuorumTally, peer: PeerId): QuorumTally {
   if (tally.acknowledged.includes(peer)) return tally
   const { needed, pending, acknowledged, failed } = tally
@@ -48,12 +48,12 @@ export function fail(tally: QuorumTally, peer: PeerId): QuorumTally {
   return { needed, pending: without(pending, peer), acknowledged, failed: [...failed, peer] }
 }
 
-/** True when `peer` was asked, whatever came of it. Answers of others are no answers. */
+/** True if `peer` was asked, whatever the outcome. Replies from other peers do not count. */
 export function wasAsked(tally: QuorumTally, peer: PeerId): boolean {
   return tally.pending.includes(peer) || tally.acknowledged.includes(peer) || tally.failed.includes(peer)
 }
 
-/** True when those that were asked cannot make it by themselves: others are needed. */
+/** True when the peers asked so far can no longer reach the quorum. */
 export function isShort({ needed, acknowledged, pending }: QuorumTally): boolean {
   return acknowledged.length + pending.length < needed
 }

@@ -1,4 +1,4 @@
-/** A map that is bounded by forgetting: what was set longest ago goes first. For knowledge that may be lacking. */
+/** A bounded map that evicts the least recently set entries. Only for data that may be lost. */
 export class RecentMap<Key, Value> {
   readonly #entries = new Map<Key, Value>()
   readonly #entriesMax: number
@@ -23,7 +23,7 @@ export class RecentMap<Key, Value> {
     this.#entries.set(key, value)
   }
 
-  /** The value of `key`, which is forgotten. */
+  /** Removes `key` and returns its value. */
   take(key: Key): Value | undefined {
     const value = this.#entries.get(key)
     this.#entries.delete(key)

@@ -1,15 +1,15 @@
 /**
- * Which member a person means. Peer ids are long and all begin alike, so tables show their ends; a command takes the whole id, or a beginning or an end
- * of it that no other member has.
+ * Resolves a member name typed by a user. Peer ids are long and all begin alike, so tables show their ends. A command takes the full id, or
+ * a unique prefix or suffix.
  *
- * Members that are there come first: one that left long ago cannot make a name ambiguous.
+ * Current members take precedence: one that left long ago cannot make a name ambiguous.
  */
 import { StoreError } from '../errors.ts'
 import type { PeerId } from '../identifiers.ts'
 import type { MemberRecord } from './member-record.ts'
 import { isGone } from './member-record.ts'
 
-/** Least characters of a part of a peer id: fewer are met by chance. */
+/** Minimum length of a partial peer id: shorter ones match by chance. */
 export const memberNameMin = 6
 /** Candidates that an error lists. */
 const candidatesMax = 8

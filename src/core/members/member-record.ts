@@ -1,13 +1,14 @@
 /**
- * What a peer says about itself to the whole cluster, signed by its own key: self-certifying, so that it may travel through anybody.
+ * A peer's description of itself, signed with its own key. It is self-certifying, so any peer can forward it.
  *
- * The newest record of a peer wins: highest incarnation, then highest sequence. A peer raises the incarnation when it was declared gone, or finds that it
- * has forgotten what it said, and the sequence whenever it starts or changes anything: so one that starts without knowing that it was declared gone
- * is not heard before it has heard of that. Nobody can speak for
- * another, with one exception: every peer may publish that another is *evicted*. Such a record ends that peer's incarnation (it has the
- * highest sequence there is), and the peer refutes it with its next incarnation.
+ * The newest record of a peer wins: highest incarnation, then highest sequence. A peer raises the sequence at every start and change. It
+ * raises the incarnation when it was declared gone, or finds that it has lost its own earlier records. So the records of an evicted peer
+ * are ignored until it learns of its eviction.
  *
- * Not promised: that what is said is true. A peer may claim any weight within the limits and any address. (The paper, section 4.8.1.)
+ * A peer signs only its own records, with one exception: any peer may publish that another is *evicted*. That record has the highest
+ * possible sequence and so ends the incarnation. The evicted peer refutes it with its next incarnation.
+ *
+ * A record need not be true: a peer may claim any weight within the limits and any address. (The paper, section 4.8.1.)
  */
 import { compareBytes, equalBytes } from '../bytes.ts'
 import { decodeUtf8, encodeUtf8, Reader, Writer } from '../codec.ts'
@@ -18,7 +19,7 @@ import { identifierBytes, peerIdBytesMax } from '../identifiers.ts'
 import { addressBytesMax, memberAddressesMax, nameBytesMax, weightMax } from '../limits.ts'
 import { checkTicket, ticketBytesMax, type Admittance } from './ticket.ts'
 
-/** `joining`, `up` and `leaving` peers store data; `left` went by itself; `evicted` was declared gone. */
+/** `joining`, `up` and `leaving` peers store data; `left` departed voluntarily; `evicted` was declared gone. */
 export type MemberStatus = 'joining' | 'up' | 'leaving' | 'left' | 'evicted'
 
 /** A member record as it is signed. */
@@ -37,7 +38,10 @@ export interface UnsignedMember {
   readonly replica: ReplicaId
   /** Multiaddr texts by which it can be dialled, best first. */
   readonly addresses: readonly string[]
-  /** For `left` and `evicted`: how many endings, one after the other, its issuer knew of, with this one; 0 for all others. Orders what may be forgotten. */
+  /**
+   * For `left` and `evicted`: the departure's number, one above the highest that its issuer knew. Otherwise 0. Decides the order in which
+   * departed members are forgotten.
+   */
   readonly ending: number
   /** Who signed: the peer itself, or for `evicted` possibly another. */
   readonly issuer: PeerId
@@ -46,11 +50,13 @@ export interface UnsignedMember {
 /** A member record with its issuer's signature and ticket. */
 export interface MemberRecord extends UnsignedMember {
   readonly signature: Uint8Array
-  /** What lets the issuer in; see `ticket.ts`. It is not signed with the record: another may take its place when the cluster's key changes. */
+  /**
+   * The issuer's admission ticket; see `ticket.ts`. The signature does not cover it, so it can be replaced when the cluster's key changes.
+   */
   readonly ticket: Uint8Array | undefined
 }
 
-/** What signing needs: a peer's key. */
+/** Signs with a peer's key. */
 export interface MemberSigner {
   readonly peerId: PeerId
   /** @default none, in a cluster that is open */
@@ -58,7 +64,7 @@ export interface MemberSigner {
   sign(bytes: Uint8Array): Uint8Array
 }
 
-/** What checking needs: other peers' keys, which their ids contain. */
+/** Verifies signatures with the public keys contained in peer ids. */
 export interface MemberVerifier {
   verify(peerId: PeerId, bytes: Uint8Array, signature: Uint8Array): boolean
 }
@@ -66,7 +72,7 @@ export interface MemberVerifier {
 /** Statuses by their number on the wire; where everything else is equal, the higher number wins. */
 const STATUSES: readonly MemberStatus[] = ['joining', 'up', 'leaving', 'left', 'evicted']
 const ADDRESSES = 9
-/** Highest number of an ending. All later ones have it too: then their order is that of the peer ids. */
+/** Highest departure number. All later departures share it, and are ordered by peer id. */
 const endingMax = 2 ** 40
 const TEXT_BYTES_MAX = 64 * 1024
 const PEER_ID = /^[1-9A-HJ-NP-Za-km-z]+$/
@@ -74,7 +80,7 @@ const ADDRESS = /^\/[\x21-\x7e]+$/
 
 /** Sequence of every eviction, above all that the peer itself can say in the same incarnation. */
 export const evictedSequence: number = Number.MAX_SAFE_INTEGER
-/** Sequences of one run of a peer, from start to end: the next run begins at a multiple of it, past all that the last one said. */
+/** Sequence numbers reserved for one run. The next run starts at a multiple of this, above all that the last run used. */
 const sequencesPerRun = 0x10_0000
 
 /** Longest signature in bytes. */
@@ -100,7 +106,7 @@ export function signMember(member: Omit<UnsignedMember, 'issuer'>, cluster: stri
   return { ...unsigned, signature: identity.sign(memberSigningBytes(unsigned, cluster)), ticket: identity.ticket }
 }
 
-/** The version that a run begins with which follows the one that said `last`; the first of all for a peer that has said nothing. */
+/** The first version of the run after the one that published `last`. Without `last`, a peer's very first version. */
 export function nextRun(last: UnsignedMember | undefined): Pick<UnsignedMember, 'incarnation' | 'sequence'> {
   if (last === undefined) return { incarnation: 1, sequence: 0 }
   const { incarnation, sequence } = last
@@ -108,36 +114,36 @@ export function nextRun(last: UnsignedMember | undefined): Pick<UnsignedMember, 
   return { incarnation, sequence: (Math.floor(sequence / sequencesPerRun) + 1) * sequencesPerRun }
 }
 
-/** Names the run of a peer that said this: all that it says until its end has the same name, and nothing else has. */
+/** Identifies the run that published a record: equal for all records of that run, and for no other. */
 export function runOf({ incarnation, sequence }: Pick<UnsignedMember, 'incarnation' | 'sequence'>): string {
   return `${incarnation}.${Math.floor(sequence / sequencesPerRun)}`
 }
 
-/** True for what was said in the first run of a storage, by a peer that had not been declared gone. */
+/** True for a record from the first run of a storage, by a peer that had not been declared gone. */
 export function isFirstRun({ incarnation, sequence }: Pick<UnsignedMember, 'incarnation' | 'sequence'>): boolean {
   return incarnation <= 1 && sequence < sequencesPerRun
 }
 
 /**
- * True for a client that passes by: it stores nothing, is not meant to stay, and this is the first run of its storage. So nothing else was ever said
- * of this peer, and nothing depends on it: nobody keeps it in a view, and no record of it has to be forgotten.
+ * True for a transient client: it stores nothing, is not durable, and is in the first run of its storage. It has no earlier records and
+ * nothing depends on it, so other peers leave it out of their views.
  */
 export function isPassing(member: UnsignedMember): boolean {
   const { weight, durable, status } = member
   return weight === 0 && !durable && status !== 'evicted' && isFirstRun(member)
 }
 
-/** True for a status that nobody waits for: the peer left, or was declared gone. */
+/** True if the peer left or was evicted. */
 export function isGone(status: MemberStatus): boolean {
   return status === 'left' || status === 'evicted'
 }
 
-/** The number of an ending that follows the one with this number. */
+/** The departure number after `last`. */
 export function nextEnding(last: number): number {
   return Math.min(last + 1, endingMax)
 }
 
-/** What to sign in order to evict the peer of `member`: ends the incarnation that the record speaks of. */
+/** The unsigned record that evicts `member` by ending its incarnation. */
 export function evictionOf(member: MemberRecord, ending: number): Omit<UnsignedMember, 'issuer'> {
   const { peerId, incarnation, durable, replica } = member
   return {
@@ -155,9 +161,9 @@ export function evictionOf(member: MemberRecord, ending: number): Omit<UnsignedM
 }
 
 /**
- * Refuses a record that is not what its issuer signed, that its issuer may not say, or whose issuer has no ticket of this cluster.
+ * Refuses a record that has a bad signature, that its issuer may not publish, or whose issuer has no ticket of this cluster.
  *
- * @param known what was known of the peer, and checked: its ticket need not be checked again
+ * @param known the peer's last verified record: its ticket need not be checked again
  * @throws `ERR_MEMBER_RECORD_INVALID`, `ERR_NOT_ADMITTED`
  */
 export function checkMember(record: MemberRecord, admittance: Admittance, verifier: MemberVerifier, known?: MemberRecord): void {
@@ -183,14 +189,14 @@ export function compareMembers(a: MemberRecord, b: MemberRecord): number {
   return (
     a.incarnation - b.incarnation ||
     a.sequence - b.sequence ||
-    // Equal versions are said twice only by a peer that lost its memory, or by two that evict the same peer. Any fixed order will do.
+    // Versions tie only if a peer lost its state, or two peers evicted the same member. Any fixed order will do.
     STATUSES.indexOf(a.status) - STATUSES.indexOf(b.status) ||
     compareBytes(encodeMember(a), encodeMember(b))
   )
 }
 
 /**
- * Reads a record to the end of its message; {@link checkMember} must still judge it.
+ * Reads a record to the end of its message; {@link checkMember} must still validate it.
  *
  * @throws `ERR_WIRE_*` when it is not the canonical form of a record, `ERR_MEMBER_RECORD_INVALID` when it has too many addresses
  */
@@ -246,7 +252,7 @@ export function readMember(reader: Reader): MemberRecord {
   }
 }
 
-/** Name of what a record says, 8 bytes, whoever issued it. */
+/** 8-byte hash of a record's content, independent of its issuer. */
 export function memberContentHash(record: MemberRecord): Uint8Array {
   const out = emptied()
   writeUnsigned(out, { ...record, issuer: record.peerId })
@@ -268,7 +274,7 @@ function writeUnsigned(out: Writer, member: UnsignedMember): void {
   out.uint(11, member.ending)
 }
 
-/** Bytes of one record, made once: a record is kept, sent and compared by them. Nobody may change them. */
+/** The cached encoding of a record, used to store, send and compare it. Callers must not modify it. */
 export function encodeMember(record: MemberRecord): Uint8Array {
   const known = encoded.get(record)
   if (known !== undefined) return known
@@ -283,7 +289,7 @@ export function encodeMember(record: MemberRecord): Uint8Array {
 
 const encoded = new WeakMap<MemberRecord, Uint8Array>()
 
-/** Records are written in one place and copied from there: they are small, and a large cluster encodes many of them. */
+/** One shared buffer: records are small, and a large cluster encodes many. */
 const writer = new Writer()
 
 function emptied(): Writer {
@@ -305,7 +311,8 @@ function checkAuthority(member: UnsignedMember): void {
   const isEviction = member.status === 'evicted'
   if (!isEviction && member.issuer !== member.peerId) throw invalid('it speaks for another peer')
   const isEnding = isCount(member.ending) && member.ending >= 1 && member.ending <= endingMax
-  if (isGone(member.status) ? !isEnding : member.ending !== 0) throw invalid('an ending, and nothing else, is counted')
+  if (isGone(member.status) ? !isEnding : member.ending !== 0)
+    throw invalid('a departure number is required for left and evicted, and only for them')
   if (isEviction !== (member.sequence === evictedSequence)) throw invalid('an eviction, and nothing else, has the highest sequence')
   const isBare = member.weight === 0 && member.zone === undefined && member.addresses.length === 0
   if (isEviction && !isBare) throw invalid('an eviction says more than that the peer is gone')
@@ -325,7 +332,7 @@ function isName(text: string): boolean {
   return bytes.length <= nameBytesMax && decodeUtf8(bytes) !== undefined
 }
 
-/** An address may end in the id of the peer that it leads to, and then it must be this one. */
+/** If an address ends in a peer id, it must be `peerId`. */
 function isAddressOf(peerId: PeerId, address: string): boolean {
   if (address.length > addressBytesMax || !ADDRESS.test(address)) return false
   const [protocol, id] = address.split('/').slice(-2)
@@ -337,7 +344,7 @@ function appendAddress(addresses: string[], reader: Reader): void {
   addresses.push(reader.string(TEXT_BYTES_MAX))
 }
 
-/** Texts that may be left out are never written empty. */
+/** An empty optional string is not canonical: it must be omitted. */
 function readText(reader: Reader): string {
   const text = reader.string(TEXT_BYTES_MAX)
   if (text === '') throw malformed('a text that is the default is written out')
@@ -360,7 +367,7 @@ function malformed(what: string): StoreError {
   return new StoreError('ERR_WIRE_MALFORMED', `The bytes are not a valid message: ${what}.`)
 }
 
-/** Reads one record strictly; {@link checkMember} must still judge it. */
+/** Reads one record strictly; {@link checkMember} must still validate it. */
 export function decodeMember(bytes: Uint8Array): MemberRecord {
   return readMember(new Reader(bytes))
 }

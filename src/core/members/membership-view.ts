@@ -1,13 +1,13 @@
 /**
  * Who is in the cluster, as one peer knows it: the newest member record of every peer it has heard of.
  *
- * A view only grows, record by record, and the newest record of a peer wins wherever it came from. That makes views a join
- * semilattice: peers that have merged the same records, in any order and any number of times, hold the same view and name it by the same
- * digest. Views never change in place; a merge gives the next view.
+ * A view only grows, record by record, and the newest record of a peer wins wherever it came from. That makes views a join semilattice:
+ * peers that have merged the same records, in any order and any number of times, hold the same view and name it by the same digest. Views
+ * never change in place; a merge gives the next view.
  *
- * Of those that have gone a view remembers as many as {@link goneMembersMax}, those that went last: endings are counted, and each is numbered one
- * higher than all that its issuer knew of. Whoever holds others learns of these with the next comparison, and forgets the same ones. A peer that is forgotten
- * and still told of by somebody who was cut off for so long counts as a member again, until it is missed again.
+ * A view remembers the last {@link goneMembersMax} departures. Each is numbered one above the highest that its issuer knew, so peers that
+ * have compared views forget the same ones. A peer that was cut off for that long can reintroduce a forgotten member, which then counts
+ * until it is evicted again.
  *
  * A view does not say who can be reached: that is local and belongs to the failure detector.
  */
@@ -22,16 +22,16 @@ import { branchOf, isBranchIn, ViewSums } from './view-branches.ts'
 /**
  * The members that one peer knows of. Made from {@link emptyView} by {@link mergeMember}.
  *
- * In a cluster of a thousand peers a view follows from each change that any of them tells. So records are kept in one sorted list that the next view
- * copies, which costs next to nothing, and what is derived of them follows from what was derived before.
+ * Every change at any of a thousand peers creates a new view. So records are kept in one sorted list that is cheap to copy, and derived
+ * data is updated incrementally.
  */
 export class MembershipView {
   readonly #sorted: readonly MemberRecord[]
-  /** Sums over the records of all but those that pass by. */
+  /** Sums over all records except those of transient clients. */
   readonly #sums: ViewSums
   #digest: string | undefined
   #replicas: ReadonlyMap<ReplicaId, MemberRecord> | undefined
-  /** Those of the ring while anybody stays. */
+  /** The ring members, unless all are leaving. */
   #staying: readonly RingMember[] | undefined
   #present: readonly PeerId[] | undefined
   /** The branch of each record, in their order: the same in all views that know the same peers. */
@@ -65,13 +65,13 @@ export class MembershipView {
     return this.#replicas.get(replica)
   }
 
-  /** Name of the view: 64 bits as 16 hexadecimal digits, equal where all records say the same. That of a client that passes by is left out. */
+  /** Hash of the view: 64 bits as 16 hexadecimal digits, equal for views with the same content. Transient clients are left out. */
   get digest(): string {
     this.#digest ??= this.#sums.digest()
     return this.#digest
   }
 
-  /** Names of so many parts of the view, one after the other; see `view-branches.ts`. */
+  /** The concatenated digests of `count` branches; see `view-branches.ts`. */
   branchDigests(count: number): Uint8Array {
     return this.#sums.branchDigests(count)
   }
@@ -82,7 +82,7 @@ export class MembershipView {
     return this.#sorted.filter((_, place) => isBranchIn(bits, (branches[place] as number) & (count - 1)))
   }
 
-  /** Members that have not gone, in ascending order. The same list as before while nobody came or went. */
+  /** Members that have not departed, in ascending order. Returns the same array until a member joins or departs. */
   get present(): readonly PeerId[] {
     this.#present ??= this.#sorted.filter(({ status }) => !isGone(status)).map(({ peerId }) => peerId)
     return this.#present
@@ -93,7 +93,7 @@ export class MembershipView {
     return this.#sorted.length - this.present.length
   }
 
-  /** The ending that is forgotten first; `undefined` while nobody has gone. */
+  /** The departed member to forget first, if any. */
   get firstEnding(): MemberRecord | undefined {
     let first: MemberRecord | undefined
     for (const record of this.#sorted)
@@ -101,7 +101,7 @@ export class MembershipView {
     return first
   }
 
-  /** Highest number of an ending that is known, 0 for none. */
+  /** Highest known departure number, 0 for none. */
   get lastEnding(): number {
     return this.#sorted.reduce((last, { ending }) => Math.max(last, ending), 0)
   }
@@ -112,7 +112,7 @@ export class MembershipView {
     return this.#staying.length > 0 ? this.#staying : lastToLeave(this.#sorted)
   }
 
-  /** The view with `record` in the place of what was known of its peer. */
+  /** The view with `record` replacing its peer's previous record. */
   with(record: MemberRecord): MembershipView {
     const place = placeOf(this.#sorted, record.peerId)
     const before = this.get(record.peerId)
@@ -125,7 +125,7 @@ export class MembershipView {
     return view
   }
 
-  /** The view of somebody who has never heard of `peer`. */
+  /** The view without any record of `peer`. */
   without(peer: PeerId): MembershipView {
     const place = placeOf(this.#sorted, peer)
     const record = this.get(peer)
@@ -158,26 +158,25 @@ export class MembershipView {
   }
 }
 
-/** The view of a peer that has heard of nobody. */
 export const emptyView: MembershipView = new MembershipView([])
 
-/** The view of a peer that finds these records in its storage; of two that are of one peer the last counts. */
+/** Builds a view from stored records. Of two records of one peer, the last counts. */
 export function viewOf(records: readonly MemberRecord[]): MembershipView {
   const newest = new Map(records.map(record => [record.peerId, record]))
   return new MembershipView([...newest.values()].sort((a, b) => (a.peerId < b.peerId ? -1 : 1)))
 }
 
-/** What a view is after hearing a record. */
+/** The result of merging a record into a view. */
 export interface MergedView {
   readonly view: MembershipView
-  /** False when nothing was news, and the view is the same. */
+  /** False if the view is unchanged. */
   readonly changed: boolean
-  /** Whom the view had to forget for it. */
+  /** The departed member that was forgotten to make room. */
   readonly forgotten: PeerId | undefined
 }
 
 /**
- * The view after hearing `record`, which must have passed `checkMember`.
+ * Merges `record`, which must have passed `checkMember`.
  *
  * @throws `ERR_MEMBERS_FULL` when a newcomer would exceed the limit, and nobody has gone
  */
@@ -197,7 +196,9 @@ export function hasRoomFor(view: MembershipView, record: MemberRecord): boolean 
   return view.size < membersMax || view.goneCount > 0 || view.get(record.peerId) !== undefined
 }
 
-/** The same order for everybody. What a peer that is meant to stay has said before comes back with somebody, and only an operator can end it again. */
+/**
+ * All peers use the same order. Durable members are forgotten last: if a stale peer reintroduces one, only an operator can evict it again.
+ */
 function isForgottenBefore(a: MemberRecord, b: MemberRecord): boolean {
   if (a.durable !== b.durable) return b.durable
   return a.ending === b.ending ? a.peerId < b.peerId : a.ending < b.ending
@@ -206,13 +207,13 @@ function isForgottenBefore(a: MemberRecord, b: MemberRecord): boolean {
 const IN_RING: ReadonlySet<MemberStatus> = new Set(['joining', 'up'])
 
 /**
- * The members that the ring is made of, in ascending order of peer ids: those that are `joining` or `up` and have a weight. The same list as before while
- * no change of the view concerns the ring.
+ * The members that the ring is made of, in ascending order of peer ids: those that are `joining` or `up` and have a weight. The same list
+ * as before while no change of the view concerns the ring.
  *
- * A joining peer is in, because it must receive the writes of its future partitions. A leaving one is out, so that its partitions get
- * their new owners; it keeps serving what it holds until they have it. `left`, `evicted` and weight 0 own nothing.
+ * A joining peer is in, because it must receive the writes of its future partitions. A leaving one is out, so that its partitions get their
+ * new owners; it keeps serving what it holds until they have it. `left`, `evicted` and weight 0 own nothing.
  *
- * Where all are leaving and nobody stays, one of them is the ring: the others give it what they have, and it goes last. Otherwise each would wait for ever
+ * If all members are leaving, one of them forms the ring: the others hand off to it, and it leaves last. Otherwise each would wait for ever
  * for somebody to take its copies, and nobody could take a write.
  */
 export function ringMembers(view: MembershipView): readonly RingMember[] {
@@ -223,7 +224,7 @@ function isInRing({ status, weight }: MemberRecord): boolean {
   return weight > 0 && IN_RING.has(status)
 }
 
-/** Of those that leave, the one that most would have given their copies to: a durable one before a heavy one, then by its id. */
+/** The leaving member that most peers would hand off to: durable first, then by weight, then by id. */
 function lastToLeave(sorted: readonly MemberRecord[]): readonly RingMember[] {
   const leaving = sorted.filter(({ status, weight }) => status === 'leaving' && weight > 0)
   const [last] = leaving.toSorted((a, b) => Number(b.durable) - Number(a.durable) || b.weight - a.weight)
@@ -236,7 +237,7 @@ function isSameInRing(before: MemberRecord | undefined, after: MemberRecord): bo
   return before.weight === after.weight && before.durable === after.durable && before.zone === after.zone
 }
 
-/** Records that others keep too. */
+/** Leaves out transient clients, whose records other peers do not keep. */
 function lasting(records: readonly MemberRecord[]): readonly MemberRecord[] {
   return records.filter(record => !isPassing(record))
 }
@@ -256,7 +257,7 @@ function placeOf(sorted: readonly { readonly peerId: PeerId }[], peer: PeerId): 
   return firstPlace(sorted.length, index => (sorted[index] as { readonly peerId: PeerId }).peerId < peer)
 }
 
-/** The first place of `length` that is not before what is looked for. */
+/** Binary search for the first index at which `isBefore` is false. */
 function firstPlace(length: number, isBefore: (place: number) => boolean): number {
   let [low, high] = [0, length]
   while (low < high) {

@@ -1,38 +1,38 @@
 /**
- * What lets a peer in: a statement, signed by the cluster's key, that this peer id may take part.
+ * A ticket admits a peer. It is a statement, signed by the cluster's key, that this peer id may take part.
  *
- * There is one format for both ways of issuing. With a *secret*, everybody who knows it derives the cluster's key and signs a ticket for their own peer.
- * With an *authority*, only an operator holds the key, and hands tickets out. A ticket is worth nothing to anybody but the peer that it names, which has
- * to prove its own key on each connection: so it is no secret, and travels in the peer's member record.
+ * There is one format for both ways of issuing. With a *secret*, everybody who knows it derives the cluster's key and signs a ticket for
+ * their own peer. With an *authority*, only an operator holds the key, and hands tickets out. A ticket is worth nothing to anybody but the
+ * peer that it names, which has to prove its own key on each connection: so it is no secret, and travels in the peer's member record.
  *
- * While one key replaces another, a ticket carries a signature by each, and is good for whoever accepts one of them.
+ * During a key rotation a ticket is signed with each key. A peer accepts it if it trusts any of them.
  */
 import { Reader, Writer } from '../codec.ts'
 import { StoreError } from '../errors.ts'
 import type { PeerId } from '../identifiers.ts'
 import { clusterKeysMax, grantsMax, keyBytesMax } from '../limits.ts'
 
-/** What a peer may do: a *replica* keeps others' data, a *client* asks only, an *operator* may also evict, revoke and issue. */
+/** What a peer may do: a *replica* keeps others' data, a *client* only makes requests, an *operator* may also evict, revoke and issue. */
 export type Role = 'replica' | 'client' | 'operator'
 
-/** Keys that begin with `prefix`, to read, and to write where it says so. */
+/** Read access, and optionally write access, to the keys that begin with `prefix`. */
 export interface Grant {
   readonly prefix: Uint8Array
   readonly write: boolean
 }
 
-/** What a ticket says beside whom it is for. */
+/** The content of a ticket, apart from its holder. */
 export interface TicketTerms {
   readonly role: Role
   /** Empty: all keys. */
   readonly grants: readonly Grant[]
   /** Milliseconds since 1970; 0 for never. */
   readonly expiresMs: number
-  /** Names the ticket where it is to be revoked; 0 for those that peers issue themselves. */
+  /** Identifies the ticket for revocation; 0 for those that peers issue themselves. */
   readonly serial: number
 }
 
-/** Who may come in: the cluster's name, and the keys whose tickets count. Without keys it is open to everybody who can reach it. */
+/** The admission policy: the cluster's name, and the keys whose tickets count. Without keys it is open to everybody who can reach it. */
 export interface Admittance {
   readonly cluster: string
   /** Public keys, spelled as peer ids. @default none */
@@ -53,7 +53,7 @@ const GRANTS = 2
 const SIGNATURES = 5
 const signatureBytesMax = 512
 
-/** What peers issue to themselves who know the secret. */
+/** The terms of a ticket that a peer issues to itself from the secret. */
 export const memberTerms: TicketTerms = { role: 'replica', grants: [], expiresMs: 0, serial: 0 }
 
 /** Longest ticket: that of a replica has 66 bytes. */
@@ -69,9 +69,9 @@ export function issueTicket(cluster: string, peer: PeerId, issuers: readonly Iss
 }
 
 /**
- * The terms of a ticket that is good for `peer` in this cluster. `nowMs` is compared with its end where it has one.
+ * The terms of a ticket that is valid for `peer` in this cluster. `nowMs` is compared with its expiry, if any.
  *
- * @throws `ERR_NOT_ADMITTED` when it is missing, for another peer or cluster, signed by another key, or over
+ * @throws `ERR_NOT_ADMITTED` when it is missing, for another peer or cluster, signed by another key, or expired
  */
 export function checkTicket(
   ticket: Uint8Array | undefined,
@@ -90,7 +90,7 @@ export function checkTicket(
   return terms
 }
 
-/** Bound to their purpose, the cluster and the peer. */
+/** The signed bytes are bound to their purpose, the cluster and the peer. */
 function signingBytes(cluster: string, peer: PeerId, terms: TicketTerms): Uint8Array {
   const out = new Writer(128)
   out.string(1, 'dynamesh ticket 1')

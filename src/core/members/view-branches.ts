@@ -1,9 +1,8 @@
 /**
- * What the members of a view say, summed up: one sum names the view, and sums by branch, which are members grouped by a hash of their ids, tell two peers
- * with large views that differ in a few members which of them to compare.
+ * Hash sums over a view. One sum identifies the whole view. Members are also grouped into branches by a hash of their ids; the branch sums
+ * tell two peers with large views which members to compare.
  *
- * A record is added to a sum, or taken away, without looking at the others (`trie-sum.ts`): a view follows from the one before at a cost that does not
- * grow with the number of members.
+ * Sums are incremental (`trie-sum.ts`), so the cost of an update does not grow with the number of members.
  */
 import { encodeUtf8 } from '../codec.ts'
 import { sha256 } from '../hash.ts'
@@ -11,38 +10,38 @@ import { viewBranchesMax } from '../limits.ts'
 import { memberContentHash, type MemberRecord } from './member-record.ts'
 import { addWords, subtractWords, type SumWords } from '../merkle/trie-sum.ts'
 
-/** Members per branch that are aimed at. */
+/** Target number of members per branch. */
 const BRANCH_MEMBERS = 16
 /** Bytes of a branch's digest. */
 export const branchDigestBytes = 8
 
 /** A record as the sums see it. */
 interface Summand extends Readonly<SumWords> {
-  /** Its branch among the most that there can be. */
+  /** Its branch at the maximum branch count. */
   readonly branch: number
 }
 
 const summands = new WeakMap<MemberRecord, Summand>()
 
-/** What sums follow from: those before, with some records more and some less. */
+/** A delta: the previous sums, and the records added and removed since. */
 interface Derivation {
   readonly before: ViewSums
   readonly added: readonly MemberRecord[]
   readonly removed: readonly MemberRecord[]
-  /** How many derivations lie between here and sums that were added up by branch. */
+  /** Number of deltas since the branch sums were last computed. */
   readonly length: number
 }
 
-/** Changes after which the sums of the branches are made, asked for or not: what has changed since is kept until then. */
+/** Deltas after which branch sums are computed even if unused. Bounds the chain held in memory. */
 const DERIVATIONS_MAX = 64
 
 /**
- * Sums over member records. They never change in place. The sum of all follows at once from the one before, those of the branches when somebody asks for
- * them: most views are replaced by the next before that.
+ * Immutable sums over member records. The total is updated eagerly. Branch sums are lazy, because most views are replaced before they are
+ * needed.
  */
 export class ViewSums {
   readonly #total: Readonly<SumWords>
-  /** Two words for each of the most branches that there can be; where fewer are asked for, they are added up. */
+  /** Two words per branch at the maximum branch count. They are added up for smaller counts. */
   #words: Uint32Array | undefined
   #derivation: Derivation | undefined
 
@@ -52,7 +51,7 @@ export class ViewSums {
     if (derivation === undefined || derivation.length > DERIVATIONS_MAX) this.#branchWords()
   }
 
-  /** The sums with some records more, and some less. */
+  /** The sums after adding and removing records. */
   changed(added: readonly MemberRecord[], removed: readonly MemberRecord[] = []): ViewSums {
     const total = { ...this.#total }
     for (const { high, low } of added.map(summandOf)) addWords(total, high, low)
@@ -60,7 +59,7 @@ export class ViewSums {
     return new ViewSums(total, { before: this, added, removed, length: 1 + (this.#derivation?.length ?? 0) })
   }
 
-  /** Name of all records together: 64 bits as 16 hexadecimal digits. */
+  /** Hash of all records together: 64 bits as 16 hexadecimal digits. */
   digest(): string {
     const { high, low } = this.#total
     return high.toString(16).padStart(8, '0') + low.toString(16).padStart(8, '0')
@@ -106,12 +105,12 @@ export function branchCount(members: number): number {
   return count
 }
 
-/** The branch of a member among the most that there can be; among fewer, a power of two, it is the remainder. */
+/** A member's branch at the maximum branch count. For a smaller power of two, take the remainder. */
 export function branchOf(record: MemberRecord): number {
   return summandOf(record).branch
 }
 
-/** The branches whose digests differ, one bit for each, the lowest first; as many of both are compared. */
+/** A bitmap of the branches whose digests differ, lowest first. Both inputs have the same number of branches. */
 export function differingBranches(a: Uint8Array, b: Uint8Array): Uint8Array {
   const count = Math.min(a.length, b.length) / branchDigestBytes
   const differing = new Uint8Array(Math.ceil(count / 8))

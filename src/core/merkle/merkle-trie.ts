@@ -2,17 +2,17 @@
  * A Merkle trie over ring positions (the paper, section 4.7): tells where two replicas differ without looking at what they share.
  *
  * It maps the first 64 bits of a key's position to the hash of its record. Below each partition the next 4 bits choose one of 16 children,
- * and so on; a node with few entries is a leaf. A node's sum is the sum modulo 2^64 of its entries' hashes, so that a write adds a difference
- * along one path and looks at no sibling, and so that the trie depends on its entries alone: equal sets have equal sums, in whatever order
- * they were written and deleted.
+ * and so on; a node with few entries is a leaf. A node's sum is the sum modulo 2^64 of its entries' hashes, so that a write adds a
+ * difference along one path and looks at no sibling, and so that the trie depends on its entries alone: equal sets have equal sums, in
+ * whatever order they were written and deleted.
  *
- * Because sums add up, a partition may be known by its sum alone: a write changes it by the key's old and new hash, and the entries are loaded only
- * when somebody looks below the partition. So a large store neither reads nor keeps what no exchange asks for.
+ * Because sums add up, a partition may be known by its sum alone: a write changes it by the key's old and new hash, and the entries are
+ * loaded only when a comparison descends into the partition. So a large store neither reads nor keeps what no exchange asks for.
  *
- * What it does not guarantee: a sum resists chance, not an adversary. A member that chooses its dots for it can make a set of records whose sum
- * equals another set's, and hide that one replica lacks them from a comparison, until any of them changes or is read. That member could as well
- * not replicate them at all. Two keys whose positions agree in 64 bits (an attack on MD5; by chance, 1 in 10^7 stores of a million keys) share
- * one entry, and are exchanged in every round: it costs those who do it, and no other key.
+ * Sums resist accidental collisions, not an adversary. A member can choose its dots so that two sets of records have the same sum. That
+ * hides missing records from comparisons until one of them changes or is read. But such a member could also simply not replicate them. Two
+ * keys whose positions agree in 64 bits (an attack on MD5; by chance, 1 in 10^7 stores of a million keys) share one entry, and are
+ * exchanged in every round. No other key is affected.
  */
 import { assert, StoreError } from '../errors.ts'
 import { isPartitionCount } from '../ring/position.ts'
@@ -66,7 +66,7 @@ export class MerkleTrie {
     this.replace(position, undefined, undefined)
   }
 
-  /** The hash of the entry at `position` becomes `after`, from `before`, which a partition that is known by its sum alone has to believe. */
+  /** Changes the hash at `position` from `before` to `after`. If only the partition's sum is in memory, `before` cannot be verified. */
   replace(position: Uint8Array, before: Uint8Array | undefined, after: Uint8Array | undefined): void {
     const partition = this.partitionOf(position)
     const staged = this.#loading.get(partition)
@@ -89,7 +89,7 @@ export class MerkleTrie {
     return this.#knowledge[partition] === 'entries'
   }
 
-  /** True when the entry at `position` has this hash, or is not there; in a partition whose entries are in memory. */
+  /** True if the entry at `position` has this hash (is absent, for `undefined`). The partition's entries must be in memory. */
   has(position: Uint8Array, hash: Uint8Array | undefined): boolean {
     const partition = this.partitionOf(position)
     assert(this.isHeld(partition), 'an entry was asked for in a partition that is known by its sum')
@@ -101,7 +101,7 @@ export class MerkleTrie {
     return this.#knowledge[partition] !== 'nothing'
   }
 
-  /** Only the sum of the partition is known. Of an empty one that is all there is to know. */
+  /** Sets a partition's sum without loading its entries. An empty partition is then fully known. */
   know(partition: number, { high, low, count }: TrieSum): void {
     this.#put(partition, count === 0 ? 'entries' : 'sum', count === 0 ? undefined : { ...leaf(), high, low, count })
   }
@@ -111,7 +111,7 @@ export class MerkleTrie {
     this.#put(partition, 'nothing', undefined)
   }
 
-  /** Keeps the sum of the partition alone. */
+  /** Frees a partition's entries and keeps its sum. */
   release(partition: number): void {
     if (this.isHeld(partition)) this.know(partition, this.#roots[partition] ?? noSum)
   }
@@ -128,7 +128,7 @@ export class MerkleTrie {
     change(root, this.partitionBits, position, hash)
   }
 
-  /** All entries of the partition were given: it is known by them from now on. */
+  /** Finishes loading: the partition's entries are now in memory. */
   endLoad(partition: number): void {
     const root = this.#loading.get(partition)
     this.#loading.delete(partition)
@@ -140,8 +140,8 @@ export class MerkleTrie {
   }
 
   /**
-   * Sum over the entries whose positions begin with the `depth` bits of `prefix`; `depth` is a partition's or 4, 8, ... more, which takes a partition
-   * whose entries are in memory.
+   * Sum over the entries whose positions begin with the `depth` bits of `prefix`. `depth` is the partition depth, or 4, 8, ... more; going
+   * deeper needs the partition's entries in memory.
    */
   sum(depth: number, prefix: number): TrieSum {
     const { node, depth: reached } = this.#descend(depth, prefix)
@@ -150,8 +150,8 @@ export class MerkleTrie {
   }
 
   /**
-   * Visits the entries whose positions begin with the `depth` bits of `prefix`, a partition's at least, of a partition whose entries are in memory. False
-   * when the visitor stopped it.
+   * Visits the entries whose positions begin with the `depth` bits of `prefix`. The prefix must lie within one partition whose entries are
+   * in memory. False when the visitor stopped it.
    */
   visit(depth: number, prefix: number, visitor: TrieVisitor): boolean {
     const { node, depth: reached, partition } = this.#descend(depth, prefix)

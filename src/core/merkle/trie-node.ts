@@ -1,11 +1,11 @@
 /**
- * A node of a Merkle trie (`merkle-trie.ts`) and what is done below it. A node with few entries is a leaf, which holds them side by side in one array, in no
- * order; one with more has 16 children. Each node knows the sum and the number of the entries below it.
+ * A node of a Merkle trie (`merkle-trie.ts`) and the operations on its subtree. A node with few entries is a leaf, which holds them side by
+ * side in one array, in no order; one with more has 16 children. Each node knows the sum and the number of the entries below it.
  */
 import { prefixOf } from '../ring/position.ts'
 import { addEntry, addWords, subtractEntry, subtractWords, type TrieSum } from './trie-sum.ts'
 
-/** Takes an entry: the first 64 bits of its position and its hash, as 32-bit halves. Answers whether to go on. */
+/** Takes an entry: the first 64 bits of its position and its hash, as 32-bit halves. Returns false to stop. */
 export type TrieVisitor = (positionHigh: number, positionLow: number, hashHigh: number, hashLow: number) => boolean
 
 /** Most entries of a leaf; a node with more has children. */
@@ -30,7 +30,7 @@ export function leaf(): TrieNode {
   return { high: 0, low: 0, count: 0, children: undefined, entries: NO_ENTRIES }
 }
 
-/** Sets or, without `hash`, removes the entry at a position below `root`; answers by how many entries there are more. */
+/** Sets or, without `hash`, removes the entry at a position below `root`; returns the change in the entry count. */
 export function change(root: TrieNode, rootDepth: number, position: Uint8Array, hash: Uint8Array | undefined): number {
   const [high, low] = [wordAt(position, 0), wordAt(position, 4)]
   if (hash === undefined) return remove(root, rootDepth, high, low) ? -1 : 0
@@ -47,7 +47,7 @@ export function holds(root: TrieNode | undefined, rootDepth: number, position: U
   return node.entries[at + 2] === wordAt(hash, 0) && node.entries[at + 3] === wordAt(hash, 4)
 }
 
-/** Changes the sum of a partition whose entries are not in memory; answers by how many entries there are more. */
+/** Changes the sum of a partition whose entries are not in memory; returns the change in the entry count. */
 export function addDifference(root: TrieNode, position: Uint8Array, before: Uint8Array | undefined, after: Uint8Array | undefined): number {
   const [high, low] = [wordAt(position, 0), wordAt(position, 4)]
   if (before !== undefined) subtractEntry(root, high, low, wordAt(before, 0), wordAt(before, 4))
@@ -57,10 +57,10 @@ export function addDifference(root: TrieNode, position: Uint8Array, before: Uint
   return grown
 }
 
-/** The nodes from a root to a leaf: deeper than any trie is. */
+/** Scratch space for the path from a root to a leaf. */
 const path: TrieNode[] = []
 
-/** Adds or replaces an entry below `root`; answers by how many entries there are more. Allocates nothing but what the trie keeps. */
+/** Adds or replaces an entry below `root`; returns the change in the entry count. Allocates nothing but what the trie keeps. */
 function put(root: TrieNode, rootDepth: number, high: number, low: number, hashHigh: number, hashLow: number): number {
   let node = root
   let depth = rootDepth
@@ -99,7 +99,7 @@ function putIntoLeaf(node: TrieNode, high: number, low: number, hashHigh: number
   return grown
 }
 
-/** Removes an entry below `node`; false when there is none. A node that few entries are left in is a leaf again. */
+/** Removes an entry below `node`; false when there is none. A node with few entries left becomes a leaf again. */
 function remove(node: TrieNode, depth: number, high: number, low: number): boolean {
   if (node.children === undefined) return removeFromLeaf(node, high, low)
   const digit = digitOf(high, low, depth)
@@ -202,7 +202,7 @@ function subtractAt(node: TrieNode, at: number): void {
   subtractEntry(node, entries[at] as number, entries[at + 1] as number, entries[at + 2] as number, entries[at + 3] as number)
 }
 
-/** The four bits of a position behind its first `depth` bits. */
+/** The four bits of a position after its first `depth` bits. */
 function digitOf(high: number, low: number, depth: number): number {
   if (depth <= 28) return (high >>> (28 - depth)) & 15
   return depth >= 32 ? (low >>> (60 - depth)) & 15 : ((high << (depth - 28)) | (low >>> (60 - depth))) & 15

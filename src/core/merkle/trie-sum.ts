@@ -1,6 +1,6 @@
 /**
- * The sum of a set of entries, as a node of a {@link MerkleTrie} has it: 64 bits, to which an entry is added and from which it is taken away without
- * looking at the others (an incremental multiset hash: Bellare & Micciancio 1997). `merkle-trie.ts` says what it does not resist.
+ * The 64-bit sum of a {@link MerkleTrie} node. Entries are added and removed without reading the others (an incremental multiset hash:
+ * Bellare & Micciancio 1997). See `merkle-trie.ts` for its limits against an adversary.
  */
 
 /** Sum over a set of entries. */

@@ -1,6 +1,4 @@
-/**
- * Gives every partition its owners, in the order of what must not fail: distinct owners, then durable ones, then capacities, then zones.
- */
+/** Assigns owners to every partition. The priorities are: distinct owners, then durable ones, then capacities, then zones. */
 import { completeByPaths } from './augmenting-path.ts'
 import { capacities, capacityBounds, type CapacityBounds } from './capacity.ts'
 import { deferAcceptance, type Round } from './deferred-acceptance.ts'
@@ -53,7 +51,9 @@ function placeable(members: readonly RingMember[], options: Required<RingOptions
   return { ...question, capacities: capacities(question, bounds) }
 }
 
-/** Brings every partition to `owners` owners: one in each zone, then a second in each, and so on; if it must be, over a capacity. */
+/**
+ * Brings every partition to `owners` owners: one in each zone, then a second in each, and so on; exceeds a capacity only as a last resort.
+ */
 function fill(placement: Placement, walk: Walk, owners: number, takesPart: readonly boolean[]): void {
   const zones = new Set(placement.peers.zones.of.filter((_, peer) => takesPart[peer])).size
   for (let perZone = 1; perZone <= owners; perZone++) {

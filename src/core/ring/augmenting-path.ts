@@ -1,14 +1,14 @@
 /**
- * Finds owners for partitions that no peer with room would suit: by moving others (augmenting paths, as in bipartite matching).
+ * When no peer with room suits a partition, finds it an owner by moving other partitions (augmenting paths, as in bipartite matching).
  *
- * In tiny rings, or with few zones, a partition may have been rejected by every peer that it could still use. Then some peer y
- * that it can use hands one of its partitions to a peer x with room, perhaps over several such steps, and takes the starved partition
- * instead. The search is breadth first in a fixed order, so the shortest chain is found and every peer finds the same one.
+ * In tiny rings, or with few zones, a partition may have been rejected by every peer that it could still use. Then some peer y that it can
+ * use hands one of its partitions to a peer x with room, perhaps over several such steps, and takes the starved partition instead. The
+ * search is breadth first in a fixed order, so the shortest chain is found and every peer finds the same one.
  */
 import type { Placement, Places } from './placement.ts'
 import type { Walk } from './preference-list.ts'
 
-/** What a search must keep to. */
+/** The constraints of a search. */
 export interface Completion extends Places {
   /** Whether a peer may be given partitions; one entry per peer. */
   readonly takesPart: readonly boolean[]
@@ -88,7 +88,7 @@ class Search {
     }
   }
 
-  /** Whether the partition may have `taker` in place of `giver`. Until nothing else is left to try, its owners stay spread over as many zones. */
+  /** Whether the partition may have `taker` in place of `giver`. Except as a last resort, its owners stay spread over as many zones. */
   #canTakeOver(partition: number, giver: number, taker: number): boolean {
     const { durable, durableOwners } = this.#placement.peers
     if (this.#placement.owns(taker, partition)) return false

@@ -1,13 +1,13 @@
 /**
- * How many partitions each peer may own: its share of all replicas, and a little more.
+ * How many partitions each peer may own: its share of all replicas, plus some slack.
  *
- * A peer's share is in proportion to its weight; nobody can own more than every partition, so what a heavy peer cannot take
- * goes to the others. Two wishes bend the shares: the durable peers must be able to hold the durable copies of everything, and zones that should have a copy of
- * everything must have room for it, while no zone gets copies that it could only use by holding a partition twice. For zones, no peer owns more than 1.67 times
- * what is due to it.
+ * A peer's share is in proportion to its weight; nobody can own more than every partition, so what a heavy peer cannot take goes to the
+ * others. Two goals adjust the shares. Durable peers must have room for the durable copies of all partitions. Zones that should hold every
+ * partition must have room for that, but no zone gets room that it could only use by holding a partition twice. The zone adjustment gives
+ * no peer more than 1.67 times its share.
  *
- * The little more is what makes changes cheap. At exact shares any change pushes replicas around among peers that have nothing to do
- * with it; with some room nearly all moves of a change go to or from the peer that came or went.
+ * The slack makes changes cheap. At exact shares any change pushes replicas around among peers that have nothing to do with it; with some
+ * room nearly all moves of a change go to or from the peer that came or went.
  */
 
 import { proportionalShares } from './proportional-shares.ts'
@@ -23,18 +23,19 @@ export interface CapacityBounds {
   /** Room above the share. With 48 or more replicas a peer stays within 1.07 times its share. */
   readonly slackPerMille: number
   /**
-   * Room where there are more zones than a partition needs and zones are large. Who is nearest then depends on the sizes of all zones; a
-   * stricter balance works against that order, and a newcomer in one of four zones would move up to 1.5 times the minimum instead of 1.1.
+   * Slack when there are more zones than a partition needs and zones are large. Which peer is nearest then depends on the sizes of all
+   * zones; a stricter balance works against that order, and a newcomer in one of four zones would move up to 1.5 times the minimum instead
+   * of 1.1.
    */
   readonly zoneSlackPerMille: number
-  /** The same where there are fewer zones than owners, so that a zone of one peer gives it no copy of everything. */
+  /** Slack when there are fewer zones than owners, so that a peer alone in its zone does not get every partition. */
   readonly fewZonesSlackPerMille: number
   /**
-   * Room of durable peers beside others that are not. They have to take the durable copies of everything; with less room each tab that joins would push copies
-   * around among them, and move up to 1.6 times the minimum.
+   * Slack of durable peers in a ring that also has non-durable ones. They have to take the durable copies of everything; with less room
+   * each tab that joins would push copies around among them, and move up to 1.6 times the minimum.
    */
   readonly durableSlackPerMille: number
-  /** Most that a peer may own, in parts of its share, so that its zone has a copy of everything. */
+  /** Most that a peer may own, in thousandths of its share, so that its zone has a copy of everything. */
   readonly stretchPerMille: number
 }
 
@@ -47,12 +48,12 @@ export const capacityBounds: CapacityBounds = {
   stretchPerMille: 1670
 }
 
-/** What decides capacities; one entry per peer in each list. */
+/** Input of the capacity calculation; one entry per peer in each list. */
 export interface CapacityQuestion {
   readonly partitions: number
   /** Owners that each partition gets: N, or all peers where they are fewer. */
   readonly owners: number
-  /** Durable owners that each partition gets: as wished, or all durable peers where they are fewer. */
+  /** Durable owners that each partition gets: as configured, or all durable peers where they are fewer. */
   readonly durableOwners: number
   readonly weights: readonly number[]
   readonly durable: readonly boolean[]
@@ -86,7 +87,7 @@ export function capacities(question: CapacityQuestion, bounds: CapacityBounds = 
   })
 }
 
-/** What durable peers need for the durable owners of all partitions; nothing where everybody is durable. */
+/** The shares that durable peers need to give every partition its durable owners; none if all peers are durable. */
 function durableShares({ partitions, durableOwners, weights, durable }: CapacityQuestion): number[] {
   const everything = partitions * UNIT
   const needed = durable.includes(false) ? durableOwners * everything : 0
@@ -120,7 +121,9 @@ function mostOf(share: number, everything: number, { stretchPerMille }: Capacity
   return Math.min(Math.max(Math.floor((roundedUp * stretchPerMille) / 1000), share + SLACK_LEAST * UNIT), everything)
 }
 
-/** Grows from the usual slack to the one for zones while the largest shared zone grows from a quarter to three quarters of all partitions. */
+/**
+ * Grows from the usual slack to the one for zones while the largest shared zone grows from a quarter to three quarters of all partitions.
+ */
 function slackPerMille({ zones, partitions, owners }: CapacityQuestion, shares: readonly number[], bounds: CapacityBounds): number {
   const sizes = zoneSizes(zones)
   const copies = Math.ceil(owners / sizes.length)
@@ -132,10 +135,10 @@ function slackPerMille({ zones, partitions, owners }: CapacityQuestion, shares: 
   return bounds.slackPerMille + Math.min(most, Math.max(0, extra))
 }
 
-/** Shares to be bent so that each zone has its part; one entry per peer in each list. */
+/** Input of the zone adjustment; one entry per peer in each list. */
 interface ZonedQuestion {
   readonly zones: Zones
-  /** The share of who owns every partition. */
+  /** The share of a peer that owns every partition. */
   readonly everything: number
   /** Owners of each partition that the shares are for. */
   readonly owners: number
@@ -145,8 +148,8 @@ interface ZonedQuestion {
 }
 
 /**
- * Shares in which a zone has a copy of everything if it should, and no zone has a second copy that others could take. What cannot be had because a peer would
- * own more than its most stays with the other zones.
+ * Shares in which a zone has a copy of everything if it should, and no zone has a second copy that others could take. Any part that would
+ * push a peer past its maximum stays with the other zones.
  */
 function zonedShares(question: ZonedQuestion): number[] {
   const { zones, everything, owners, shares, most, least } = question

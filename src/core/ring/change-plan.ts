@@ -1,9 +1,9 @@
 /**
- * What a change of the members would do to a ring, told before it is done: which copies move, how few could move at least, and how safe and even the ring
- * is before and after.
+ * Predicts the effect of a membership change on a ring: which copies move, the minimum that must move, and how safe and even the ring is
+ * before and after.
  *
- * The ring is a pure function of its members, so this is exact for the members given: whoever makes the change gets this ring. It knows nothing of
- * sizes, of who can be reached, or of what happens meanwhile. (The paper, sections 4.9 and 6.2.)
+ * The ring is a pure function of its members, so this is exact for the members given. It knows nothing of sizes, of who can be reached, or
+ * of what happens meanwhile. (The paper, sections 4.9 and 6.2.)
  */
 import type { PeerId } from '../identifiers.ts'
 import type { Ring } from './ring.ts'
@@ -14,7 +14,7 @@ export interface PartitionMove {
   readonly partition: number
   /** The new owners. */
   readonly to: readonly PeerId[]
-  /** Owners so far that are there to give them a copy, nearest first; none when all of them are gone for good. */
+  /** Current owners that can hand off a copy, nearest first; empty if all are gone for good. */
   readonly from: readonly PeerId[]
 }
 
@@ -41,25 +41,25 @@ export interface RingHealth {
   readonly warnings: readonly string[]
 }
 
-/** What lies between two rings. */
+/** The difference between two rings. */
 export interface RingChange {
   /** Partitions that get a new owner, ascending. */
   readonly moves: readonly PartitionMove[]
   /** Copies of partitions that move: one for each new owner. */
   readonly copies: number
-  /** Fewest copies that any ring with these members would have to move: those of newcomers, and those that went with who is gone. */
+  /** Fewest copies that any ring with these members would have to move: those of newcomers, and those of departed members. */
   readonly copiesMin: number
   /** Partitions of which most owners are new at once. */
   readonly quorumsReplaced: number
-  /** Partitions whose owners are all gone for good: there is nobody to give what was in them. */
+  /** Partitions whose owners are all gone for good, so no peer can hand off their data. */
   readonly orphans: number
   readonly before: RingHealth
   readonly after: RingHealth
 }
 
 /**
- * The change from one ring to another. Peers in `lost` are gone for good and give nothing; others that go give what they have first. Owners in `serving` have
- * their copies still, where an earlier change has not ended.
+ * The change from one ring to another. Peers in `lost` are gone for good; other departing peers hand off their data first. While an earlier
+ * change is unfinished, the owners in `serving` still have their copies.
  */
 export function ringChange(before: Ring, after: Ring, lost: ReadonlySet<PeerId>, serving: Ring = before): RingChange {
   const moves = movesBetween(before, after, lost)
@@ -90,7 +90,7 @@ function orphansOf(rings: readonly [Ring, Ring], lost: ReadonlySet<PeerId>): num
   ).length
 }
 
-/** Each copy of a newcomer has to be made, and so has each that the members who stay do not have, however the ring is chosen. */
+/** Any ring must create all copies of newcomers, and all copies that the remaining members lack. */
 function fewestCopies(before: Ring, after: Ring): number {
   const loadIn = (ring: Ring, of: Ring): number => of.members.reduce((load, { peerId }) => load + ring.partitionsOf(peerId).length, 0)
   const newcomers = after.members.filter(({ peerId }) => before.partitionsOf(peerId).length === 0)

@@ -1,18 +1,17 @@
 /**
- * How much nearer heavy peers are than their tokens alone would make them.
+ * Shortens the distances of heavy peers, so that their load follows their weight.
  *
- * A peer of weight 4 has four tokens, so it is the nearest of all four times as often as a peer of weight 1. But a partition wants N different
- * peers, and who was the first is not chosen again for the other places: among twelve peers of weight 1 it would be one of three owners only
- * three times as often. Whoever collects coupons, Q different ones, draws Q/Q + Q/(Q-1) + ... + Q/(Q-m+1) times until they have m: the
- * last ones are the dearest. So it is with partitions and tokens, in all places but the first. The distances of a heavy peer are
- * shortened accordingly, and its load follows its weight.
+ * A peer of weight 4 has four tokens, so it is the nearest four times as often as a peer of weight 1. But a partition needs N distinct
+ * peers, and the first cannot be chosen again. Among twelve peers of weight 1 it would be one of three owners only three times as often.
+ * For all places but the first, this is the coupon collector's problem: getting m of Q partitions takes Q/Q + Q/(Q-1) + ... + Q/(Q-m+1)
+ * draws. The head start compensates for the extra draws.
  *
- * The lightest peers have no head start: rings of equal peers know nothing of it. Nor has a peer that shares its zone, because it competes with
- * that zone for one place, where tokens alone are fair.
+ * The lightest peers get none, so rings of equal peers are unaffected. Nor does a peer that shares its zone: it competes within the zone
+ * for one place, where tokens alone are fair.
  */
 import { proportionalShares } from './proportional-shares.ts'
 
-/** What decides head starts; one entry per peer in each list. */
+/** Input of the head start calculation; one entry per peer in each list. */
 export interface HeadStartQuestion {
   readonly partitions: number
   /** Owners that each partition gets. */
@@ -22,7 +21,7 @@ export interface HeadStartQuestion {
   readonly zones: readonly number[]
 }
 
-/** Distances are shortened in steps of this part; with draws as precise as this all products stay exact integers. */
+/** Fixed-point scale of head starts and draws. At this precision all products stay exact integers. */
 const PARTS = 2 ** 12
 const PRECISION = 2 ** 26
 
@@ -41,14 +40,14 @@ export function headStarts({ partitions, owners, weights, zones }: HeadStartQues
   })
 }
 
-/** In what proportion draws are needed for `share` partitions: one for each in the first place, ever more for each in the others. */
+/** Relative number of draws needed for `share` partitions: one for each first place, and increasingly more for the other places. */
 function draws(share: number, partitions: number, owners: number): number {
   let others = 0
   for (let left = partitions; left > partitions - share; left--) others += Math.floor(PRECISION / left)
   return share * (PRECISION / partitions) + (owners - 1) * others
 }
 
-/** Tells of a peer whether it shares its zone with nobody. */
+/** Returns a test for whether a peer is alone in its zone. */
 function aloneInZone(zones: readonly number[]): (peer: number) => boolean {
   const sizes: number[] = []
   for (const zone of zones) sizes[zone] = (sizes[zone] ?? 0) + 1

@@ -1,4 +1,4 @@
-/** Partitions in few bytes: one bit for each up to the last. */
+/** A set of partitions as a bitmap that ends at the highest one. */
 import { partitionsMax } from '../limits.ts'
 
 /** Most bytes that a set takes. */

@@ -1,6 +1,6 @@
 /**
- * Who owns what while the ring is being computed, and the three rules of a good place: the owners of a partition are distinct,
- * no zone has too many of them, and no peer owns more than its capacity.
+ * The owner table while the ring is being computed, and the three placement rules: the owners of a partition are distinct, no zone has too
+ * many of them, and no peer owns more than its capacity.
  */
 
 import { isSpread, type Zones } from './zones.ts'

@@ -1,10 +1,10 @@
 /**
  * Where a key lies on the ring (the paper, section 4.2), and which partition that is (section 6.2, strategy 3).
  *
- * The ring is the numbers from 0 to 2^128 - 1; a key's position is its MD5, or that of its list and its own. MD5 spreads keys evenly, which is all that is
- * asked of it here: somebody who wants all their keys in one partition can have that, and gains nothing but a slow partition.
- * The ring is cut into Q equal arcs, the partitions. Because Q is a power of two, a partition is the first bits of a position,
- * so every partition is a prefix and a Merkle trie over positions needs no second index.
+ * The ring is the numbers from 0 to 2^128 - 1; a key's position is its MD5, or for a list item a combination of the list's MD5 and its own.
+ * MD5 spreads keys evenly, which is all that is asked of it here: somebody who wants all their keys in one partition can have that, and
+ * gains nothing but a slow partition. The ring is cut into Q equal arcs, the partitions. Because Q is a power of two, a partition is the
+ * first bits of a position, so every partition is a prefix and a Merkle trie over positions needs no second index.
  */
 import { StoreError } from '../errors.ts'
 import { md5 } from '../hash.ts'
@@ -20,7 +20,7 @@ export const positionBytes = 16
 /** Bytes at the beginning of a position that the items of a list share: as many as decide the partition. */
 const sharedBytes = 2
 
-/** The position of `key`. The items of a list (`two-part-key.ts`) are in one partition, and apart in it. */
+/** The position of `key`. The items of a list (`two-part-key.ts`) share a partition and are spread within it. */
 export function position(key: Uint8Array): Position {
   const parts = partsOf(key)
   if (parts === undefined) return md5(key)

@@ -1,12 +1,11 @@
 /**
- * In which order a partition would like to have the peers (the paper, section 4.3): nearest token first.
+ * The walk: a partition's order of preference among the peers (the paper, section 4.3): nearest token first.
  *
  * The ring takes its owners from the front of this walk, within the peers' capacities; the preference list of a partition is its owners
- * followed by everybody else in walk order. A request that cannot reach an owner goes to the next in the list, so that all
- * coordinators with the same view pick the same fallback.
+ * followed by everybody else in walk order. A request that cannot reach an owner goes to the next in the list, so that all coordinators
+ * with the same view pick the same fallback.
  *
- * The first few places of every walk are kept, the rest is computed when asked for: a ring of 1,000 peers looks at about
- * N places of each.
+ * The first few places of every walk are kept, the rest is computed when asked for: a ring of 1,000 peers looks at about N places of each.
  */
 import { membersMax, walksCachedMax } from '../limits.ts'
 import { tokenDistance, type TokenSeeds } from './token.ts'
@@ -32,7 +31,7 @@ export class Walk {
     for (let partition = 0; partition < partitions; partition++) this.#keepFront(partition, nearest)
   }
 
-  /** The nearest peer that `suits`, if any: a look at the kept places, and at everybody else only after them. */
+  /** The nearest peer that `suits`, if any. Checks the cached front of the walk first. */
   nearest(partition: number, suits: (peer: number) => boolean): number | undefined {
     const start = partition * this.#kept
     for (let place = start; place < start + this.#kept; place++) {

@@ -1,8 +1,8 @@
-/** Dividing something in proportion to weights, within what each can hold and must have. Whole numbers only, so that all peers divide alike. */
+/** Proportional division with a minimum and a maximum per share. Integers only, so that all peers get the same result. */
 
 /**
- * Divides `total` in proportion to `weights`, rounded down. Who would get more than their maximum or less than their minimum gets that, and the others
- * share the rest: those of the kind that misses more first, as CSS sizes flexible boxes, so that minima and maxima do not work against each other.
+ * Divides `total` in proportion to `weights`, rounded down. Shares outside their bounds are clamped, and the others divide the rest. As in
+ * CSS flexbox, the side with the larger total violation is clamped first, so that minima and maxima do not work against each other.
  */
 export function proportionalShares(
   total: number,

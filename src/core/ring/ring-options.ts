@@ -1,6 +1,4 @@
-/**
- * What a ring is made of, checked before it is made: members that peers have published about themselves, and the cluster's fixed numbers.
- */
+/** Validates the inputs of a ring: the members' self-published data, and the cluster's fixed parameters. */
 import { encodeUtf8 } from '../codec.ts'
 import { StoreError } from '../errors.ts'
 import { peerIdBytesMax, type PeerId } from '../identifiers.ts'
@@ -14,13 +12,13 @@ export interface RingMember {
   readonly weight: number
   /** True for a peer that is meant to stay; see {@link RingOptions.durableOwners}. */
   readonly durable: boolean
-  /** What may fail together with other peers of the same zone. `undefined` shares its zone with nobody; see `zones.ts`. */
+  /** The failure domain. `undefined` counts as a zone of its own; see `zones.ts`. */
   readonly zone: string | undefined
 }
 
 /** The numbers that all peers of a cluster share for its whole life. */
 export interface RingOptions {
-  /** Name of the cluster; peers have other places in another cluster. */
+  /** Name of the cluster; it seeds the peers' tokens. */
   readonly cluster: string
   /** Number of partitions (Q), a power of two in `8 .. 65536`; with 40 or more for each peer the load is even and changes are cheap. */
   readonly partitions: number

@@ -1,7 +1,4 @@
-/**
- * What a ring cannot do with the members it has, told in plain sentences. A ring is never refused for it: a cluster of one
- * tab is a cluster.
- */
+/** Warnings about guarantees that a ring cannot meet with its members. They are never errors: a single tab is a valid cluster. */
 import { counted } from '../counted.ts'
 import type { Placement } from './placement.ts'
 import type { RingMember, RingOptions } from './ring-options.ts'

@@ -1,15 +1,15 @@
 /**
  * The ring: which peers own which partition (the paper, sections 4.2, 4.3 and 6.2).
  *
- * It is a pure function of the member set. Peers that know the same members have the same ring without a word about it; peers
- * whose views differ by one member differ in few partitions. Nobody claims, assigns or remembers anything.
+ * It is a pure function of the member set. Peers that know the same members have the same ring without coordination; peers whose views
+ * differ by one member differ in few partitions. Nobody claims, assigns or remembers anything.
  *
- * How: each partition has the peers in a walk order of its own (`token.ts`, `head-start.ts`), each peer has a capacity (`capacity.ts`), and deferred
- * acceptance makes the match (`deferred-acceptance.ts`). First the durable owners are placed, then one owner in each zone that should have one
- * (`zones.ts`), then the others. A partition that finds none looks for a swap (`augmenting-path.ts`).
+ * How: each partition has the peers in a walk order of its own (`token.ts`, `head-start.ts`), each peer has a capacity (`capacity.ts`), and
+ * deferred acceptance makes the match (`deferred-acceptance.ts`). First the durable owners are placed, then one owner in each zone that
+ * should have one (`zones.ts`), then the others. A partition that finds none looks for a swap (`augmenting-path.ts`).
  *
- * What wins when not everything can be had: N distinct owners, then durable ones, then that no peer owns more than 1.67 times its share, then zones. What is
- * missing is a warning.
+ * Priorities when goals conflict: N distinct owners, then durable ones, then that no peer owns more than 1.67 times its share, then zones.
+ * An unmet goal becomes a warning.
  *
  * What it does not know: whether a peer is alive, and how large partitions are. It balances partitions, not bytes.
  */
@@ -25,13 +25,13 @@ import { ringWarnings } from './ring-warnings.ts'
 
 export type { RingMember, RingOptions } from './ring-options.ts'
 
-/** Changes whenever the function changes, so that peers with different functions never take their rings for the same. */
+/** Version of the ring function. Raise it with every change, so that rings of different versions never have the same digest. */
 const RING_FUNCTION = 4
 const DIGEST_BYTES = 8
 
 /** Who owns what among a set of members. */
 export interface Ring {
-  /** Names the ring: 64 bits of a SHA-256 over configuration, members and owners, as 16 hexadecimal digits. */
+  /** Identifies the ring: 64 bits of a SHA-256 over configuration, members and owners, as 16 hexadecimal digits. */
   readonly digest: string
   /** Number of partitions (Q). */
   readonly partitions: number

@@ -1,8 +1,9 @@
 /**
- * Keys of two parts, `[list, item]`: the first decides the partition, the second orders the items within it, so that a list is read with one quorum.
+ * Keys of two parts, `[list, item]`: the first decides the partition, the second orders the items within it, so that a list is read with
+ * one quorum.
  *
- * Such a key is one byte string like any other: `0xff · length of the list's name (2 bytes, big-endian) · the name · the item`. No text begins with 0xff, and so
- * the items of a list lie side by side, in their own byte order, in every storage.
+ * Such a key is one byte string like any other: `0xff · length of the list's name (2 bytes, big-endian) · the name · the item`. No text
+ * begins with 0xff, and so the items of a list lie side by side, in their own byte order, in every storage.
  */
 import { concatBytes } from '../bytes.ts'
 

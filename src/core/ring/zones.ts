@@ -1,9 +1,9 @@
 /**
- * Zones: what may fail together. The owners of a partition are in different zones while there are enough, and where N is enough for all zones, every partition
- * has an owner in every zone.
+ * Zones are failure domains. The owners of a partition are in different zones while there are enough, and where N is enough for all zones,
+ * every partition has an owner in every zone.
  *
- * A peer without a zone shares its zone with nobody. But where all durable peers have a zone, the others without one are visitors of whom nobody knows where they
- * are: a tab that opens must not cost a zone its copies, so only the zones with names count then.
+ * A peer without a zone counts as a zone of its own. But if all durable peers have a zone, only named zones count. The other peers are then
+ * visitors in unknown places, and a new tab must not take copies away from a zone.
  */
 import type { RingMember } from './ring-options.ts'
 
@@ -14,7 +14,7 @@ export interface Zones {
   readonly complete: ReadonlySet<number>
 }
 
-/** The zones of `members`, of whom each partition has `owners`. */
+/** The zones of `members`, for a ring with `owners` owners per partition. */
 export function zonesOf(members: readonly RingMember[], owners: number): Zones {
   const indices = new Map<string | RingMember, number>()
   for (const member of members) if (!indices.has(member.zone ?? member)) indices.set(member.zone ?? member, indices.size)
@@ -25,7 +25,7 @@ export function zonesOf(members: readonly RingMember[], owners: number): Zones {
   return { of, complete: zones.size <= owners ? zones : new Set() }
 }
 
-/** Whether owners in these zones are spread as they should be: over all zones that should have one, or else each in another. */
+/** Whether owners in these zones are spread as they should be: over all zones that should have one, or else all in different zones. */
 export function isSpread(owners: readonly number[], { complete }: Zones): boolean {
   const held = new Set(owners)
   return complete.size === 0 ? held.size === owners.length : [...complete].every(zone => held.has(zone))

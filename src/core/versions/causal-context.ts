@@ -1,14 +1,15 @@
 /**
  * A causal context: the set of write events that someone has seen, kept small.
  *
- * Nearly always it is a version vector. A caller who wrote without having read everything has seen one event without the events
- * before it; such events are *loose dots*. They are folded into the vector as soon as the gap closes, so a set has exactly one form.
+ * Nearly always it is a version vector. A caller who wrote without having read everything has seen one event without the events before it;
+ * such events are *loose dots*. They are folded into the vector as soon as the gap closes, so a set has exactly one form.
  *
  * A context does not say which value an event carried; that is what a record is for (`record.ts`).
  *
- * **What is forgotten.** A key may be written by any number of actors, so a context keeps those that mattered last ({@link truncated}; the paper truncates by
- * wall time, section 4.4). Forgetting an event that no current sibling stands for turns "seen" into "not seen": nothing is lost, and a replica that
- * still holds the value may bring it back as a sibling. Only a dot that was never used may follow, so no counter is ever taken from a context.
+ * **What is forgotten.** A key may be written by any number of actors, so a context keeps only the most recently active ({@link truncated};
+ * the paper truncates by wall time, section 4.4). Forgetting an event that no current sibling stands for turns "seen" into "not seen":
+ * nothing is lost, and a replica that still holds the value may bring it back as a sibling. A dot must never be reused, so no counter is
+ * ever taken from a context.
  */
 import type { Dot } from './dot.ts'
 import { compareDots } from './dot.ts'
@@ -17,11 +18,11 @@ import { contextActorsMax, contextDotsMax, counterMax } from '../limits.ts'
 import type { VectorEntry, VersionVector } from './version-vector.ts'
 import { emptyVector, joinVectors, vectorOf } from './version-vector.ts'
 
-/** A set of write events in its only form. */
+/** A set of write events in its canonical form. */
 export interface CausalContext {
   /** Every actor's events from 1 up to a counter, in ascending order of actors. Each actor of a loose dot is in it, too. */
   readonly vector: VersionVector
-  /** Events behind a gap, in ascending order: each is at least two past its actor's entry in `vector`. */
+  /** Events after a gap, in ascending order: each is at least two past its actor's entry in `vector`. */
   readonly loose: readonly Dot[]
 }
 
@@ -36,7 +37,7 @@ export function counterOf(context: CausalContext, actor: Actor): number {
   return context.vector.get(actor)?.counter ?? 0
 }
 
-/** The stamp of an actor: the higher, the later it mattered. 0 for one that the context does not know. */
+/** The stamp of an actor: the higher, the more recently it was active. 0 for one that the context does not know. */
 export function stampOf(context: CausalContext, actor: Actor): number {
   return context.vector.get(actor)?.stamp ?? 0
 }
@@ -47,8 +48,8 @@ export function covers(context: CausalContext, dot: Dot): boolean {
 }
 
 /**
- * True when `dot` may be the next event of its actor, for a copy with the context `held` and a writer who has seen `seen`: the copy's context says of the actor
- * exactly what it has written. Its entry may have been forgotten, or be forged; then another actor must write.
+ * True if `dot` can be its actor's next event, given the copy's context `held` and the writer's context `seen`. The copy's entry must match
+ * exactly what the actor has written. If the entry was truncated or forged, another actor must write.
  */
 export function mayFollow(dot: Dot, held: CausalContext, seen: CausalContext): boolean {
   return counterOf(held, dot.actor) === dot.counter - 1 && !covers(seen, dot)
@@ -57,7 +58,7 @@ export function mayFollow(dot: Dot, held: CausalContext, seen: CausalContext): b
 /** True when `a` covers everything that `b` covers. */
 export function descends(a: CausalContext, b: CausalContext): boolean {
   if (a === b) return true
-  // An entry of `b` beyond that of `a` includes the very event whose absence keeps the dots of `a` loose, so vectors compare alone.
+  // Comparing vectors is enough: a higher counter in `b` includes the first event that `a` lacks, which no loose dot can cover.
   for (const [actor, { counter }] of b.vector) if (counterOf(a, actor) < counter) return false
   return b.loose.every(dot => covers(a, dot))
 }
@@ -74,7 +75,7 @@ export function equalContexts(a: CausalContext, b: CausalContext): boolean {
   return true
 }
 
-/** The context of all that `a` or `b` covers: `a` or `b` itself when that is the same. */
+/** The union of two contexts. Returns `a` or `b` itself if it equals the union. */
 export function joinContexts(a: CausalContext, b: CausalContext): CausalContext {
   const vector = joinVectors(a.vector, b.vector)
   const isLoose = a.loose.length > 0 || b.loose.length > 0
@@ -83,14 +84,18 @@ export function joinContexts(a: CausalContext, b: CausalContext): CausalContext 
   return equalContexts(joined, b) ? b : joined
 }
 
-/** The stamp of a write by someone who knows these contexts. At the end of the range, which only a forged one can reach, all further writes have the same. */
+/** The stamp for a write that follows these contexts. It saturates at the end of the range, which only a forged stamp can reach. */
 export function nextStamp(...contexts: readonly CausalContext[]): number {
   let highest = 0
   for (const { vector } of contexts) for (const { stamp } of vector.values()) highest = Math.max(highest, stamp)
   return Math.min(highest + 1, counterMax)
 }
 
-/** `context` and further events, in any order, with a stamp for their actors. @param stamp that of a write now by default */
+/**
+ * Adds events, in any order, to `context` and stamps their actors.
+ *
+ * @param stamp by default, the stamp of the next write
+ */
 export function withDots(context: CausalContext, dots: readonly Dot[], stamp: number = nextStamp(context)): CausalContext {
   const older = dots.filter(({ actor }) => stampOf(context, actor) < stamp)
   const news = dots.filter(dot => !covers(context, dot))
@@ -104,16 +109,16 @@ export function withDot(context: CausalContext, dot: Dot, stamp?: number): Causa
   return withDots(context, [dot], stamp)
 }
 
-/** What a caller has seen after a put of its own with `context`. `stamp` is the write's at its coordinator: one made from `context` alone would count as old. */
+/** A caller's context after its own put. `stamp` comes from the coordinator: one derived from `context` alone would count as old. */
 export function afterPut(context: CausalContext, dot: Dot, stamp: number, actorsMax: number = contextActorsMax): CausalContext {
   return truncated(withDots(context, [dot], stamp), [dot], actorsMax)
 }
 
 /**
- * `context` without the actors that have not mattered for longest: the `actorsMax` with the highest stamps stay. Of all others, and of more than `dotsMax` loose
- * dots, only the events in `current` do: what a record holds must be in its context.
+ * Truncates `context` to the `actorsMax` actors with the highest stamps and to `dotsMax` loose dots. Events in `current` always stay,
+ * because a record's context must cover its siblings.
  *
- * Which entries stay does not depend on the order in which contexts are joined and truncated, so replicas that do so on their own come to the same.
+ * The result does not depend on the order of joins and truncations, so replicas converge.
  */
 export function truncated(
   context: CausalContext,
@@ -131,12 +136,12 @@ export function truncated(
   return normalised(joinVectors(kept, outlines), [...seen.slice(0, dotsMax), ...current].sort(compareDots))
 }
 
-/** The highest stamp first; of equal ones, any order that is the same everywhere. */
+/** Highest stamp first; all peers break ties the same way. */
 function byStamp([a, { stamp: ofA }]: readonly [Actor, VectorEntry], [b, { stamp: ofB }]: readonly [Actor, VectorEntry]): number {
   return ofB - ofA || (a < b ? 1 : -1)
 }
 
-/** Folds loose dots (sorted, repetitions allowed) into the vector, which has all their actors, where they close a gap. */
+/** Folds loose dots (sorted, duplicates allowed) into the vector where they close a gap. The vector must contain all their actors. */
 function normalised(vector: VersionVector, sorted: readonly Dot[]): CausalContext {
   let folded: Map<Actor, VectorEntry> | undefined
   const loose: Dot[] = []

@@ -1,4 +1,4 @@
-/** Dots and contexts as bytes, in their only form; `record-codec.ts` has the messages. */
+/** Dots and contexts as bytes, in their canonical form; `record-codec.ts` has the messages. */
 import { partAsHex } from '../bytes.ts'
 import { counterOf, emptyContext, type CausalContext } from './causal-context.ts'
 import type { Reader, Writer } from '../codec.ts'
@@ -31,7 +31,10 @@ export function readDot(reader: Reader): Dot {
   return { actor, counter }
 }
 
-/** Writes the fields of a context into the current message: its vector as three lists of equal length, which takes a third less than a list of entries. */
+/**
+ * Writes the fields of a context into the current message: its vector as three lists of equal length, which takes a third less than a list
+ * of entries.
+ */
 export function writeContext(out: Writer, { vector, loose }: CausalContext): void {
   if (vector.size === 0) return
   out.hex(1, [...vector.keys()].join(''))

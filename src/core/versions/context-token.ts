@@ -1,14 +1,13 @@
 /**
- * The context as callers hold it: an opaque token, bound to one key of one cluster, that says at once when it is not what `get` or
- * `put` returned. A context that is taken for another one would silently erase values nobody read; so nothing is written with a
- * context in doubt.
+ * The context as callers hold it: an opaque token, bound to one key of one cluster. Any token that `get` or `put` did not return is
+ * rejected, because a wrong context would silently erase unread values.
  *
  *     version (1) | cluster tag (4) | key tag (4) | context and latest writes | MAC (16) | CRC-32 of all before (4)
  *
- * The first byte and the last four are the same in every version. The CRC separates accident from error: bytes that were cut or altered
- * are *malformed*; whole bytes that belong to another version, cluster or key are *foreign*. The MAC is what protects: an
- * HMAC-SHA-256 over key and token under a key derived from the cluster's secret. In an open cluster that key follows from the cluster's
- * name, and the MAC is only a longer checksum: whoever can read this file can forge a context there. Tokens are not encrypted.
+ * The first byte and the last four are the same in every version. The CRC separates accident from error: bytes that were cut or altered are
+ * *malformed*; intact bytes that belong to another version, cluster or key are *foreign*. The MAC is what protects: an HMAC-SHA-256 over
+ * key and token under a key derived from the cluster's secret. In an open cluster that key follows from the cluster's name, and the MAC is
+ * only a longer checksum: anyone can forge a context there. Tokens are not encrypted.
  */
 import { concatBytes, equalBytes, fromBase64Url } from '../bytes.ts'
 import { truncated } from './causal-context.ts'
@@ -27,13 +26,13 @@ const CRC_BYTES = 4
 const OVERHEAD_BYTES: number = HEAD_BYTES + MAC_BYTES + CRC_BYTES
 const READ_AGAIN = 'Read again to get a fresh context.'
 
-/** What seals the contexts of one cluster. Made once by {@link contextSeal}. */
+/** The key that seals the contexts of one cluster. Made once by {@link contextSeal}. */
 export interface ContextSeal {
   readonly cluster: string
   /** Names cluster and secret, in 32 bits. */
   readonly tag: number
   readonly mac: (bytes: Uint8Array) => Uint8Array
-  /** What may have sealed contexts that are good, too, while one secret replaces another. @default none */
+  /** Other seals that are accepted during a secret rotation. @default none */
   readonly others?: readonly ContextSeal[]
 }
 
@@ -48,7 +47,7 @@ export function contextSeal(cluster: string, secret?: Uint8Array): ContextSeal {
   return { cluster, tag: crc32(hmacSha256(key, label)), mac: hmacSha256With(key) }
 }
 
-/** Seals what was seen of `key`: of a context that is past the limit, what mattered last. */
+/** Seals what a caller has seen of `key`. An oversized context is truncated to its most recent actors. */
 export function sealContext(seal: ContextSeal, key: Uint8Array, { context, writes }: Seen): Uint8Array {
   const out = new Writer(128)
   out.raw(VERSION_BYTES)
@@ -80,7 +79,7 @@ export function openContext(seal: ContextSeal, key: Uint8Array, token: Uint8Arra
 
 const VERSION_BYTES: Uint8Array = Uint8Array.of(VERSION)
 
-/** The key comes first, behind its length, so that no other split of the same bytes has the same MAC. */
+/** The key comes first, length-prefixed, so that no other split of the same bytes has the same MAC. */
 function macOf(seal: ContextSeal, key: Uint8Array, sealed: Uint8Array): Uint8Array {
   const length = Uint8Array.of(key.length >>> 24, key.length >>> 16, key.length >>> 8, key.length)
   return seal.mac(concatBytes(length, key, sealed)).subarray(0, MAC_BYTES)
@@ -102,7 +101,7 @@ function intactBody(bytes: Uint8Array): Uint8Array {
   return body
 }
 
-/** The MAC was right, so what cannot be parsed was sealed by an implementation with other limits. */
+/** The MAC is valid, so a parse error means that an implementation with other limits sealed the token. */
 function parsedContext(sealed: Uint8Array): Seen {
   try {
     return readSeen(new Reader(sealed, HEAD_BYTES))

@@ -1,12 +1,12 @@
 /**
- * The time that a write carries, for callers who ask for last-write-wins and for people who look at siblings. It never decides causality.
+ * The timestamp of a write, for last-write-wins and for display. It never decides causality.
  *
- * It is what the wall clock of its coordinator says, or, where that is not later than a sibling that stays beside the write, just past that sibling. So a
- * write wins over all that its coordinator held, whatever the clocks say; and since nothing else is remembered, a clock that was put right is right at
- * once. (A hybrid logical clock for each key, not for each peer: Kulkarni et al. 2014.)
+ * It is the coordinator's wall clock, raised if necessary to just past every remaining sibling. So a write wins over all that its
+ * coordinator held, whatever the clocks say. No other state is kept, so correcting a clock takes effect at once. (A hybrid logical clock
+ * per key, not per peer: Kulkarni et al. 2014.)
  *
- * Not promised: which of two writes wins whose coordinators had not heard of each other's, where one of their clocks is wrong; and, where a clock was put back, which one
- * a reader takes for the last that has not heard of a replacement yet.
+ * With a wrong clock, either of two concurrent writes at different coordinators may win. After a clock is set back, a reader that does not
+ * yet know that a write was superseded may take it for the latest.
  *
  * A time is one number: milliseconds since 1970 times 1024, plus a count within the millisecond.
  */
@@ -23,7 +23,7 @@ export function wallTimeMs(time: number): number {
   return Math.floor(time / EVENTS_PER_MS)
 }
 
-/** Hybrid time of a wall clock reading; a reading that is no sensible time counts as the nearest one that is. */
+/** Hybrid time of a wall clock reading, clamped to the valid range. */
 function fromWall(wallMs: number): number {
   const sane = Number.isFinite(wallMs) ? Math.min(Math.max(Math.floor(wallMs), 0), WALL_MS_MAX) : 0
   return sane * EVENTS_PER_MS

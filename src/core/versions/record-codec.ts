@@ -1,5 +1,5 @@
 /**
- * Records and contexts as bytes: protobuf messages in their only form, on the wire and on disk alike. Equal records are equal bytes.
+ * Records and contexts as bytes: protobuf messages in their canonical form, on the wire and on disk alike. Equal records are equal bytes.
  *
  *     message Dot     { bytes actor = 1; uint64 counter = 2; }
  *     message Context { bytes actors = 1; repeated uint64 counters = 2; repeated uint64 stamps = 3; repeated Dot loose = 4; }
@@ -8,8 +8,8 @@
  *     message SupersededWrite { bytes request = 1; Dot dot = 2; }
  *     message Record  { Context context = 1 (always there); repeated Sibling siblings = 2; }
  *
- * An absent value is a tombstone, an empty one is a value of no bytes. A value that is elsewhere is given by its size. Values are read as views of the input: whoever keeps a
- * record longer than the frame it came in copies it first.
+ * An absent value is a tombstone, an empty one is a value of no bytes. A value that is elsewhere is given by its size. Values are read as
+ * views of the input: copy a record to keep it longer than its frame.
  */
 import type { CausalContext } from './causal-context.ts'
 import { covers } from './causal-context.ts'

@@ -1,27 +1,27 @@
 /**
- * Large records in parts: first siblings by themselves, then what the record knows, without values.
+ * Splits large records into parts: first the siblings, then the whole record without values.
  *
- * A sibling by itself is a record that tells of nothing else ({@link siblingsAlone}). Such parts can come in any order, be lost or come twice: whoever merges them has some
- * siblings more. That others were superseded is told last, and taken only by who holds everything that superseded them ({@link mergeHeld}): else a value could go whose
- * successor never arrives. So no bytes have to be put together again, and no limit of a message is one of a record.
+ * Each sibling part is a valid record ({@link siblingsAlone}) that adds siblings when merged, so parts may be reordered, lost or
+ * duplicated. The last part tells which siblings were superseded. A replica accepts it only if it holds all their successors
+ * ({@link mergeHeld}); otherwise it could drop a value whose successor never arrives. So there is no reassembly, and the message size does
+ * not limit the record size.
  */
 import { covers } from './causal-context.ts'
 import { mergeRecords, type Sibling, type StoredRecord } from './record.ts'
 import { isAtHand, siblingsAlone, sizesOnly, withValues } from './record-values.ts'
 
-/** What a sibling takes beside its value, and for each write that it superseded: that, and more. */
+/** Upper bound on a sibling's encoded overhead, charged again for each superseded write that it lists. */
 const siblingBytes = 64
 
-/** Something to send of a record. */
 export interface RecordPart {
   readonly record: StoredRecord
-  /** False for one that goes without values, whether they are in memory or not. */
+  /** False for a part that is sent without values, even if they are in memory. */
   readonly hasValues: boolean
 }
 
 /**
- * What to send of a record to who knows `known`: nothing, the record itself when it is no larger than `bytesMax`, or its parts. Those with values have about as many bytes
- * each, and no more than about `allBytesMax` together, but at least one; the last part comes only where nothing else is missing.
+ * The parts to send to a peer that knows `known`: none, the whole record if it fits in `bytesMax`, or parts of about `bytesMax` each. Parts
+ * with values stop at about `allBytesMax` in total, but there is at least one. The last part is included only if nothing else is missing.
  */
 export function missingParts(
   record: StoredRecord,
@@ -42,7 +42,7 @@ export function missingParts(
   return [...parts, { record: sizesOnly(record), hasValues: false }]
 }
 
-/** The copy with what `record` tells; `undefined` when that has siblings whose values neither has. */
+/** Merges `record` into `copy`; `undefined` if the result has a sibling whose value neither holds. */
 export function mergeHeld(copy: StoredRecord, record: StoredRecord): StoredRecord | undefined {
   const merged = mergeRecords(copy, record)
   if (merged === copy) return copy
@@ -66,7 +66,7 @@ function groupsOf(siblings: readonly Sibling[], bytesMax: number): readonly (rea
   return groups
 }
 
-/** Bytes of siblings in a message, or more. */
+/** Upper bound on the encoded size of siblings. */
 function sizeOf(siblings: readonly Sibling[]): number {
   return siblings.reduce((bytes, { value, superseded }) => bytes + siblingBytes * (1 + superseded.length) + (value?.length ?? 0), 0)
 }

@@ -1,6 +1,6 @@
 /**
- * Records of which not all values are in memory. Large values have rows of their own on the disk, and travel some at a time; who decides about records
- * needs their dots alone. So memory and messages stay small, however much siblings add up to.
+ * Records whose values are only partly in memory. Large values have their own rows on disk and are sent a few at a time; merging and
+ * comparing need only dots. So memory use and messages stay small, however large the siblings are.
  */
 import { emptyContext, withDots } from './causal-context.ts'
 import { compareDots, type Dot } from './dot.ts'
@@ -46,7 +46,7 @@ export function excerpt(record: StoredRecord, from: Dot | undefined, bytesMax: n
   return valueBytes(record) <= bytesMax ? record : withValues(sizesOnly(record), siblingsFrom(record, from, bytesMax))
 }
 
-/** `record` with those of its values that are in `siblings`; of the others that are not in memory, the sizes stay. The same record when none is new. */
+/** Fills in the values of `record` from `siblings`. Other missing values stay as sizes. Returns the same record if nothing was added. */
 export function withValues(record: StoredRecord, siblings: readonly Sibling[]): StoredRecord {
   if (isWhole(record)) return record
   let index = 0
@@ -61,23 +61,26 @@ export function withValues(record: StoredRecord, siblings: readonly Sibling[]): 
   return isChanged ? { context: record.context, siblings: filled } : record
 }
 
-/** The merged record, with the values of both: merging alone may take either for the other. */
+/** Merges two records and keeps the values of both. A plain merge may pick the copy of a sibling that has only a size. */
 export function mergeWithValues(a: StoredRecord, b: StoredRecord): StoredRecord {
   return withValues(withValues(mergeRecords(a, b), a.siblings), b.siblings)
 }
 
-/** A record that tells of these siblings, in order, and of what they superseded, as far as they name it; of nothing else. */
+/** A record that covers only these sorted siblings and the superseded writes that they list. */
 export function siblingsAlone<Value extends ValueSize>(siblings: readonly Sibling<Value>[]): StoredRecord<Value> {
   const seen = siblings.flatMap(({ dot, superseded }) => [dot, ...superseded.map(write => write.dot)])
   return { context: withDots(emptyContext, seen), siblings }
 }
 
-/** What can be told of a record with the values in memory. */
+/** The part of a record whose values are in memory. */
 export function toldWhole(record: StoredRecord): WholeRecord {
   return isWhole(record) ? record : siblingsAlone(record.siblings.filter(isAtHand))
 }
 
-/** `record` after the value of an event was lost here. What that had superseded must be able to come back, so only the other siblings are known for certain. */
+/**
+ * `record` after one sibling's value was lost locally. The values that it superseded must be able to return, so the context shrinks to the
+ * other siblings.
+ */
 export function withoutEvent(record: StoredRecord, lost: Dot): StoredRecord {
   return siblingsAlone(record.siblings.filter(({ dot }) => compareDots(dot, lost) !== 0))
 }

@@ -1,20 +1,21 @@
 /**
- * What a replica stores for a key: the values that nobody has superseded yet, and the set of all write events it knows of
- * (dotted version vector sets: Preguiça et al. 2012, Almeida et al. 2014; the paper, section 4.4).
+ * What a replica stores for a key: the values that nobody has superseded yet, and the set of all write events it knows of (dotted version
+ * vector sets: Preguiça et al. 2012, Almeida et al. 2014; the paper, section 4.4).
  *
- * The whole conflict logic is two rules. A **put** with a context drops the siblings that the context covers and adds one sibling
- * under a new dot. A **merge** keeps a sibling that both sides have, or that the other side has never heard of: an event that
- * a side knows but no longer holds was superseded there. So a put is a merge, too: with the write alone and what its writer had seen.
+ * The whole conflict logic is two rules. A **put** with a context drops the siblings that the context covers and adds one sibling under a
+ * new dot. A **merge** keeps a sibling that both sides have, or that the other side has never heard of: an event that a side knows but no
+ * longer holds was superseded there. So a put is a merge, too: with the write alone and what its writer had seen.
  *
- * After each merge the context forgets the actors that have not mattered for longest (`truncated`). Nothing that is current is dropped by it, and whatever is
- * exchanged in which order, replicas come to the same. But a replica that missed more than 64 writes, each by another actor, brings the value that it holds back as
- * a sibling. With half of all messages lost that happens once in 2^64 writes; in practice to who was cut off (`truncation.test.ts`).
+ * After each merge the context forgets its least recently active actors (`truncated`). That drops no current value, and replicas converge
+ * in any order of exchange. But a replica that missed more than 64 writes, each by a different actor, brings its stale value back as a
+ * sibling. With half of all messages lost that happens once in 2^64 writes; in practice, only to a replica that was cut off
+ * (`truncation.test.ts`).
  *
- * **Repeated requests.** A request that two coordinators carried out has two dots, which no context relates. So each sibling names the latest requests that
- * it superseded ({@link Sibling.superseded}). Whoever coordinates a repetition finds it there ({@link writeOf}); and where it was written twice, because the two
- * coordinators could not reach each other, it is shown once, and not at all beside a value that superseded it ({@link maximalSiblings}). Merging knows nothing
- * of this: a second dot stays stored until the next put drops both. Whoever writes says which requests they had seen, too ({@link Seen}): the coordinator may
- * hold none of them, or only the other dot.
+ * **Retries.** A request that two coordinators carried out has two dots, which no context relates. So each sibling lists the latest
+ * requests that it superseded ({@link Sibling.superseded}), and the coordinator of a retry looks there ({@link writeOf}). Two coordinators
+ * that cannot reach each other still write it twice. It is then shown once, or not at all if a value superseded it
+ * ({@link maximalSiblings}). Merging ignores this: the second dot stays stored until the next put drops both. A writer also lists the
+ * requests that it has seen ({@link Seen}), because the coordinator may hold neither dot, or only the other one.
  */
 import { toHex } from '../bytes.ts'
 import type { CausalContext } from './causal-context.ts'
@@ -28,7 +29,7 @@ import { sha256 } from '../hash.ts'
 import { withoutValue, type RequestId } from '../identifiers.ts'
 import { contextActorsMax, seenWritesMax, supersededWritesMax } from '../limits.ts'
 
-/** What is known of a value that is not in memory: it has a row of its own on the disk, or another peer has it. */
+/** The size of a value that is not in memory: it has a row of its own on the disk, or another peer has it. */
 export interface ValueSize {
   readonly length: number
 }
@@ -39,13 +40,18 @@ export interface Sibling<Value extends ValueSize = ValueSize> {
   readonly dot: Dot
   /** The request that wrote it, the same over all retries. */
   readonly request: RequestId
-  /** Hybrid time of the write (`hybrid-clock.ts`); it decides nothing. */
+  /** Hybrid time of the write (`hybrid-clock.ts`); it does not affect causality. */
   readonly wallTime: number
-  /** Cluster time of the write in milliseconds (`protocol/membership/cluster-time.ts`): how old a delete is. 0 where its peer was cut off. */
+  /**
+   * Cluster time of the write in milliseconds (`protocol/membership/cluster-time.ts`): how old a delete is. 0 where its peer was cut off.
+   */
   readonly clusterMs: number
   /** The value, or `undefined` for a tombstone: a delete. */
   readonly value: Value | undefined
-  /** The writes that it superseded and those that they had, the latest first: at most `supersededWritesMax`. Made with the sibling, and never changed. */
+  /**
+   * The writes that it superseded directly or transitively, latest first: at most `supersededWritesMax`. Made with the sibling, and never
+   * changed.
+   */
   readonly superseded: readonly SupersededWrite[]
 }
 
@@ -62,13 +68,13 @@ export interface SupersededWrite {
 export interface Seen {
   /** All events. */
   readonly context: CausalContext
-  /** The latest writes, by their requests: one that was repeated may have a second dot, which the context does not cover. */
+  /** The latest writes, by request id: a retried write may have a second dot, which the context does not cover. */
   readonly writes: readonly SupersededWrite[]
 }
 
 /**
- * Everything known about a key. Never changed in place. Of some values it may have the size alone (`record-values.ts`): all that decides about records looks at
- * dots, never at values.
+ * Everything known about a key. Never changed in place. Some values may be present only as sizes (`record-values.ts`): merging and
+ * comparing use dots, never values.
  */
 export interface StoredRecord<Value extends ValueSize = ValueSize> {
   /** All events known: covers the dot of every sibling. */
@@ -80,7 +86,7 @@ export interface StoredRecord<Value extends ValueSize = ValueSize> {
 /** A record with all its values. */
 export type WholeRecord = StoredRecord<Uint8Array>
 
-/** What is being hashed. */
+/** Scratch buffer for hashing. */
 const hashed = new Writer()
 
 /** The list of a write that superseded nothing. */
@@ -91,12 +97,12 @@ export const emptyRecord: WholeRecord = { context: emptyContext, siblings: [] }
 
 export const nothingSeen: Seen = { context: emptyContext, writes: nothingSuperseded }
 
-/** What somebody has seen who was shown all of a record, and `earlier` before. */
+/** Adds a whole record to what a caller had seen `earlier`. */
 export function seenOf({ context, siblings }: StoredRecord, earlier: Seen = nothingSeen): Seen {
   return { context: joinContexts(context, earlier.context), writes: namesOf(siblings, earlier.writes).slice(0, seenWritesMax) }
 }
 
-/** What somebody has seen who had seen `seen`, and wrote. */
+/** Adds a caller's own write to what it had seen. */
 export function seenAfterPut({ context, writes }: Seen, { request, dot }: SupersededWrite, stamp: number): Seen {
   const others = writes.filter(write => write.request !== request)
   return { context: afterPut(context, dot, stamp), writes: [{ request, dot }, ...others].slice(0, seenWritesMax) }
@@ -112,9 +118,9 @@ export function putSibling<Value extends ValueSize>(
 }
 
 /**
- * One write as a record of its own: the new sibling, and what its writer had seen of `record`. Merged into any copy of the key, it drops there what the writer
- * had seen: besides what the context covers, other dots of the same requests and of those before them. The new sibling names what is dropped for it, and what
- * its writer had seen elsewhere. Its dot must be new to the record and to the context.
+ * One write as a delta record: the new sibling, and the part of `record` that its writer had seen. Merged into any copy of the key, it
+ * drops the siblings that the context covers, and other dots of the same requests and their predecessors. The new sibling lists the dropped
+ * writes and those that its writer saw elsewhere. Its dot must be new to the record and to the context.
  */
 export function deltaOf<Value extends ValueSize>(
   record: StoredRecord,
@@ -129,7 +135,7 @@ export function deltaOf<Value extends ValueSize>(
   return { context: withDots(context, seen, nextStamp(record.context, context)), siblings: [sibling] }
 }
 
-/** The record of all that both replicas know, as far as it is remembered: `a` or `b` itself when that is the same. */
+/** Merges two records and truncates the context. Returns `a` or `b` itself if it equals the result. */
 export function mergeRecords<Value extends ValueSize>(a: StoredRecord<Value>, b: StoredRecord<Value>): StoredRecord<Value> {
   return mergeWithin(a, b, contextActorsMax)
 }
@@ -155,7 +161,7 @@ export function compareRecords(a: StoredRecord, b: StoredRecord): 'equal' | 'new
   return merged === a ? 'newer' : merged === b ? 'older' : 'concurrent'
 }
 
-/** The siblings as callers see them: one for each request, that with the lowest dot, and none that the writer of another one had seen. */
+/** The siblings that callers see: one per request (the lowest dot), and none that another sibling's writer had seen. */
 export function maximalSiblings<Value extends ValueSize>(record: StoredRecord<Value>): readonly Sibling<Value>[] {
   const { siblings } = record
   if (siblings.length < 2) return siblings
@@ -165,7 +171,7 @@ export function maximalSiblings<Value extends ValueSize>(record: StoredRecord<Va
     for (const earlier of superseded) if (earlier.request !== request) named.add(earlier.request)
   if (held.size === siblings.length && !siblings.some(({ request }) => named.has(request))) return siblings
   const latest = siblings.filter(({ request }) => !named.has(request))
-  // A request that was repeated with a newer context can be before and after another one. So only what is before a sibling that is shown is left out.
+  // A request retried with a newer context can both precede and follow another. So hide only the predecessors of siblings that are shown.
   const seen = requestsUpTo(latest, held)
   return [...held].flatMap(([request, [first]]) => (first === undefined || (named.has(request) && seen.has(request)) ? [] : [first]))
 }
@@ -177,14 +183,14 @@ export interface EarlierWrite<Value extends ValueSize = ValueSize> {
   readonly current: Sibling<Value> | undefined
 }
 
-/** The same for a request that was made for an unknown value. */
+/** Like {@link writeOf}, for a request whose value is unknown. */
 export function writeOfAnyValue<Value extends ValueSize>(record: StoredRecord<Value>, request: RequestId): EarlierWrite<Value> | undefined {
   const writes = record.siblings.flatMap(sibling => [sibling, ...sibling.superseded])
   const found = writes.find(write => withoutValue(write.request) === withoutValue(request))
   return found === undefined ? undefined : writeOf(record, found.request)
 }
 
-/** What `request` has written here, also when that was superseded since: a repetition is not written again. */
+/** The write that `request` made in this record, even if since superseded. Keeps a retry from being written again. */
 export function writeOf<Value extends ValueSize>(record: StoredRecord<Value>, request: RequestId): EarlierWrite<Value> | undefined {
   const own = record.siblings.find(sibling => sibling.request === request)
   if (own !== undefined) return { dot: own.dot, current: own }
@@ -209,7 +215,7 @@ export function valueBytes(record: StoredRecord): number {
 
 const hashes = new WeakMap<StoredRecord, Uint8Array>()
 
-/** Name of what a record knows: 64 bits as 16 hexadecimal digits, over its dots and context, never over values. */
+/** Hash of a record: 64 bits as 16 hexadecimal digits, over its dots and context, never over values. */
 export function recordHash(record: StoredRecord): string {
   return toHex(recordHashBytes(record))
 }
@@ -223,7 +229,7 @@ export function recordHashBytes(record: StoredRecord): Uint8Array {
   return hash
 }
 
-/** The same for a record whose hash is unlikely to be needed again: to remember it costs more than to compute it. */
+/** The same for a record whose hash is unlikely to be needed again: caching would cost more than computing. */
 export function hashOnce(record: StoredRecord): Uint8Array {
   const out = hashed
   out.reset()
@@ -262,7 +268,7 @@ function byRequest<Value extends ValueSize>(siblings: readonly Sibling<Value>[])
   return held
 }
 
-/** These writes, then those that they had superseded and `others`, the latest of each first. */
+/** Lists these siblings' writes, then the writes they superseded and `others`, each latest first. */
 function namesOf(siblings: readonly Sibling[], others: readonly SupersededWrite[] = nothingSuperseded): readonly SupersededWrite[] {
   if (siblings.length === 0) return others
   const latestFirst = siblings.toSorted((one, other) => other.wallTime - one.wallTime)

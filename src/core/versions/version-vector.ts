@@ -11,8 +11,8 @@ export interface VectorEntry {
   /** Its writes from 1 up to this one are known; 0 where only later ones are. */
   readonly counter: number
   /**
-   * When the actor last mattered to the key: it wrote, or a value of its was superseded. Counts the writes of the key, not time: each is stamped one higher
-   * than all that its coordinator knows. Decides only which entries are forgotten first.
+   * When the actor was last active: it wrote, or one of its values was superseded. A logical clock per key: each write is stamped one above
+   * the highest stamp that its coordinator knows. Only decides which entries are truncated first.
    */
   readonly stamp: number
 }
@@ -20,7 +20,6 @@ export interface VectorEntry {
 /** What is known by actor, in ascending order of actors. */
 export type VersionVector = ReadonlyMap<Actor, VectorEntry>
 
-/** The vector that knows nothing. */
 export const emptyVector: VersionVector = new Map()
 
 /** The vector of all that `a` or `b` knows: `a` or `b` itself when one of them already knows it all. */
