@@ -1,7 +1,8 @@
 /**
- * Messages for peers that no connection is kept to: they wait while the peer is dialled, and leave together once it is connected.
+ * Queues messages for peers without a standing connection, dials them, and sends the queue once connected.
  *
- * Bounded in messages for one peer and in dials at a time. What waits for a dial that fails is lost, as the port allows, and whoever sent it is told.
+ * Messages per peer and concurrent dials are bounded. If a dial fails, its messages are lost, as the port allows, and the sender is
+ * notified.
  */
 import { Writer } from '../core/codec.ts'
 import type { PeerId } from '../core/identifiers.ts'
@@ -12,7 +13,7 @@ export interface DialOnDemandParts {
   /** Resolves once the peer is connected; rejects when it cannot be reached. */
   dial(peer: PeerId): Promise<void>
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean
-  /** The peer could not be reached, and what was for it is lost. */
+  /** The dial failed, and the peer's queued messages are lost. */
   failed(peer: PeerId): void
 }
 
@@ -23,7 +24,7 @@ interface Parcel {
 
 export class DialOnDemand {
   readonly #parts: DialOnDemandParts
-  /** What waits for each peer, in the order in which they are dialled. */
+  /** Queued messages by peer, in dial order. */
   readonly #waiting = new Map<PeerId, Parcel[]>()
   readonly #dialled = new Set<PeerId>()
 
@@ -43,7 +44,7 @@ export class DialOnDemand {
     return true
   }
 
-  /** A peer is connected, whoever dialled. */
+  /** Call when a peer connects, whichever side dialled. */
   connected(peer: PeerId): void {
     const parcels = this.#waiting.get(peer) ?? []
     this.#waiting.delete(peer)

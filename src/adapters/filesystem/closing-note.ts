@@ -1,7 +1,8 @@
 /**
- * How long the logs were when a database was closed. Without this, a log that was cut short later looks like one that a crash left.
+ * Records the log lengths when a database is closed. Without this, a log that was cut short later looks like one that a crash left.
  *
- * LevelDB never writes to a log again after it was closed, so an old note stays true and need not be removed. One that is missing or damaged says nothing.
+ * LevelDB never writes to a log again after it was closed, so an old note stays true and need not be removed. A missing or damaged note is
+ * ignored.
  */
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -21,7 +22,6 @@ export async function writeClosingNote(path: string, lengths: LogLengths): Promi
   await writeFile(join(path, closingFile), encodeRow(KEY, Buffer.from(JSON.stringify([...lengths]))))
 }
 
-/** What the note in the database at `path` says. */
 export async function readClosingNote(path: string): Promise<LogLengths> {
   const note = decodeRow(KEY, (await unlessMissing(readFile(join(path, closingFile)))) ?? Buffer.alloc(0))
   return new Map(note === undefined ? [] : (JSON.parse(Buffer.from(note).toString()) as [string, number][]))

@@ -1,13 +1,12 @@
 /**
- * What the file system and the engine on it throw, as typed errors that say what to do.
+ * Turns file system and LevelDB failures into typed errors that say what to do.
  *
- * The engine (LevelDB) reports failures as text that ends in the operating system's own words, so the words are translated back to
- * the error numbers' names that an operator looks for.
+ * LevelDB reports only text that ends in the operating system's message. It is mapped back to the errno name that an operator looks for.
  */
 import { StoreError, type WriteOutcome } from '../../core/errors.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 
-/** The operating system's words for what happens to disks, on Linux, macOS and Windows. */
+/** The operating system's messages for disk errors, on Linux, macOS and Windows. */
 const ERRNO_BY_TEXT: readonly (readonly [text: string, errno: string])[] = [
   ['no space left on device', 'ENOSPC'],
   ['there is not enough space on the disk', 'ENOSPC'],
@@ -48,7 +47,7 @@ function damaged(action: string, folder: string, cause: unknown): StoreError {
   return new StoreError('ERR_RECORD_CORRUPT', message, { details: { folder, action }, cause, outcome: 'indeterminate' })
 }
 
-/** What `action` gives, or `undefined` where the file or folder is not there. */
+/** The result of `action`, or `undefined` if the file or folder does not exist. */
 export async function unlessMissing<Value>(action: Promise<Value>): Promise<Value | undefined> {
   try {
     return await action

@@ -4,14 +4,15 @@
  * - A write is acknowledged after the engine flushed it to the disk; concurrent writes share a flush (see group-commit.ts).
  * - The operating system's file lock keeps other processes out and goes away with its process, however that ends; within the process, the
  *   claim of storage-folder.ts does.
- * - A row that rotted on the disk is never returned: `ERR_RECORD_CORRUPT` names its key, and once the caller overwrites it the damaged
- *   bytes are kept aside in the same folder.
- * - After a failed write the engine is closed and opened again before anything else is written: what a failed flush left behind
- *   is unknown, and only reading it back tells.
+ * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and once the caller overwrites it the damaged bytes are kept aside
+ *   in the same folder.
+ * - After a failed write the engine is closed and opened again before anything else is written: what a failed flush left behind is unknown,
+ *   and only reading it back tells.
  * - A share of the disk is left free, so that a full disk refuses growth early and still takes deletes.
- * - A folder whose files are incomplete is repaired where that loses nothing, and refused otherwise, as it is (see level-repair.ts).
- * - A folder that is deleted or unmounted while it is open takes no further write: `ERR_STORE_EVICTED`. Opened again, the storage begins anew, unless its
- *   disk is not there.
+ * - A folder whose files are incomplete is repaired where that loses nothing, and otherwise refused and left untouched (see
+ *   level-repair.ts).
+ * - A folder that is deleted or unmounted while it is open takes no further write: `ERR_STORE_EVICTED`. Opened again, the storage starts
+ *   empty, unless its disk is missing.
  *
  * It does not notice a folder that was restored from an old backup; the store above does.
  */
@@ -35,7 +36,7 @@ import { claimFolder, noteRows, type FolderClaim } from './storage-folder.ts'
 
 /** Reads of more keys than this wait for a thread instead of holding up the event loop. */
 const SYNCHRONOUS_KEYS_MAX = 64
-/** Bytes committed between two looks at the free space of the disk. */
+/** Bytes committed between two checks of the free space of the disk. */
 const ROOM_CHECK_BYTES = 1024 * 1024
 const FIRST_PAGE_ROWS = 16
 
@@ -163,7 +164,7 @@ class FilesystemStorage implements Storage {
     this.#lifecycle.assertOpen()
     return this.#reading(async engine => {
       const next = await engine.compact(after, rowsMax)
-      // A compaction begins a new log, which has to be known before it can be missed.
+      // A compaction starts a new log. The watch must see it now to notice its loss later.
       this.#watch?.assertThere()
       return next
     })
@@ -184,7 +185,7 @@ class FilesystemStorage implements Storage {
     return this.#claim?.path ?? this.#location
   }
 
-  /** Where a disk was unmounted, its folder would come to lie on the disk below. */
+  /** If the disk was unmounted, the folder would be recreated on the parent file system. */
   async #assertDisk(): Promise<void> {
     if (this.#disk === undefined || (await diskOf(this.#location)) === this.#disk) return
     const message = `The disk of the storage ${this.#location} is not there. Mount it again.`
@@ -214,7 +215,7 @@ class FilesystemStorage implements Storage {
     }
   }
 
-  /** Nothing can be committed in between, so that the sizes are those of the rows as they are. */
+  /** Synchronous, so no commit can intervene and the recorded sizes are current. */
   #getEach(engine: LevelEngine, keys: readonly Uint8Array[]): (Uint8Array | undefined)[] {
     try {
       this.#watch?.assertThereLately()
@@ -289,7 +290,7 @@ class FilesystemStorage implements Storage {
   }
 
   async #openEngine(): Promise<LevelEngine> {
-    // After a failed write: there may be nothing left to open, and nothing may be made in its place.
+    // After a failed write the database may be gone, and reopening must not create a new one.
     if (this.#engine === undefined) this.#watch?.assertFolder()
     else this.#watch?.assertThere()
     await this.#closeEngine()

@@ -1,8 +1,9 @@
 /**
  * Notices that a folder is not there any more while its files are open: deleted, replaced by another one, or its disk unmounted.
  *
- * Open files outlive their names, and writes into them succeed. So before a commit is acknowledged the log is looked up by its path, in one call: it must be the
- * same file, and longer. At most once a second, and when LevelDB has begun a new log, all files are looked for that the manifest names.
+ * Open files outlive their names, and writes into them succeed. So before a commit is acknowledged the log is looked up by its path, in one
+ * call: it must be the same file, and longer. At most once a second, and when LevelDB has begun a new log, all files in the manifest are
+ * checked.
  */
 import { closeSync, openSync, readdirSync, readFileSync, readSync, statSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
@@ -14,7 +15,7 @@ import { rowsFolder } from './level-engine.ts'
 import { currentFile, fileName, isLog, numberOf } from './level-files.ts'
 import { readManifest, unreadFrom, type Manifest } from './level-manifest.ts'
 
-/** Time between two looks at all files while there are reads or writes. */
+/** Time between two checks of all files while there are reads or writes. */
 const lookEveryMs = 1000
 
 interface SeenFile {
@@ -27,7 +28,7 @@ export class FolderWatch {
   readonly #rows: string
   readonly #identity: string | undefined
   readonly #manifestName: string
-  /** Files that LevelDB holds open or needs for a start, but for tables; logs with their acknowledged bytes. */
+  /** Files that LevelDB holds open or needs for a start, except tables; logs with their acknowledged bytes. */
   readonly #files = new Map<string, SeenFile>()
   #manifest: Manifest | undefined
   /** The log that the next commit is expected in. */
@@ -46,7 +47,7 @@ export class FolderWatch {
     this.#log = this.#newestLog()
   }
 
-  /** Throws `ERR_STORE_EVICTED` from the moment on that the folder or one of its files was found gone. */
+  /** Throws `ERR_STORE_EVICTED` once the folder or one of its files has been found missing. */
   assertThere(): void {
     this.assertFolder()
     this.#assert(this.#hasAllFiles())
@@ -75,7 +76,7 @@ export class FolderWatch {
     this.#noteGrowth()
   }
 
-  /** Tells the next start what was acknowledged. To be called while the engine still holds the lock. */
+  /** Records the acknowledged log lengths for the next start. To be called while the engine still holds the lock. */
   async noteClosing(): Promise<void> {
     const logs = [...this.#files].filter(([name]) => isLog(name))
     try {
@@ -102,7 +103,10 @@ export class FolderWatch {
     return true
   }
 
-  /** A compaction makes a file before the manifest names it, and deletes it when it no longer does. So only what is named before and after the look counts. */
+  /**
+   * A compaction makes a file before the manifest names it, and deletes it when it no longer does. So only files named both before and
+   * after the check count.
+   */
   #hasAllFiles(): boolean {
     const tables = [...(this.#readManifest()?.tables.keys() ?? [])]
     const names = new Set(readdirSync(this.#rows))

@@ -1,9 +1,9 @@
 /**
  * The rows of a storage in LevelDB (`classic-level`): how keys are laid out, and the few calls that the storage needs.
  *
- * LevelDB is a log-structured merge tree: a write is appended to a log and flushed, and sorted tables are merged in the background.
- * After a failed write its log may end in half a record, behind which later records would be unreadable: an engine that failed once
- * must be closed and opened again before the next write, which this file's user does.
+ * LevelDB is a log-structured merge tree: a write is appended to a log and flushed, and sorted tables are merged in the background. After a
+ * failed write its log may end in half a record, after which later records would be unreadable: an engine that failed once must be closed
+ * and opened again before the next write. The caller does that.
  */
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -16,18 +16,18 @@ import { decodeRow, encodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 /** First byte of every key: what the row is. */
 const Space = { meta: 0, row: 1, damaged: 2 } as const
 const TOTAL_KEY = Uint8Array.of(Space.meta, 1)
-/** Row that is there from a repair to the first commit after it, so that whoever opens the storage hears of it, also after a crash. */
+/** Marker row, present from a repair until the next commit. It reports the repair at the next open, even after a crash. */
 const REPAIRED_KEY = Uint8Array.of(Space.meta, 2)
-/** Where LevelDB notes what it did since it was opened, and what it did before. */
-const DIARY = 'LOG'
-const DIARIES = [DIARY, 'LOG.old']
+/** LevelDB's info logs, of this run and the previous one. */
+const INFO_LOG = 'LOG'
+const INFO_LOGS = [INFO_LOG, 'LOG.old']
 
 /** The database's folder within that of the storage. */
 export const rowsFolder = 'rows'
 
 type Level = ClassicLevel<Uint8Array, Uint8Array>
 
-/** Which rows a page may hold: keys at or behind `from` (without `from` itself if `isBehind`) and before `end`. */
+/** Which rows a page may hold: keys at or after `from` (without `from` itself if `isBehind`) and before `end`. */
 export interface PageRange {
   readonly from: Uint8Array
   readonly isBehind: boolean
@@ -40,7 +40,6 @@ export interface PageRange {
 /** Rows as stored, still to be checked. */
 export type StoredRow = readonly [key: Uint8Array, row: Uint8Array]
 
-/** How much there is. */
 export interface RowCount {
   readonly rows: number
   /** Accounted bytes of keys and values. */
@@ -50,7 +49,7 @@ export interface RowCount {
 /** One opened LevelDB database. */
 export class LevelEngine {
   readonly #level: Level
-  /** Stretches of the log that LevelDB could not read and left out, and repairs, since the last commit before it was opened. */
+  /** Repairs, plus unreadable log sections that LevelDB skipped, between the last commit and this open. */
   readonly recovered: number
   #isNoted: boolean
 
@@ -64,8 +63,8 @@ export class LevelEngine {
   static async open(folder: string, mayCreate = false): Promise<LevelEngine> {
     const path = join(folder, rowsFolder)
     const { ClassicLevel: Constructor } = await loadEngine()
-    // First: the engine begins to open by itself as soon as anything is awaited.
-    const before = await diaryNumber(join(path, DIARY))
+    // Do this before constructing the engine, which starts to open at the next await.
+    const before = await inodeOf(join(path, INFO_LOG))
     // Uncompressed, so that a flipped bit damages one row, which its checksum finds, and not a whole block.
     const level: Level = new Constructor(path, { keyEncoding: 'view', valueEncoding: 'view', compression: false })
     await level.open({ createIfMissing: mayCreate })
@@ -158,7 +157,9 @@ export class LevelEngine {
     }
   }
 
-  /** Applies `operations` and the new total in one atomic, durable step, and copies the damaged rows `aside` before they are overwritten. */
+  /**
+   * Applies `operations` and the new total in one atomic, durable step, and copies the damaged rows `aside` before they are overwritten.
+   */
   async commit(operations: readonly StorageOperation[], total: number, aside: readonly StoredRow[]): Promise<void> {
     const batch = this.#level.batch()
     for (const [key, row] of aside) batch.put(inSpace(Space.damaged, key), row)
@@ -173,7 +174,7 @@ export class LevelEngine {
     this.#isNoted = false
   }
 
-  /** Merges the tables that hold the rows behind `after`, about `rowsMax` of them, in a thread; what was deleted goes. Answers where to go on. */
+  /** Compacts about `rowsMax` rows after `after` in a thread, freeing deleted rows. Returns the key to resume from. */
   async compact(after: Uint8Array | undefined, rowsMax: number): Promise<Uint8Array | undefined> {
     const start = after === undefined ? Uint8Array.of(Space.row) : inSpace(Space.row, after)
     const end = Uint8Array.of(Space.row + 1)
@@ -189,12 +190,12 @@ export class LevelEngine {
   }
 }
 
-/** True for the key, as LevelDB has it, of a row that the storage was given. */
+/** True if a raw LevelDB key belongs to a data row. */
 export function isRowKey(stored: Uint8Array): boolean {
   return stored[0] === Space.row
 }
 
-/** The part of a key, as LevelDB has it, that the checksum of its row covers. */
+/** The part of a raw LevelDB key that its row's checksum covers. */
 export function checkedKeyOf(stored: Uint8Array): Uint8Array {
   return isRowKey(stored) ? stored.subarray(1) : stored
 }
@@ -210,33 +211,33 @@ export async function loadEngine(): Promise<typeof import('classic-level')> {
 }
 
 /**
- * LevelDB leaves unreadable stretches of its log out and says so in its diary only. Another process that tries to open the database, and is
- * turned away, renames the diary all the same; so it is looked for under both names. `before` is the file number of the last run's.
+ * LevelDB skips unreadable log sections and reports that only in its info log. Another process renames that file even when it fails to open
+ * the database, so both names are checked. `before` is the inode of the previous run's info log.
  */
 async function droppedStretches(path: string, before: bigint | undefined): Promise<number> {
   let dropped = 0
-  for (const file of DIARIES.map(name => join(path, name))) {
-    if ((await diaryNumber(file)) === before) continue
-    const diary = await readFile(file, 'latin1').catch(() => '')
-    dropped += diary.match(/: dropping \d+ bytes; /g)?.length ?? 0
+  for (const file of INFO_LOGS.map(name => join(path, name))) {
+    if ((await inodeOf(file)) === before) continue
+    const infoLog = await readFile(file, 'latin1').catch(() => '')
+    dropped += infoLog.match(/: dropping \d+ bytes; /g)?.length ?? 0
   }
   return dropped
 }
 
-/** File number of a diary, or `undefined` where there is none. */
-async function diaryNumber(file: string): Promise<bigint | undefined> {
+/** Inode of an info log, or `undefined` if it does not exist. */
+async function inodeOf(file: string): Promise<bigint | undefined> {
   const found = await stat(file, { bigint: true }).catch(() => undefined)
   return found?.ino
 }
 
-/** The engine hands out Buffers, whose `slice` is not a copy as that of other byte arrays is. */
+/** The engine returns Buffers, whose `slice` does not copy, unlike that of a Uint8Array. */
 function plain(bytes: Uint8Array): Uint8Array
 function plain(bytes: Uint8Array | undefined): Uint8Array | undefined
 function plain(bytes: Uint8Array | undefined): Uint8Array | undefined {
   return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
-/** Memory for what the engine copies at once. A buffer of its own for each row costs more than to store the row. */
+/** Pooled memory for data that the engine copies at once. Allocating a buffer per row costs more than storing the row. */
 function pooled(bytes: number): Uint8Array {
   return Buffer.allocUnsafe(bytes)
 }

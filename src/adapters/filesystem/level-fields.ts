@@ -1,6 +1,6 @@
 /** Numbers and texts as LevelDB writes them in manifests, tables and commits. */
 
-/** Reads numbers (7 bits a byte, the lowest first) and texts with their length before them. Behind the end everything is 0. */
+/** Reads varints and length-prefixed strings. Reads past the end return 0. */
 export class FieldReader {
   readonly #bytes: Uint8Array
   #at = 0
@@ -13,7 +13,7 @@ export class FieldReader {
     return this.#at >= this.#bytes.length
   }
 
-  /** True when something was read that goes on behind the end. */
+  /** True if a read went past the end. */
   get isCut(): boolean {
     return this.#at > this.#bytes.length
   }

@@ -1,8 +1,9 @@
 /**
- * What is wrong with the files of a LevelDB database, found before it is opened. Nothing is written here.
+ * Checks the files of a LevelDB database before it is opened. Nothing is written here.
  *
- * LevelDB does not look itself: without `CURRENT` it begins a new database and deletes the files of the old one, a log that is missing counts as an empty
- * one, and a table that was cut short is noticed by whoever reads it. So the files are compared with the manifest, which names them all, and with their checksums.
+ * LevelDB does not check them: without `CURRENT` it begins a new database and deletes the files of the old one, a log that is missing
+ * counts as an empty one, and a table that was cut short is noticed only when it is read. So the files are compared with the manifest,
+ * which names them all, and with their checksums.
  */
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -15,15 +16,14 @@ import { isTableSound } from './level-table.ts'
 /** The file that names the manifest. */
 export const currentFile = 'CURRENT'
 
-/** What was found. */
 export interface LevelFiles {
   /** What is wrong, in plain words; empty for a database that can be opened. */
   readonly problems: readonly string[]
   /** Names of the tables and logs: all that can hold rows. */
   readonly names: readonly string[]
-  /** Those of them that LevelDB must not be given as they are. */
+  /** The tables and logs that LevelDB must not open unrepaired. */
   readonly damaged: readonly string[]
-  /** True when one of them is not empty. */
+  /** True when any table or log is not empty. */
   readonly hasRows: boolean
   /** The manifest that `CURRENT` should name, where nothing else is wrong. */
   readonly unnamed: string | undefined
@@ -62,13 +62,13 @@ async function compareWithManifest(path: string, sizes: ReadonlyMap<string, numb
   if (manifest === undefined) return { ...found, problems: [...problems, `${name} is damaged`] }
   const lost = lostFiles(manifest, sizes)
   const isInUse = (file: string): boolean => (isLog(file) ? numberOf(file) >= manifest.log : manifest.tables.has(numberOf(file)))
-  // Where the last changes of a manifest are cut off, tables that it does not name have the rows of files before them. A log is only replaced by a newer one.
+  // If the manifest's end is cut off, unlisted tables may hold the rows of older files. A log is only replaced by a newer one.
   const isNewer = (problem: string, name: string): boolean =>
     numberOf(name) > numberOf(problem) && (/log/.test(problem) ? name.endsWith('.log') : !manifest.tables.has(numberOf(name)))
   const hasOthers = lost.every(problem => names.some(name => isNewer(problem, name)))
   return {
     ...found,
-    // What a compaction left that was cut short is no damage, and of use only in the place of what is lost.
+    // Leftovers of an interrupted compaction are not damage. They are only needed to replace lost files.
     names: lost.length === 0 ? names.filter(isInUse) : names,
     problems: [...problems, ...lost],
     unnamed: problems.length > 0 && lost.length === 0 ? name : undefined,
@@ -102,12 +102,11 @@ function lostFiles({ tables, log }: Manifest, sizes: ReadonlyMap<string, number>
   return lost
 }
 
-/** Tells logs from other files. */
 export function isLog(name: string): boolean {
   return /^\d+\.log$/.test(name)
 }
 
-/** What LevelDB calls a table or log. */
+/** LevelDB's file name for a table or log. */
 export function fileName(number: number, end: string): string {
   return `${String(number).padStart(6, '0')}.${end}`
 }

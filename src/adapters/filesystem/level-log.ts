@@ -1,8 +1,9 @@
 /**
- * The format of LevelDB's logs and manifests: blocks of 32 KiB with records of a checksum, a length, a type and a body (`doc/log_format.md` of LevelDB).
+ * The format of LevelDB's logs and manifests: blocks of 32 KiB with records of a checksum, a length, a type and a body (`doc/log_format.md`
+ * of LevelDB).
  *
- * LevelDB skips what it cannot read, and the rest of the block with it. But each commit is flushed before the next begins, so a crash tears the last one only:
- * whatever is unreadable before another commit is damage.
+ * LevelDB skips what it cannot read, and the rest of the block with it. But each commit is flushed before the next begins, so a crash tears
+ * the last one only: whatever is unreadable before another commit is damage.
  */
 import { crc32c } from '../rows/row-checksum.ts'
 
@@ -18,11 +19,11 @@ interface Run {
   readonly bodies: readonly Buffer[]
   /** Where the last whole body ends. */
   readonly end: number
-  /** Where the first record begins that cannot be read. */
+  /** Offset of the first unreadable record. */
   readonly stop: number
 }
 
-/** Reads from `from` on as far as the records are sound. */
+/** Reads from `from` up to the first damaged record. */
 export function readRun(bytes: Buffer, from: number): Run {
   const bodies: Buffer[] = []
   const parts: Buffer[] = []
@@ -41,7 +42,7 @@ export function readRun(bytes: Buffer, from: number): Run {
   return { bodies, end, stop: at }
 }
 
-/** True when no more than half a record, or zeros, follow from `at` on. LevelDB opens no manifest that ends otherwise. */
+/** True if only a torn record or zeros follow `at`. LevelDB rejects a manifest with any other ending. */
 export function endsAt(bytes: Buffer, at: number): boolean {
   return (recordEnd(bytes, at) > bytes.length && at + roomAt(at) >= bytes.length) || bytes.subarray(at).every(byte => byte === 0)
 }
@@ -50,7 +51,7 @@ export function endsAt(bytes: Buffer, at: number): boolean {
 export function readLog(bytes: Buffer, flushed = 0): { readonly commits: readonly Buffer[]; readonly isDamaged: boolean } {
   const { bodies, end, stop } = readRun(bytes, 0)
   let commits = bodies
-  // A last record of which only the length is wrong looks like half a record.
+  // A last record with only a damaged length looks like a torn record.
   let isDamaged = end < flushed || (stop + HEADER_BYTES < bytes.length && isSound(bytes, stop, bytes.length))
   for (let at = stop + 1; at + HEADER_BYTES < bytes.length; at++) {
     if (!isBeginning(bytes, at)) continue
@@ -85,12 +86,12 @@ export function writeLog(commits: readonly Buffer[]): Buffer {
   return Buffer.concat(records)
 }
 
-/** A checksum as LevelDB stores it, from what `crc32c` answers. */
+/** Masks a `crc32c` result as LevelDB stores it. */
 export function masked(crc: number): number {
   return (((~crc >>> 15) | (~crc << 17)) + 0xa282_ead8) >>> 0
 }
 
-/** A value may itself be a log. Its records are told from ours by their sequence numbers: a change takes more than a byte. */
+/** A stored value may itself contain a log. Sequence numbers tell its records from real ones: they grow by less than one per byte. */
 function mayFollow(last: Buffer | undefined, next: Buffer | undefined, gapBytes: number): boolean {
   if (next === undefined || next.length < commitHeaderBytes) return false
   if (last === undefined) return true

@@ -27,14 +27,14 @@ export interface Manifest {
   readonly end: number
 }
 
-/** Where the block of the file begins in which the changes since `before` do. */
+/** Offset of the block that holds the first change since `before`. */
 export function unreadFrom(before: Manifest | undefined): number {
   return before === undefined ? 0 : before.end - (before.end % logBlockBytes)
 }
 
 /**
- * What a manifest says, or `undefined` where it is damaged. Half a record at the end is what a crash leaves: it does not count.
- * `bytes` begin at `unreadFrom(before)`: a manifest grows as long as its database is open.
+ * Parses a manifest; `undefined` where it is damaged. A torn last record, left by a crash, is ignored. `bytes` begin at
+ * `unreadFrom(before)`: a manifest grows as long as its database is open.
  */
 export function readManifest(bytes: Buffer, before?: Manifest): Manifest | undefined {
   const { bodies, end, stop } = readRun(bytes, (before?.end ?? 0) % logBlockBytes)

@@ -1,12 +1,12 @@
 /**
- * Repairs a LevelDB database whose files are not as its manifest says, without touching them before it is known what that saves.
+ * Repairs a LevelDB database whose files do not match its manifest. The files stay untouched until the outcome is known.
  *
- * LevelDB can make a database of whatever tables and logs there are, but works on the files themselves, and takes what is left for all there was. So it works on
- * links to them in a folder beside, under numbers behind all that are in use. What comes out is counted, and becomes the storage's rows by a change of one
- * file, `CURRENT`; LevelDB deletes the old files when it is opened next. In the place of a damaged file it gets a log of what is sound in it.
+ * LevelDB can rebuild a database from any tables and logs, but it works in place and does not notice missing data. So it runs on hard links
+ * in a scratch folder, numbered above all files in use. A damaged file is replaced there by a log of its intact rows. The result is
+ * counted, then activated by changing one file, `CURRENT`. LevelDB deletes the old files at the next open.
  *
- * A link to the database's lock file keeps other processes out meanwhile: the system's lock is on the file, not on its name. File systems without links are not
- * repaired on: the folder has to be copied elsewhere.
+ * A hard link to the lock file keeps other processes out meanwhile: the lock is on the file, not on its name. On a file system without hard
+ * links, the folder must be copied elsewhere for repair.
  */
 import { link, mkdir, mkdtemp, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -21,12 +21,12 @@ import { syncFolder } from './make-folder.ts'
 
 const LOCK = 'LOCK'
 const BENCH = 'repair-'
-/** What LevelDB's diary says of a repair that left something out. */
+/** Lines in LevelDB's info log that show data loss during a repair. */
 const LOSSES = /: dropping \d+ bytes; |: ignoring |: dropped: |unparsable key|entries repaired/
 
 /** What a repair would save. */
 export interface SavedRows extends RowCount {
-  /** Bytes that the storage said it had, or `undefined` where it does not say so any more. */
+  /** The storage's recorded byte total, or `undefined` if that was lost. */
   readonly bytesBefore: number | undefined
   /** True when nothing is missing. */
   readonly isWhole: boolean
@@ -35,7 +35,7 @@ export interface SavedRows extends RowCount {
 /** A storage that is locked for its repair. */
 export class LevelRepair {
   readonly #folder: string
-  /** A folder beside the rows; with what was saved it is a storage of its own, but for its `FORMAT`. */
+  /** The scratch folder. After `save` it is a complete storage except for `FORMAT`. */
   readonly bench: string
   readonly #unlock: () => Promise<void>
   readonly files: LevelFiles
@@ -47,12 +47,15 @@ export class LevelRepair {
     this.files = files
   }
 
-  /** Locks the storage in `folder`; nobody in this process may have it open. Rejects with the engine's `LEVEL_LOCKED` when another process has. */
+  /**
+   * Locks the storage in `folder`; nobody in this process may have it open. Rejects with the engine's `LEVEL_LOCKED` when another process
+   * has.
+   */
   static async begin(folder: string): Promise<LevelRepair> {
     const bench = await mkdtemp(join(folder, BENCH))
     try {
       const unlock = await lock(join(folder, rowsFolder, LOCK), join(bench, 'lock'))
-      // What another process was doing until now may have looked like damage.
+      // Check again under the lock: another process's writes may have looked like damage.
       return new LevelRepair(folder, bench, unlock, await findLevelFiles(join(folder, rowsFolder), true))
     } catch (error) {
       await rm(bench, { recursive: true, force: true })
@@ -60,7 +63,7 @@ export class LevelRepair {
     }
   }
 
-  /** Saves what can be saved into the bench. */
+  /** Recovers all readable rows into the scratch folder. */
   async save(): Promise<SavedRows> {
     const rows = join(this.bench, rowsFolder)
     await mkdir(rows)
@@ -75,10 +78,10 @@ export class LevelRepair {
     }
     const { ClassicLevel } = await loadEngine()
     await ClassicLevel.repair(rows)
-    const diary = await readFile(join(rows, 'LOG'), 'latin1')
+    const infoLog = await readFile(join(rows, 'LOG'), 'latin1')
     const engine = await LevelEngine.open(this.bench)
     try {
-      // Repaired tables lie side by side, and a read would take the one with the highest number, which need not be the latest.
+      // Repaired tables overlap, and a read would take the one with the highest number, which need not be the latest.
       await engine.compactAll()
       const count = await engine.count()
       const { isIncomplete } = this.files
@@ -86,7 +89,7 @@ export class LevelRepair {
       // With the old total, the next repair would miss the same rows again.
       await engine.commit([], count.bytes, [])
       await engine.noteRepair()
-      const isWhole = !isIncomplete && total === count.bytes && !LOSSES.test(diary)
+      const isWhole = !isIncomplete && total === count.bytes && !LOSSES.test(infoLog)
       // Where rows are missing, the total that was saved may be an older one.
       const isOlder = !isWhole && total !== undefined && total <= count.bytes
       return { ...count, bytesBefore: isOlder ? undefined : total, isWhole }
@@ -95,7 +98,7 @@ export class LevelRepair {
     }
   }
 
-  /** Puts what was saved in the place of the storage's rows. With `aside`, a name, the old files stay in a folder of that name. */
+  /** Replaces the storage's rows with the recovered ones. With `aside`, the old files are kept in a folder of that name. */
   async replace(aside?: string): Promise<void> {
     const rows = join(this.#folder, rowsFolder)
     if (aside !== undefined) {
@@ -109,7 +112,7 @@ export class LevelRepair {
     await rm(join(rows, closingFile), { force: true })
   }
 
-  /** Lets `CURRENT` name a manifest. */
+  /** Points `CURRENT` at a manifest. */
   async name(manifest: string): Promise<void> {
     const draft = join(this.bench, currentFile)
     const file = await open(draft, 'w')
@@ -125,7 +128,7 @@ export class LevelRepair {
     await syncFolder(rows)
   }
 
-  /** Unlocks the storage, and removes what is not needed any more, also what an earlier repair left that was cut short. */
+  /** Unlocks the storage and removes scratch files, including those of an earlier interrupted repair. */
   async end(): Promise<void> {
     const benches = (await readdir(this.#folder)).filter(name => name.startsWith(BENCH) && name !== basename(this.bench))
     for (const bench of benches) await rm(join(this.#folder, bench), { recursive: true, force: true })
@@ -135,8 +138,8 @@ export class LevelRepair {
 }
 
 /**
- * Makes the rows in `folder` fit to be opened, where nothing is lost by that. Answers what was wrong and done, or `undefined` where there was nothing to do. `isThorough` looks into each table,
- * too.
+ * Repairs the database in `folder` if that loses no rows. Returns a description of the problem and the repair, or `undefined` if none was
+ * needed. `isThorough` also checks every table.
  *
  * @throws `ERR_RECORD_CORRUPT` when rows are missing; then nothing was changed
  */

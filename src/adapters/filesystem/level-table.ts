@@ -1,8 +1,9 @@
 /**
- * Checks a LevelDB table, and reads what is sound of a damaged one (`doc/table_format.md` of LevelDB).
+ * Checks a LevelDB table, and reads the intact rows of a damaged one (`doc/table_format.md` of LevelDB).
  *
- * As it is opened here, LevelDB verifies no checksum of a table: with a damaged key, index or filter it misses rows, shows older ones, or aborts the process.
- * So it gets no table with such damage, not even for a repair. Damage within a value does no harm to it, and the row's own checksum tells whoever reads it.
+ * As it is opened here, LevelDB verifies no checksum of a table: with a damaged key, index or filter it misses rows, shows older ones, or
+ * aborts the process. So it gets no table with such damage, not even for a repair. Damage within a value does no harm to it, and the row's
+ * own checksum detects it on read.
  */
 import { crc32c, decodeRow, encodeRow } from '../rows/row-checksum.ts'
 import { checkedKeyOf, isRowKey } from './level-engine.ts'
@@ -11,9 +12,9 @@ import { commitHeaderBytes, masked } from './level-log.ts'
 
 const FOOTER_BYTES = 48
 const MAGIC = 0xdb47_7524_8b80_fb57n
-/** Behind each block: whether it is compressed, and a checksum. */
+/** After each block: whether it is compressed, and a checksum. */
 const TRAILER_BYTES = 5
-/** Behind each key: 1 for a put or 0 for a delete, and the sequence number. */
+/** After each key: 1 for a put or 0 for a delete, and the sequence number. */
 const TAG_BYTES = 8
 /** No storage gets this far; LevelDB would count on from a damaged number until it overflows. */
 const SEQUENCE_MAX = 2n ** 48n
@@ -31,7 +32,10 @@ export function isTableSound(table: Buffer): boolean {
   return blocks !== undefined && blocks.others.every(isSound) && blocks.rows.every(block => isSound(block) || isOneValueDamaged(block))
 }
 
-/** The newest change of each key, if it is sound, as commits for a log. They keep their sequence numbers, and so their order with those of other files. */
+/**
+ * The newest change of each key, if it is sound, as commits for a log. They keep their sequence numbers, and so their order with those of
+ * other files.
+ */
 export function rescueTable(table: Buffer): readonly Buffer[] {
   const commits: Buffer[] = []
   const seen = new Set<string>()
@@ -55,7 +59,7 @@ function indexedBlocks(table: Buffer): { readonly rows: readonly Buffer[]; reado
     const [offset, size] = handle.numbers(2)
     return table.subarray(offset, offset + size + TRAILER_BYTES)
   }
-  // Only other programs compress. What a compressed index names stays unchecked.
+  // Only other programs compress. Blocks listed in a compressed index are not checked.
   const named = (index: Buffer): Buffer[] =>
     index.at(-TRAILER_BYTES) === 0 ? entries(index, 0).map(({ value }) => blockAt(new FieldReader(value))) : []
   const footer = new FieldReader(table.subarray(-FOOTER_BYTES))
@@ -81,8 +85,9 @@ function isSound(block: Buffer): boolean {
 }
 
 /**
- * True when one row explains the block's wrong checksum. Either the row's own checksum changed, or its value did: then both checksums, being the same linear
- * function, are off by the same bits at the value's end, and turning these in the next four bytes makes the block's right.
+ * True when one row explains the block's wrong checksum. Either the row's own checksum changed, or its value did: then both checksums,
+ * being the same linear function, are off by the same bits at the value's end. Flipping those bits in the next four bytes then makes the
+ * block's checksum match.
  */
 function isOneValueDamaged(block: Buffer): boolean {
   const entry = entries(block, 0).find(found => found.isPut && isRowKey(found.key) && !hasSoundValue(found))
@@ -101,7 +106,7 @@ function hasSoundValue({ key, value }: Entry): boolean {
   return decodeRow(checkedKeyOf(key), value) !== undefined
 }
 
-/** Where keys are written in full, so that reading can go on behind damage. The block lists these places behind its entries. */
+/** Restart points: offsets of keys stored in full, where reading can resume after damage. The block lists them after its entries. */
 function restarts(block: Buffer): readonly number[] {
   const places = new Set([0])
   for (let at = entriesEnd(block); at < block.length - TRAILER_BYTES - 4; at += 4) places.add(block.readUInt32LE(at))
@@ -114,7 +119,7 @@ function entriesEnd(block: Buffer): number {
   return end < 0 ? block.length : end
 }
 
-/** The entries from `from` on, as far as they can be entries. Each key begins with a part of the one before. */
+/** Parses entries from `from` until one is invalid. Each key shares a prefix with the previous one. */
 function entries(block: Buffer, from: number): readonly Entry[] {
   const found: Entry[] = []
   const fields = new FieldReader(block.subarray(from, entriesEnd(block)))

@@ -1,11 +1,10 @@
-/** Folders made one by one, durably: where a file system takes none, Node.js itself tries for ever. It guards against nobody who takes a folder away meanwhile. */
+/** Creates folders durably. Does not guard against their concurrent removal. */
 import { mkdir, open, stat } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 
 /**
- * Makes a folder, and those above it, where they are not there yet. They are made one by one: where a file system takes none, such as below `/proc`,
- * Node.js itself tries for ever to make them all. Each is durable before the next is made: a name that a power failure takes away takes what was
- * acknowledged below it along.
+ * Creates a folder and its missing parents, one by one: the recursive `mkdir` of Node.js loops for ever where folders cannot be created,
+ * such as below `/proc`. Each is flushed before the next, or a power failure could lose it with all acknowledged writes below it.
  *
  * @throws the error of the file system, with its code
  */
@@ -30,7 +29,9 @@ async function makeOne(path: string): Promise<void> {
   await syncFolder(dirname(path))
 }
 
-/** Makes a new name durable. Windows has no such call; a parent that may not be listed cannot be flushed, and holds a folder that exists. */
+/**
+ * Makes a new name durable. Windows has no such call; a parent that may not be listed cannot be flushed, and holds a folder that exists.
+ */
 export async function syncFolder(path: string): Promise<void> {
   if (process.platform === 'win32') return
   const folder = await open(path, 'r').catch((error: unknown) => {

@@ -1,4 +1,6 @@
-/** Repairs a storage's folder for somebody who decides: first what can be saved is put together beside it, then it takes the place of what is there, or goes. */
+/**
+ * Two-phase repair of a storage folder: the recoverable rows are collected in a scratch folder, then the operator applies or discards them.
+ */
 import { readdir, stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
@@ -8,14 +10,14 @@ import { filesystemStorage } from './filesystem-storage.ts'
 import { LevelRepair, type SavedRows } from './level-repair.ts'
 import { claimForRepair, noteRows } from './storage-folder.ts'
 
-/** A repair that waits for its decision. The folder is locked, and as it was. */
+/** A prepared repair. The folder is locked and unchanged. */
 export interface FolderRepair {
-  /** What is wrong with the files, in plain words. Empty where a start finds nothing wrong; what was saved may lack something all the same. */
+  /** What is wrong with the files, in plain words. Empty if a start would find no problem; rows may be missing even then. */
   readonly problems: readonly string[]
   readonly saved: SavedRows
-  /** What can be saved, as a storage to be looked at; not open. */
+  /** The recovered rows as an unopened storage, for inspection. */
   readonly storage: Storage
-  /** Puts it in the place of what is there. Answers the folder in which the old files are kept. */
+  /** Replaces the storage's rows with the recovered ones. Returns the folder that keeps the old files. */
   apply(): Promise<string>
   /** Unlocks the folder, and removes what was not applied. */
   end(): Promise<void>
@@ -24,8 +26,8 @@ export interface FolderRepair {
 /**
  * Finds out what can be saved of the storage in `folder`.
  *
- * @throws `ERR_STORE_LOCKED` while somebody has it open; `ERR_RECORD_CORRUPT` when there is nothing that could hold a row; `ERR_QUOTA` without room for
- * another copy of the rows; `ERR_CONFIG` when there is no such folder; `ERR_IO`, `ERR_STORE_VERSION`
+ * @throws `ERR_STORE_LOCKED` while somebody has it open; `ERR_RECORD_CORRUPT` when there is nothing that could hold a row; `ERR_QUOTA`
+ * without room for another copy of the rows; `ERR_CONFIG` when there is no such folder; `ERR_IO`, `ERR_STORE_VERSION`
  */
 export async function repairFolder(folder: string): Promise<FolderRepair> {
   const location = resolve(folder)

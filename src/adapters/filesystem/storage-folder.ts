@@ -1,13 +1,13 @@
 /**
- * A folder that belongs to dynamesh: what says so, and in which format its contents are.
+ * Marks a folder as a dynamesh storage and records its format.
  *
- * The file `FORMAT` is written first and read before anything else is touched, so a folder of a newer format, or one that holds
- * something else, is left exactly as it was found. It gets a line more once there is a database: from then on a database that is missing was lost, and
- * nobody begins a new one in its place.
+ * The file `FORMAT` is written first and read before anything else is touched, so a folder of a newer format, or one that holds something
+ * else, is left exactly as it was found. A line is added once the database exists. From then on a missing database counts as lost and is
+ * not recreated.
  *
- * The engine's file lock keeps other processes out, and only them: POSIX gives a process's lock on a file up as soon as the process closes
- * any descriptor of it, as a second opener that is turned away by the engine does. So within the process a second opener is turned away
- * here, before the engine is touched. Worker threads do not see each other's claims: one storage belongs to one thread.
+ * The engine's file lock keeps other processes out, and only them: POSIX releases a process's lock when it closes any descriptor of the
+ * file, which a failed second open does. So within the process a second opener is turned away here, before the engine is touched. Worker
+ * threads do not see each other's claims: one storage belongs to one thread.
  */
 import { open, readFile, readdir, realpath, rename, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -27,12 +27,12 @@ const FORMAT_DRAFT = 'FORMAT.draft'
 const ROWS_LINE = 'has rows\n'
 let drafts = 0
 
-/** Folders in use by storages of this process, by device and file number: two spellings of one folder are one folder. */
+/** Folders in use by storages of this process, by device and inode: two spellings of one folder are one folder. */
 const claimed = new Set<string>()
 
 /** A folder that nobody else in this process may open until it is released. */
 export interface FolderClaim {
-  /** The folder's one true path. */
+  /** The folder's canonical path. */
   readonly path: string
   /** True once there was a database in it. */
   readonly hasRows: boolean
@@ -113,7 +113,7 @@ function fileError(folder: string): StoreError {
   return new StoreError('ERR_CONFIG', `${folder} is a file. Choose a folder for the storage; nothing was changed.`, { details: { folder } })
 }
 
-/** Hidden files and what file systems leave behind are nobody's data. False when another opener claimed the folder meanwhile. */
+/** Hidden files and what file systems leave behind do not count as contents. False when another opener claimed the folder meanwhile. */
 async function isUnclaimed(path: string): Promise<boolean> {
   const names = await readdir(path)
   if (names.includes(FORMAT_FILE)) return false

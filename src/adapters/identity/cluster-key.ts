@@ -4,8 +4,8 @@ import type { Identity } from '../../ports/identity.ts'
 import { ed25519Identity } from './ed25519-identity.ts'
 
 /**
- * Work for one try (16 MiB, some 50 ms): a stranger who is dialled sees a ticket, and could try secrets against its signature. It runs in slices that leave a
- * page its frames.
+ * Cost of one guess (16 MiB, some 50 ms): a stranger who is dialled sees a ticket, and could try secrets against its signature. It runs in
+ * slices to keep a page responsive.
  */
 const cost = { N: 2 ** 14, r: 8, p: 1, dkLen: 32, asyncTick: 10 }
 

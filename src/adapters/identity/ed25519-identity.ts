@@ -1,9 +1,9 @@
 /**
- * A peer's key pair, and the check of other peers' signatures: Ed25519 in plain JavaScript, so that it is synchronous in browsers
- * and under Node.js alike.
+ * A peer's key pair, and the check of other peers' signatures: Ed25519 in plain JavaScript, so that it is synchronous in browsers and under
+ * Node.js alike.
  *
- * A peer id of this kind *is* the public key in another spelling (libp2p wraps the 32 bytes in a short header and writes them
- * in base58), so a signature can be checked with nothing but the id of who made it.
+ * A peer id of this kind *is* the public key in another spelling (libp2p wraps the 32 bytes in a short header and writes them in base58),
+ * so a signature can be checked with nothing but the signer's id.
  */
 import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id'
 import { publicKeyFromRaw } from '@libp2p/crypto/keys'
@@ -26,7 +26,7 @@ export function ed25519Identity(seed: Uint8Array): Identity {
   return { peerId, sign: bytes => ed25519.sign(bytes, secret) }
 }
 
-/** Public keys by peer id, in order of use; the one used longest ago is forgotten first. */
+/** LRU cache of public keys by peer id. */
 const decodedKeys = new Map<PeerId, Uint8Array>()
 
 /** Checks Ed25519 signatures of peers by their id alone. */
@@ -37,7 +37,7 @@ export const ed25519Verifier: Verifier = {
   }
 }
 
-/** True when `signature` over `bytes` was made by the key, as RFC 8032 has it; a key of small order signs nothing. Never throws. */
+/** True when `signature` over `bytes` was made by the key, per RFC 8032; keys of small order are rejected. Never throws. */
 export function isSignedBy(key: Uint8Array, bytes: Uint8Array, signature: Uint8Array): boolean {
   if (signature.length !== signatureBytes) return false
   try {

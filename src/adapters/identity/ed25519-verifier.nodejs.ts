@@ -1,8 +1,10 @@
 /**
- * The check of signatures through OpenSSL, about fifteen times as fast as in JavaScript: a peer that starts checks a record of every member.
+ * The check of signatures through OpenSSL, about fifteen times as fast as in JavaScript: a peer that starts checks a record of every
+ * member.
  *
- * All peers must agree on what is signed, or their views would differ for ever. So what OpenSSL refuses is asked of the JavaScript that browsers
- * use, and a key for which the two could differ (a point of small order, or one written in another than the shortest way) is left to it altogether.
+ * All peers must agree on which signatures are valid, or their views would differ for ever. So a signature that OpenSSL rejects is checked
+ * again by the JavaScript verifier that browsers use. Keys on which the two could disagree (small order, or a non-canonical encoding) go
+ * only to that verifier.
  */
 import { createPublicKey, verify, type KeyObject } from 'node:crypto'
 import { ed25519 } from '@noble/curves/ed25519.js'
@@ -20,7 +22,7 @@ interface PreparedKey {
   readonly native: KeyObject | undefined
 }
 
-/** Keys by peer id, in order of use; the one used longest ago is forgotten first. */
+/** LRU cache of keys by peer id. */
 const preparedKeys = new Map<PeerId, PreparedKey>()
 
 /** Checks Ed25519 signatures of peers by their id alone; answers as `ed25519Verifier` does. */

@@ -1,9 +1,9 @@
 /**
  * One connection to the database of a storage, and the few transactions that the storage needs.
  *
- * Rows lie in `rows` by their binary key, with a checksum; `meta` holds the accounted bytes, the epoch of the current opener, whether it is open,
- * and rows that were found damaged. A transaction commits by itself as soon as it has nothing to do, so nothing but its own requests is awaited
- * inside one. The version of the database is the format of its contents.
+ * Rows lie in `rows` by their binary key, with a checksum; `meta` holds the accounted bytes, the epoch of the current opener, whether it is
+ * open, and rows that were found damaged. A transaction commits by itself as soon as it has nothing to do, so nothing but its own requests
+ * is awaited inside one. The version of the database is the format of its contents.
  */
 import { openDB, unwrap, type DBSchema, type IDBPDatabase, type IDBPObjectStore, type OpenDBCallbacks } from 'idb'
 import { StoreError } from '../../core/errors.ts'
@@ -33,7 +33,6 @@ type Connection = IDBPDatabase<Schema>
 /** A row as stored, still to be checked. */
 export type StoredRow = readonly [key: Uint8Array, row: Uint8Array]
 
-/** How a connection came about, and whom it tells about its end. */
 export interface DatabaseOptions {
   readonly name: string
   /** Epoch of an opener that lost its connection and comes back, or `undefined` for a new opener. */
@@ -51,7 +50,7 @@ export class IndexedDbDatabase {
   /** Accounted bytes when the connection was made. */
   readonly total: number
 
-  /** True when the last opener did not end in good order. */
+  /** True if the last opener did not close cleanly. */
   readonly wasLeftOpen: boolean
 
   private constructor(connection: Connection, location: string, { epoch, total, wasLeftOpen }: Entered) {
@@ -78,7 +77,7 @@ export class IndexedDbDatabase {
     }
   }
 
-  /** Notes that the opener ended in good order, unless a later one has taken over. */
+  /** Records a clean close, unless a later opener has taken over. */
   async leave(): Promise<void> {
     const transaction = this.#connection.transaction('meta', 'readwrite', { durability: 'relaxed' })
     unwatched(transaction.done)
@@ -105,7 +104,7 @@ export class IndexedDbDatabase {
     )
   }
 
-  /** The first rows of a range in order, or the last ones, the last first. */
+  /** The first rows of a range, or its last rows in reverse order. */
   async page(range: IDBKeyRange, rowsMax: number, isBackwards: boolean): Promise<StoredRow[]> {
     const store = this.#rows()
     if (isBackwards) return lastRows(store, range, rowsMax)
@@ -114,9 +113,9 @@ export class IndexedDbDatabase {
   }
 
   /**
-   * One transaction: looks up the sizes that `plan` lacks, lets it decide, and applies what it admitted. Resolves when all of it is on
-   * the disk, as far as the browser tells. Where the browser has no room left it lets only deletes pass; then nothing else may be `kept`, and the
-   * number of bytes is left out, to be counted anew.
+   * One transaction: looks up the rows of `unknownKeys`, calls `decide`, and applies what it admitted. Resolves when all of it is on the
+   * disk, as far as the browser tells. At its quota the browser allows only deletes. Then nothing else may be `kept`, and the byte total is
+   * dropped and recounted later.
    */
   async commit(
     unknownKeys: readonly Uint8Array[],
@@ -167,7 +166,7 @@ async function lastRows(store: IDBPObjectStore<Schema, ['rows'], 'rows'>, range:
   return rows
 }
 
-/** Raw requests: what they fail with ends their transaction, and a promise for each would cost more than the request. */
+/** Raw requests: a failure aborts their transaction, and a promise for each would cost more than the request. */
 function apply(
   rows: IDBObjectStore,
   meta: IDBObjectStore,
@@ -194,7 +193,7 @@ function abort(transaction: IDBTransaction): void {
   try {
     transaction.abort()
   } catch {
-    // Ended by itself.
+    // The transaction has already ended.
   }
 }
 
@@ -228,7 +227,7 @@ async function withTimeout(opening: Promise<Connection>, location: string): Prom
   let timer: ReturnType<typeof setTimeout> | undefined
   const timeout = new Promise<never>((_resolve, reject) => {
     timer = setTimeout(() => {
-      // Whatever comes later is closed, so that it blocks nobody.
+      // Close a connection that opens too late, so that it blocks no other opener.
       opening.then(connection => connection.close()).catch(() => undefined)
       const message = `The browser did not open the storage ${location} within ${OPEN_TIMEOUT_MS} ms. Close other tabs of this page and reload.`
       reject(new StoreError('ERR_IDB_CONNECTION_LOST', message, { details: { location, timeoutMs: OPEN_TIMEOUT_MS } }))
@@ -237,14 +236,14 @@ async function withTimeout(opening: Promise<Connection>, location: string): Prom
   return Promise.race([opening, timeout]).finally(() => clearTimeout(timer))
 }
 
-/** What a connection finds when it is made. */
+/** The state read when a connection opens. */
 interface Entered {
   readonly epoch: number
   readonly total: number
   readonly wasLeftOpen: boolean
 }
 
-/** A new opener takes the next epoch; one that comes back must find its own. */
+/** A new opener takes the next epoch; a reconnecting opener must find its own epoch unchanged. */
 async function enter(connection: Connection, options: DatabaseOptions): Promise<Entered> {
   try {
     return await enterWith(connection, options, true)
@@ -269,7 +268,7 @@ async function enterWith(connection: Connection, { name, epoch: own }: DatabaseO
   return { epoch, total: typeof total === 'number' ? total : await countedBytes(connection), wasLeftOpen: open !== undefined }
 }
 
-/** Bytes of all rows. The number was left out by a commit that had no room for it, or there are no rows yet. */
+/** Counts the bytes of all rows. Needed when the database is new, or a commit had no room to store the total. */
 async function countedBytes(connection: Connection): Promise<number> {
   let bytes = 0
   let range: IDBKeyRange | undefined

@@ -1,11 +1,9 @@
-/**
- * What IndexedDB throws, as typed errors that say what to do. Browsers agree on the names of a `DOMException`, not on its text.
- */
+/** Turns IndexedDB exceptions into typed errors that say what to do. Browsers agree on the names of a `DOMException`, not on its text. */
 import { isStoreError, StoreError, type WriteOutcome } from '../../core/errors.ts'
 
-/** Names under which a connection that the browser closed shows up in requests and transactions. */
+/** Exception names that mean the browser closed the connection. */
 const LOST: ReadonlySet<string> = new Set(['InvalidStateError', 'AbortError', 'UnknownError', 'TransactionInactiveError'])
-/** Names under which a value that the browser cannot read back shows up. */
+/** Exception names that mean the browser cannot read a value back. */
 const UNREADABLE: ReadonlySet<string> = new Set(['NotReadableError', 'DataError', 'DataCloneError', 'EncodingError'])
 
 /** True when opening the database again may help. */
@@ -37,7 +35,7 @@ export function indexedDbError(error: unknown, action: string, location: string,
   })
 }
 
-/** The error of opening a database where the browser does not let us. */
+/** The error for a browser that denies access to IndexedDB. */
 export function unavailableError(location: string, cause: unknown): StoreError {
   if (isStoreError(cause)) return cause
   if (isQuotaExceeded(cause)) return indexedDbError(cause, 'open', location)

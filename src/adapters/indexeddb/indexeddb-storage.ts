@@ -1,12 +1,12 @@
 /**
  * A storage in a browser: one IndexedDB database per name.
  *
- * - A write is acknowledged after a transaction of `strict` durability completed; concurrent writes share a transaction, and reads of the
- *   same moment share one too.
+ * - A write is acknowledged after a transaction of `strict` durability completed; concurrent writes share a transaction, and concurrent
+ *   reads share one too.
  * - One opener per origin and name, by a Web Lock; each commit also checks the opener's epoch, in case the lock was stolen.
- * - A row that rotted is never returned: `ERR_RECORD_CORRUPT` names its key, and it is kept aside once the caller overwrites it.
+ * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and it is kept aside once the caller overwrites it.
  * - Where the browser has no room left, deletes still pass.
- * - When the browser closes the connection, the storage opens a new one and repeats what was under way, once.
+ * - When the browser closes the connection, the storage opens a new one and retries pending operations once.
  *
  * A browser may remove the whole database at any time unless it granted persistence (`status().persistent`); then the storage says
  * `ERR_STORE_EVICTED` once and starts empty at the next opening.
@@ -79,7 +79,7 @@ class IndexedDbStorage implements Storage {
       try {
         this.#epoch = undefined
         const { wasLeftOpen } = await this.#connected()
-        // Without it the storage is as good as without this precaution, e.g. because there is no room.
+        // Only a precaution: the storage still works if it fails, for example at the quota.
         if (wasLeftOpen) void beginNewLog().catch(() => undefined)
       } catch (error) {
         this.#releaseLock()
@@ -94,7 +94,7 @@ class IndexedDbStorage implements Storage {
       await this.#commits.drained()
       await this.#reads.drained()
       await this.#connecting?.catch(() => undefined)
-      // It counts as not in good order then, which does no harm.
+      // On failure the close counts as unclean, which is harmless.
       await this.#database?.leave().catch(() => undefined)
       this.#disconnect()
       this.#damaged.clear()
@@ -209,7 +209,7 @@ class IndexedDbStorage implements Storage {
     return new Map(damaged.map(text => [text, this.#damaged.get(text) as StoredRow]))
   }
 
-  /** Runs `work` on the connection; when the browser closed that, once more on a new one. */
+  /** Runs `work`, and retries once on a new connection if the browser closed the old one. */
   async #whileOpen<Result>(action: 'read' | 'write', work: (database: IndexedDbDatabase) => Promise<Result>): Promise<Result> {
     try {
       return await work(await this.#connected()).catch(async (error: unknown) => {
@@ -248,7 +248,7 @@ class IndexedDbStorage implements Storage {
     this.#database = undefined
   }
 
-  /** Without waiting: a browser may ask its user. */
+  /** Not awaited: the browser may prompt its user. */
   async #askForPersistence(): Promise<void> {
     try {
       this.#isPersistent = await navigator.storage.persist()

@@ -1,6 +1,4 @@
-/**
- * Reads that are asked for in one breath share a transaction: in a browser a transaction costs more than the reads in it.
- */
+/** Reads issued in the same tick share a transaction: in a browser a transaction costs more than the reads in it. */
 import type { StoreError } from '../../core/errors.ts'
 
 /** What is found under a key: a stored row, nothing, or why it cannot be read. */

@@ -1,17 +1,16 @@
 /**
  * Which of its numbered databases a tab had, so that a reload finds the same one.
  *
- * The number is in sessionStorage, which lives as long as the tab and is copied when the tab is duplicated: having a number is not owning it.
- * Where the browser denies sessionStorage the tab works all the same, and after a reload takes whichever database is free.
+ * The number is in sessionStorage, which lives as long as the tab and is copied when the tab is duplicated: having a number is not owning
+ * it. Where the browser denies sessionStorage the tab works all the same, and after a reload takes whichever database is free.
  */
 
 /** Where the number is kept: the tab's sessionStorage. */
 export type TabSession = Pick<globalThis.Storage, 'getItem' | 'setItem'>
 
-/** The memory of one tab. */
 export class TabMemory {
   readonly #session: () => TabSession
-  /** What storages of this page have open now. */
+  /** The databases that this page has open. */
   readonly #held = new Set<string>()
 
   /** `session` may throw: each access to it is tried anew. */

@@ -1,9 +1,10 @@
 /**
  * A storage that works in every tab: one IndexedDB database per tab, told apart by a number.
  *
- * A database has one opener, so tabs of one page cannot share it: each is a peer of its own, with a disk of its own. The first tab takes the
- * database `name`, further ones take `name~2`, `name~3` and so on, always the lowest that is free, so that the databases of closed tabs are
- * used again instead of piling up. A tab remembers its number, and a reload waits a moment for it, since the page before may not have let go yet.
+ * A database has one opener, so tabs of one page cannot share it: each is a peer of its own, with a disk of its own. The first tab takes
+ * the database `name`, further ones take `name~2`, `name~3` and so on, always the lowest that is free, so that the databases of closed tabs
+ * are used again instead of piling up. A tab remembers its number, and a reload waits a moment for it, since the page before may not have
+ * let go yet.
  *
  * It does not promise which tab gets which number once tabs were closed, nor that the tabs have the same contents: that is what replication
  * between their peers is for.
@@ -27,8 +28,8 @@ export interface TabStorageOptions {
 }
 
 /**
- * A storage in the browser's IndexedDB, for every tab one: in the database `dynamesh:<name>`, or `dynamesh:<name>~2` and so on while other
- * tabs have the lower ones. It is chosen when the storage is opened; then `status().location` names it, and the object stays with it.
+ * A storage in the browser's IndexedDB, one per tab: in the database `dynamesh:<name>`, or `dynamesh:<name>~2` and so on while other tabs
+ * have the lower ones. It is chosen when the storage is opened; then `status().location` names it, and the object stays with it.
  *
  * `open` rejects with `ERR_STORE_LOCKED` when 32 tabs have a database of this name open, and else as `indexedDbStorage` does.
  */

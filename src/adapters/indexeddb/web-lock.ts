@@ -5,8 +5,8 @@ import { StoreError } from '../../core/errors.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 
 /**
- * Takes the lock `name` and returns what gives it back. Rejects with `ERR_STORE_LOCKED` when somebody keeps it for `waitMs`; 0 does not
- * wait at all.
+ * Takes the lock `name` and returns its release function. Rejects with `ERR_STORE_LOCKED` if the lock is not free within `waitMs`; 0 does
+ * not wait.
  */
 export async function holdWebLock(name: string, location: string, waitMs: number): Promise<() => void> {
   const { locks } = navigator

@@ -12,7 +12,6 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { addressBytesMax } from '../../core/limits.ts'
 import type { ConnectionInfo } from '../../ports/network.ts'
 
-/** What an address says. */
 export interface ParsedAddress {
   readonly text: string
   readonly multiaddr: Multiaddr
@@ -22,7 +21,7 @@ export interface ParsedAddress {
   readonly relay: PeerId | undefined
   /** How the last leg is carried. */
   readonly transport: ConnectionInfo['transport']
-  /** True when traffic itself goes through the relay; WebRTC only needs it to be introduced. */
+  /** True when traffic itself goes through the relay; WebRTC only needs it for signalling. */
   readonly relayed: boolean
 }
 
@@ -64,7 +63,7 @@ const privateIps = [
   /^f[cd]/i,
   /^fe[89ab]/i
 ]
-/** The names that stand for them. */
+/** Host names that resolve to those ranges. */
 const privateNames = [/^(.*\.)?localhost$/i, /\.local$/i]
 
 /** A name may begin like an address: `127.0.0.1.example.com`. */
@@ -93,7 +92,7 @@ export function isLoopbackAddress(address: ParsedAddress): boolean {
   return isLoopbackHost(address.multiaddr.getComponents()[0]?.value ?? '')
 }
 
-/** False for an address beyond this machine. Whom relays and WebRTC lead to follows from the addresses that are joined. */
+/** False for an address beyond this machine. Relay and WebRTC addresses reach only as far as the `join` addresses do. */
 export function isLocal(text: string): boolean {
   const parsed = parseAddress(text)
   return parsed === undefined || text === '/p2p-circuit' || text === '/webrtc' || isLoopbackAddress(parsed)
@@ -109,7 +108,7 @@ export function endpointOf(address: Multiaddr): readonly [host: string, port: st
   return [address.getComponents()[0]?.value ?? '', partValue(address, 'tcp') ?? partValue(address, 'udp') ?? '']
 }
 
-/** An IP address in the form in which {@link endpointOf} has it: IPv6 has many. */
+/** Normalises an IP address to the form of {@link endpointOf}: an IPv6 address has many spellings. */
 export function hostText(address: string): string {
   return address.includes(':') ? endpointOf(multiaddr(`/ip6/${address.split('%', 1)[0] ?? ''}`))[0] : address
 }

@@ -1,8 +1,5 @@
-/**
- * How long to wait before trying again: doubling up to a bound, with jitter so that peers that lost the same relay do not return in step.
- */
+/** Capped exponential backoff. Jitter keeps peers that lost the same relay from reconnecting in step. */
 
-/** Bounds of a wait that grows. */
 export interface Backoff {
   readonly firstMs: number
   readonly mostMs: number

@@ -1,9 +1,9 @@
 /**
  * Keeps the connections that are wanted, for ever.
  *
- * A target is a peer, or an address whose peer is not known yet. A target without a connection is tried again and again, with waits
- * that grow and jitter; one that is reached in a worse way than its addresses allow is tried on the better ones in the background. Success,
- * a lost connection and the end of a cut start the waits anew. Dials run at most `dialsMax` at a time, each with an end.
+ * A target is a peer, or an address whose peer is not known yet. A target without a connection is redialled with backoff and jitter. A
+ * target on a worse transport than its addresses allow is upgraded in the background. Success, a lost connection and the end of a cut reset
+ * the backoff. At most `dialsMax` dials run at a time, each with a timeout.
  *
  * libp2p's own redialling gives up after one attempt over WebSockets and does not renew relay reservations, hence this.
  */
@@ -15,7 +15,6 @@ import { parseAddress } from './addresses.ts'
 import { backoffMs, redialBackoff, refusedBackoff, upgradeBackoff, type Backoff } from './backoff.ts'
 import { isBetter, reachOf, type Reach } from './reach.ts'
 
-/** What the supervisor needs. */
 export interface SupervisorOptions {
   readonly self: PeerId
   readonly clock: Clock
@@ -28,7 +27,7 @@ export interface SupervisorOptions {
   isDialable(): boolean
   /** True when no further connection may be opened. */
   isFull(): boolean
-  /** Tries to reach a target in a better way than `present`, until it is connected and admitted; resolves with who answered, rejects with the last reason. */
+  /** Dials a target over a better transport than `present`. Resolves with the peer id once admitted, or rejects with the last error. */
   dial(peer: PeerId | undefined, addresses: readonly string[], present: Reach, signal: AbortSignal, failures: number): Promise<PeerId>
   /** True for an error that will not go away soon: a refusal, a fault. */
   isLasting(error: unknown): boolean
@@ -43,18 +42,18 @@ interface Target {
   isWanted: boolean
   failures: number
   dueMs: number
-  /** Not before this time, whatever else happens. */
+  /** No dial before this time, whatever else happens. */
   punishedUntilMs: number
   attempt: AbortController | undefined
 }
 
-/** A peer with the larger id waits this long for the other's first dial: two connections are one too many. */
+/** A peer with the larger id waits this long for the other's first dial, to avoid a duplicate connection. */
 const courtesyMs = 1_000
-/** Why a dial ended whose peer connected in another way. */
+/** Abort reason: the peer connected another way. */
 const superseded = 'superseded'
-/** Why a dial ended whose peer is at other addresses by now. */
+/** Abort reason: the peer's addresses changed. */
 const moved = 'moved'
-/** A connection that lasted this long wipes out the failures before it. */
+/** A connection that lasted this long resets the failure count. */
 const steadyMs = 10_000
 
 export class ConnectionSupervisor {
@@ -82,7 +81,7 @@ export class ConnectionSupervisor {
     for (const target of this.#targets.values()) target.attempt?.abort()
   }
 
-  /** Adds addresses that are to be reached for ever. Malformed ones are left out. */
+  /** Adds addresses to join by, redialled indefinitely. Malformed ones are left out. */
   join(addresses: readonly string[]): void {
     for (const text of addresses) {
       const parsed = parseAddress(text)
@@ -103,7 +102,7 @@ export class ConnectionSupervisor {
     this.#run()
   }
 
-  /** A peer is connected: dials to it that could not do better end. */
+  /** Aborts dials that could not improve on the peer's new connection. */
   connected(peer: PeerId): void {
     if (!this.#connectedAtMs.has(peer)) this.#connectedAtMs.set(peer, this.#options.clock.monotonicMs())
     for (const target of this.#targets.values()) {
@@ -135,7 +134,7 @@ export class ConnectionSupervisor {
     }
   }
 
-  /** The network may be back: tries at once what was waiting, but for peers that are being punished. */
+  /** The network may be back: skips the backoff, except for penalised peers. */
   hurry(): void {
     const now = this.#options.clock.monotonicMs()
     for (const target of this.#targets.values()) {
@@ -157,7 +156,7 @@ export class ConnectionSupervisor {
     if (isNew && this.#options.self > peer && this.#options.isDialable()) target.dueMs += courtesyMs * (0.5 + this.#options.fraction())
   }
 
-  /** A peer has a new address: what did not work so far may work there. A dial to addresses of which it has none left is given up. */
+  /** Retries a peer that has a new address. Aborts a running dial if all its addresses are outdated. */
   #moved(target: Target, before: readonly string[]): void {
     const { dueMs } = target
     target.failures = 0
@@ -224,12 +223,12 @@ export class ConnectionSupervisor {
     return target.attempt === undefined && target.addresses.length > 0 && this.#canImprove(target) && !this.#isSpare(target)
   }
 
-  /** An entrance to a large cluster is not dialled again while others are connected: with a thousand members all would crowd there. */
+  /** In a large cluster a `join` peer is not redialled while other peers are connected: a thousand members would overload it. */
   #isSpare({ peer, isWanted }: Target): boolean {
     return !isWanted && peer !== undefined && this.#connectedAtMs.size > 0 && this.#options.isDistant(peer)
   }
 
-  /** A relayed connection may always turn into WebRTC; WebRTC into a stream only where there is an address for one. */
+  /** A relayed connection can always be upgraded to WebRTC. WebRTC is upgraded only if the peer has a direct address. */
   #canImprove(target: Target): boolean {
     const reach = this.#reach(target)
     if (reach !== 'webrtc') return reach !== 'direct'

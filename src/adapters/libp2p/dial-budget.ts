@@ -1,7 +1,7 @@
 /**
- * How often an address may be dialled. Addresses come from member records: without a bound, one record could make every peer of a cluster knock at
- * somebody's door. One port is dialled a few times a minute; one host, where many peers of a cluster may live, some dozens of times. Dials through a relay count
- * apart: closed tabs must not use up those to the edge peer that they were behind.
+ * Rate limits for dials. Addresses come from member records, so without a limit one record could make the whole cluster flood a third
+ * party. A port is dialled a few times a minute; a host, which may run many peers, more often. Relayed dials are counted separately: dials
+ * to closed tabs must not use up the budget of their relay.
  */
 import { dialsOfHostPerMinuteMax, dialsPerMinuteMax } from '../../core/limits.ts'
 
@@ -11,7 +11,7 @@ export class DialBudget {
   #dials = new Map<string, number>()
   #sinceMs = Number.NEGATIVE_INFINITY
 
-  /** Counts a dial, to the port itself or to a peer behind it; false where there were enough in this minute. */
+  /** Counts a dial, to the port itself or to a peer behind it; false if this minute's budget is used up. */
   take(nowMs: number, host: string, port: string, isRelayed = false): boolean {
     if (nowMs - this.#sinceMs >= minuteMs) {
       this.#dials = new Map()

@@ -1,21 +1,20 @@
 /**
  * In which order, how often and how long to try a peer's addresses in one attempt to reach it.
  *
- * A WebRTC dial between tabs hangs about one time in four, so it gets several short tries instead of one long one; after the first of them a relay
- * is used where there is one, so that a peer is not out of reach for a minute, and WebRTC is tried on in the background. Addresses through relays
- * that are connected come before addresses through relays that would have to be dialled first.
+ * A WebRTC dial between tabs hangs about one time in four, so it gets several short tries instead of one long one; after the first of them
+ * a relay is used where there is one, so that a peer is not out of reach for a minute, and WebRTC is tried on in the background. Addresses
+ * through relays that are connected come before addresses through relays that would have to be dialled first.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { inDialOrder, parseAddress, type ParsedAddress } from './addresses.ts'
 import { isBetter, reachOf, type Reach } from './reach.ts'
 
-/** One try. */
 export interface DialTry {
   readonly address: ParsedAddress
   readonly timeoutMs: number
 }
 
-/** What decides about addresses. */
+/** The state that decides which addresses are dialled. */
 export interface DialContext {
   readonly self: PeerId
   /** False for addresses that this platform cannot or must not dial. */
@@ -27,11 +26,11 @@ export interface DialContext {
 const webRtcTries = 4
 const webRtcTimeoutMs = 4_000
 const dialTimeoutMs = 6_000
-/** For one more try where none answered in time: a secure WebSocket takes five round trips. */
+/** Timeout of one extra try after all others timed out: a secure WebSocket takes five round trips. */
 export const patientDialMs = 24_000
 const triesMax = 16
 
-/** The tries of one attempt at `peer` (`undefined`: whoever answers) by the addresses that would be better than `present`. */
+/** The tries of one attempt to reach `peer` (`undefined`: any peer), using only addresses better than `present`. */
 export function dialPlan(peer: PeerId | undefined, addresses: readonly string[], present: Reach, context: DialContext): readonly DialTry[] {
   const parsed = addresses.map(parseAddress).filter(address => address !== undefined)
   const usable = parsed.filter(address => isUsable(address, peer, context) && isBetter(reachOf(address), present))
@@ -61,7 +60,7 @@ function withoutTwins(addresses: readonly ParsedAddress[]): readonly ParsedAddre
   })
 }
 
-/** Puts all tries at WebRTC but the first behind everything else. */
+/** Moves all WebRTC tries except the first to the end. */
 function withoutDelay(tries: readonly DialTry[]): readonly DialTry[] {
   const first = tries.find(isWebRtc)
   const late = tries.filter(attempt => isWebRtc(attempt) && attempt !== first)

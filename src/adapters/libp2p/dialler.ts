@@ -33,19 +33,19 @@ export interface DiallerOptions {
   reach(peer: PeerId): Reach
   /** Another process answered with this peer's own identity. */
   isOurself(refusal: Refusal): void
-  /** Adds addresses to reach for ever. */
+  /** Adds addresses to join by, redialled indefinitely. */
   join(addresses: readonly string[]): void
 }
 
-/** Errors that a bad network makes: they say nothing about the peer. */
+/** Transient network errors, which say nothing about the peer. */
 const passing: ReadonlySet<ErrorCode> = new Set(['ERR_NETWORK', 'ERR_CLOSED', 'ERR_WIRE_IDLE'])
 
-/** True for an error that trying again soon, or at another address, does not mend. */
+/** True for an error that a quick retry or another address will not fix. */
 export function isLasting(error: unknown): boolean {
   return error instanceof StoreError && !passing.has(error.code)
 }
 
-/** Long tries at a time: peers that are switched off must not hold up the dials to others. */
+/** Concurrent tries with the long timeout: peers that are switched off must not hold up the dials to others. */
 const patientDialsMax = 2
 
 class NoAnswerError extends Error {}
@@ -54,7 +54,7 @@ export class Dialler {
   readonly entrances: JoinAddresses
   readonly #needs: DiallerOptions
   readonly #context: DialContext
-  /** Who was expected where another peer answered, by the address without its peer id. */
+  /** The expected peer id for each address (without its id) at which a different peer answered. */
   readonly #replaced = new Map<string, PeerId>()
   readonly #budget = new DialBudget()
   #patientDials = 0
@@ -73,8 +73,9 @@ export class Dialler {
   }
 
   /**
-   * Tries the addresses that are better than the way in which the peer is reached at `present`. Resolves with the peer that answered; rejects with the last reason.
-   * Who can wait says how many attempts failed before: then one of the addresses that did not answer in time, each in its turn, gets a long try at the end.
+   * Tries the addresses that are better than the way in which the peer is reached at `present`. Resolves with the peer that answered;
+   * rejects with the last reason. A caller that can wait passes the number of failed attempts. One timed-out address, chosen round-robin,
+   * then gets a last try with a long timeout.
    */
   async dial(
     peer: PeerId | undefined,
@@ -102,7 +103,7 @@ export class Dialler {
     throw reason
   }
 
-  /** The plan, and then the long try at one of those that were `late` in it. */
+  /** Yields the plan, then a long try at one of the addresses that timed out (`late`). */
   *#tries(plan: readonly DialTry[], late: readonly ParsedAddress[], turn: number | undefined): Generator<DialTry> {
     yield* plan
     const address = turn === undefined ? undefined : late[turn % late.length]
@@ -128,7 +129,7 @@ export class Dialler {
         throw timeout.signal.aborted ? new NoAnswerError(`No answer came within ${attempt.timeoutMs / 1000} s.`) : error
       })
       .finally(cancelTimeout)
-    // A refusal has words of its own.
+    // A refusal is reported separately.
     this.entrances.answered(attempt.address.peer ?? attempt.address.text)
     this.#tellReplaced(attempt.address.text, connection.remotePeer.toString())
     const session = this.#needs.session(connection.id)
@@ -137,7 +138,7 @@ export class Dialler {
     return session.peer
   }
 
-  /** What goes through a relay that is connected knocks at nobody's door. */
+  /** A dial through a connected relay opens no new socket, so it needs no budget. */
   #mayDialAgain({ multiaddr, relay }: ParsedAddress): boolean {
     if (relay !== undefined && this.#context.isConnected(relay)) return true
     const [host, port] = endpointOf(multiaddr)
@@ -147,7 +148,7 @@ export class Dialler {
   #failed(address: ParsedAddress, error: unknown): unknown {
     this.#needs.options.metrics?.count('network.dial-failures')
     this.#needs.options.logger?.debug('a dial failed', { address: address.text, reason: String(error) })
-    // libp2p has one name for all handshakes that fail, also those with a web server.
+    // libp2p uses one error name for all failed handshakes, even with a plain web server.
     if (error instanceof Error && error.message.includes('does not match expected remote identity')) this.#joinReplaced(address)
     const isOwnId = error instanceof Error && error.name === 'InvalidPeerIdError'
     if (isOwnId) this.entrances.answered(address.text)
@@ -157,7 +158,7 @@ export class Dialler {
     return new StoreError('ERR_DUPLICATE_IDENTITY', message)
   }
 
-  /** Another peer answers at an address to join by, as when a machine got a new disk: it is joined in place of the one that the address names. */
+  /** A different peer answers at a `join` address, as after a disk replacement. Join that peer instead. */
   #joinReplaced({ text, peer, relay }: ParsedAddress): void {
     const place = text.slice(0, text.lastIndexOf('/p2p/'))
     if (peer === undefined || relay !== undefined || !this.entrances.has(text) || this.#replaced.has(place)) return
@@ -169,11 +170,11 @@ export class Dialler {
   #tellReplaced(place: string, peer: string): void {
     const expected = this.#replaced.get(place)
     if (expected === undefined || expected === peer) return
-    const what = 'another peer answers at an address to join by than the one it names, and is joined instead: correct the address'
+    const what = 'a join address names one peer but another peer answers, and is joined instead: correct the address'
     this.#needs.options.logger?.warn(what, { address: `${place}/p2p/${expected}`, answers: peer })
   }
 
-  /** True for an address of this very process; names are given the benefit of the doubt. */
+  /** True for an address of this process. A host name is assumed to be one. */
   #mayBeOwn(address: ParsedAddress): boolean {
     const isName = address.text.startsWith('/dns')
     return isName || this.#needs.ownAddresses().some(own => own.startsWith(address.text))

@@ -1,4 +1,4 @@
-/** Peers that no connection is kept to: dialled when something is for them, let go when nothing passes any more or room gets scarce. */
+/** Peers without a standing connection. They are dialled on demand, and disconnected when idle or when connections run short. */
 import type { Writer } from '../../core/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -9,7 +9,7 @@ import { IdleConnections } from './idle-connections.ts'
 import type { Session } from './session.ts'
 import type { SessionTable } from './session-table.ts'
 
-/** Longest dial to a peer that something is to be sent to. */
+/** Timeout of an on-demand dial. */
 const demandDialMs = 10_000
 /** Connections that are left free for newcomers. */
 const spareConnections = 8
@@ -45,7 +45,7 @@ export class DistantPeers {
     return this.#parts.addresses(peer) !== undefined && this.#demand.send(peer, lane, encode)
   }
 
-  /** Something passed between a connected peer and this one. */
+  /** Records traffic with a connected peer. */
   used(peer: PeerId): void {
     this.#idle.used(peer)
   }
@@ -62,7 +62,7 @@ export class DistantPeers {
     for (const peer of this.#idle.toClose(clock.monotonicMs(), closable, surplus)) void table.current(peer)?.close()
   }
 
-  /** Whoever dialled ends an idle connection. Relays are left alone, and those that this peer forwards for have dialled it. */
+  /** The dialling side closes an idle connection. Connections to relays stay, and so do those of relay clients, which are inbound. */
   #mayClose({ peer, isOpener }: Session, isScarce: boolean): boolean {
     return (isOpener || isScarce) && this.#parts.addresses(peer) !== undefined && !this.#parts.isRelay(peer)
   }

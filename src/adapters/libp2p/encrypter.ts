@@ -1,6 +1,6 @@
 /**
- * Noise, whose messages leave in one piece. libp2p hands the length of a message and its ciphertext on one after the other, and each becomes a write of its own to the
- * socket: under load that costs more than the encryption.
+ * Noise with one socket write per message. libp2p writes the length and the ciphertext separately, which under load costs more than the
+ * encryption.
  */
 import type { ConnectionEncrypter } from '@libp2p/interface'
 import { noise, type NoiseInit } from '@libp2p/noise'
@@ -8,7 +8,7 @@ import { noise, type NoiseInit } from '@libp2p/noise'
 type EncrypterFactory = ReturnType<typeof noise>
 type Secured = Parameters<ConnectionEncrypter['secureOutbound']>[0]
 
-/** Larger messages are not copied for it. */
+/** Larger messages are not worth the copy. */
 const joinedBytesMax = 128 * 1024
 
 export function joiningNoise(init: NoiseInit): EncrypterFactory {

@@ -44,7 +44,7 @@ export class FrameDecoder {
     if (offset < chunk.length) this.#keep(chunk, offset, chunk.length)
   }
 
-  /** Adds to the pending frame what `chunk` has of it, and delivers it when it is whole. Returns how much of the chunk that took. */
+  /** Appends from `chunk` to the pending frame, and delivers it once complete. Returns the bytes consumed. */
   #complete(chunk: Uint8Array): number {
     const prefix = Math.min(chunk.length, Math.max(0, lengthBytes - this.#pendingLength))
     this.#keep(chunk, 0, prefix)

@@ -13,7 +13,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 
 type GossipFactory = ReturnType<typeof gossipsub>
 
-/** Judges a message that `from` passed on. */
+/** Validates a message that `from` forwarded. */
 export type GossipJudge = (from: PeerId, bytes: Uint8Array) => 'accept' | 'ignore' | 'reject'
 
 const results = {
@@ -22,12 +22,12 @@ const results = {
   reject: TopicValidatorResult.Reject
 } as const
 
-/** The topic of a cluster: a hash, so that its name is no secret given away to relays. */
+/** The topic of a cluster. It is a hash, to hide the cluster's name from relays. */
 export function gossipTopic(cluster: string): string {
   return `/dynamesh/gossip/1/${toHex(sha256(encodeUtf8(cluster)).subarray(0, 16))}`
 }
 
-/** Below what gossipsub asks of a peer to send it messages (-50), above what makes it deaf to the peer's subscriptions (-80). */
+/** Below gossipsub's threshold for sending to a peer (-50), above its threshold for ignoring the peer's subscriptions (-80). */
 const strangerScore = -60
 
 /** The gossipsub service of a host that takes part in `topic` only, and tells nothing to peers that are not admitted. */

@@ -1,4 +1,4 @@
-/** What libp2p's listeners lack under Node.js to stand on a public address: they take whatever comes, and keep it. */
+/** Hardens libp2p's Node.js listeners for public addresses. By default they accept every connection and keep it open. */
 import type { EventEmitter } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
@@ -34,7 +34,7 @@ interface OpenWebSocket extends EventEmitter {
   terminate(): void
 }
 
-/** Tells the entrance of each socket before anything is read from it: libp2p keeps silent ones at its WebSocket port for ever. */
+/** Reports each socket to the entrance before it is read: libp2p never closes silent sockets on its WebSocket port. */
 export function guarded(factory: TransportFactory, entrance: Entrance): TransportFactory {
   return withListeners(factory, created => {
     const listener = created as SocketListener
@@ -60,7 +60,7 @@ function watch(socket: Socket, entrance: Entrance): void {
   const stranger = entrance.came(hostText(socket.remoteAddress ?? ''), socket.remotePort ?? 0, () => socket.destroy())
   stranger.owesHandshake()
   socket.once('close', () => stranger.left())
-  // Listening to what arrives would begin to read it.
+  // A `data` listener would start consuming the stream, so wrap `push` instead.
   const push = socket.push.bind(socket)
   const early: Uint8Array[] = []
   const listen = (): void => {
@@ -71,7 +71,7 @@ function watch(socket: Socket, entrance: Entrance): void {
     for (const part of early.splice(0)) if (!socket.destroyed) push(part)
   }
   socket.push = (part: Uint8Array | null) => {
-    // It hangs up before its turn.
+    // The client hung up before its turn.
     if (part === null) return socket.destroy().readable
     stranger.sent(part.length)
     if (early.push(part) === 1) stranger.speaks(listen)
@@ -80,8 +80,9 @@ function watch(socket: Socket, entrance: Entrance): void {
 }
 
 /**
- * Turns pages away that may not connect: any page that a browser shows may open a WebSocket to the machine that it runs on. And ends WebSockets that break
- * the rules: libp2p does not listen to their errors, which ends the process, and takes messages of 100 MiB. Whoever asks for anything else gets one answer.
+ * Rejects pages of disallowed origins: any page in a browser may open a WebSocket to the local machine. Also closes WebSockets that violate
+ * the protocol: libp2p leaves their errors unhandled, which ends the process, and accepts messages of 100 MiB. Any other HTTP request gets
+ * a single response.
  */
 function guardUpgrades(listener: SocketListener, entrance: Entrance): void {
   const { wsServer, onUpgrade } = listener
@@ -118,14 +119,17 @@ interface WebRtcConnection extends EventTarget {
   close(): void
 }
 
-/** How often it is looked what a stranger has sent over WebRTC, as nothing tells of each message; and for how long: by then it is admitted, or ended. */
+/**
+ * Interval and duration of polling the bytes that a stranger has sent over WebRTC, which has no per-message event. By the end the stranger
+ * is admitted or disconnected.
+ */
 const lookMs = { every: 100, within: 20_000 } as const
-/** Less than a socket has: here nothing tells a slow stranger from a silent one. */
+/** Shorter than for a socket, because a slow stranger cannot be told from a silent one here. */
 const webRtcHandshakeMs = 10_000
 
 /**
- * Bounds the connections that are being made over WebRTC: each packet that asks for one gives it a thread and a port for ten seconds, and its sender may be
- * invented. Who is turned away asks again by itself. Once the other end has answered it is a stranger like others.
+ * Limits pending WebRTC connections: each request packet costs a thread and a port for ten seconds, and its source may be spoofed. A
+ * refused client retries by itself. Once it has answered, the usual limits for strangers apply.
  */
 export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): TransportFactory {
   return withListeners(factory, created => {
@@ -157,7 +161,7 @@ export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): Tr
   })
 }
 
-/** Tells what arrives for as long as the other end may be a stranger; it is given up after that. */
+/** Reports received bytes for as long as the other end may still be a stranger. */
 function countBytes(connection: WebRtcConnection, stranger: Stranger): NodeJS.Timeout {
   let before = 0
   const look = async (): Promise<void> => {

@@ -1,7 +1,7 @@
 /**
- * When the handshakes of strangers are made. Each takes 7 to 18 ms of a peer's only thread, and costs the other end as little as it likes: so they are
- * bounded for each second, and members are served meanwhile. Where more want one, addresses that members came from are first, then those that waited in vain before,
- * then those that had no turn lately. Of equals the latest comes first: those who have waited for long are about to give up.
+ * Rate-limits handshakes with strangers, so that members are still served. Each takes 7 to 18 ms of a peer's only thread, and can cost an
+ * attacker almost nothing. The priority is: addresses that members came from, then those that were passed over before, then those without a
+ * recent turn. Among equals the newest goes first, because the oldest are about to time out.
  */
 import { familiarHostsMax, handshakesAtOnceMax, handshakesPerSecondMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
@@ -17,9 +17,9 @@ export class HandshakeTurns {
   readonly #waiting = new Map<string, Set<() => void>>()
   /** When addresses had their last turn. */
   readonly #turnsMs = new RecentMap<string, number>(familiarHostsMax)
-  /** Addresses that went without a turn: else each try of a newcomer would be a matter of luck. */
+  /** Addresses that got no turn. They have priority next time, so a newcomer does not depend on luck. */
   readonly #passedOver = new RecentMap<string, true>(familiarHostsMax)
-  /** When the handshakes that were begun will have had their time. */
+  /** The time until which started handshakes have used up the rate limit. */
   #paidUntilMs = 0
   #isTimed = false
 
@@ -28,7 +28,7 @@ export class HandshakeTurns {
     this.#isFamiliar = isFamiliar
   }
 
-  /** Calls `begin` when it is the turn of this stranger, at once where few want one. Returns how to wait no longer. */
+  /** Calls `begin` at this stranger's turn, at once under low load. Returns a function that cancels the wait. */
   wait(host: string, begin: () => void): () => void {
     const ofHost = this.#waiting.get(host) ?? new Set()
     this.#waiting.set(host, ofHost.add(begin))

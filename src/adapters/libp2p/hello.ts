@@ -1,19 +1,19 @@
 /**
- * The bodies of the frames that keep a stream in order (see `frame.ts`), written and strictly read.
+ * Encodes and strictly decodes the bodies of control frames (see `frame.ts`).
  *
- * A hello carries, beside the store's own greeting, which *run* of the process speaks: when it started and 8 random bytes. Two
- * runs of the same peer id are either a restart, where the newer one is right, or a copied identity, where the user must be told.
+ * A hello carries the store's greeting and identifies the sender's *run*: its start time and 8 random bytes. Two runs with one peer id mean
+ * either a restart, where the newer run wins, or a copied identity, which must be reported.
  */
 import { Reader, type Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { helloBytesMax, refusalBytesMax } from '../../core/limits.ts'
 
-/** Bytes of a session, the name of one run of a network. */
+/** Bytes of a session id, which identifies one run of a network. */
 export const sessionBytes = 8
 
 /** The first frame in both directions. */
 export interface Hello {
-  /** When this run started by its own calendar, in milliseconds since 1970. */
+  /** When this run started by its own wall clock, in milliseconds since 1970. */
   readonly startedMs: number
   /** Name of the run: 16 hexadecimal digits. */
   readonly session: string

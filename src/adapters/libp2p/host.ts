@@ -1,8 +1,8 @@
 /**
  * The libp2p host: created with settings that fit small clusters, and listening.
  *
- * libp2p's defaults turn away the sixth of simultaneous dials from one IP address, and fail to start when a relay is down. Addresses are therefore
- * listened on one by one after the start: one that cannot be bound is an error that names it, and relays are asked later.
+ * libp2p's defaults turn away the sixth of simultaneous dials from one IP address, and fail to start when a relay is down. Addresses are
+ * therefore listened on one by one after the start: one that cannot be bound is an error that names it, and relays are asked later.
  */
 import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
@@ -33,7 +33,7 @@ export interface HostOptions {
   readonly connectionsMax: number
   readonly logger: Logger | undefined
   readonly entrance: Entrance
-  /** True for peers that gossip may be told to. */
+  /** True for peers that may receive gossip. */
   isAdmitted(peer: PeerId): boolean
   /** Resolves once the other end of a connection is admitted; rejects when it is not. */
   admission(connection: Connection): Promise<void>
@@ -45,9 +45,12 @@ export interface HostOptions {
 export interface Host {
   readonly libp2p: Libp2p
   readonly gossip: GossipSub
-  /** Asks an admitted peer what it speaks: whether it gossips, and relays. */
+  /** Asks an admitted peer for its protocols: whether it gossips, and relays. */
   identify(connection: Connection): void
-  /** Listens on each address; rejects with `ERR_LISTEN` at the first that cannot be bound. Where any port will do, one of the `earlier` addresses is tried first. */
+  /**
+   * Listens on each address; rejects with `ERR_LISTEN` at the first that cannot be bound. Where any port will do, one of the `earlier`
+   * addresses is tried first.
+   */
   listen(addresses: readonly string[], earlier: readonly string[]): Promise<void>
   /** Asks a connected relay for a reservation and listens through it. */
   reserve(relay: PeerId, address: string): Promise<void>
@@ -97,7 +100,7 @@ export async function startHost(options: HostOptions): Promise<Host> {
     libp2p,
     gossip: libp2p.services.gossip as GossipSub,
     identify: connection => {
-      // Whoever does not answer has neither gossip nor a relay.
+      // A peer that does not answer is not used for gossip or relaying.
       libp2p.services.identify.identify(connection).catch(() => undefined)
     },
     listen: (addresses, earlier) => listenOnAll(transports, addresses, earlier, options.logger),
@@ -110,14 +113,14 @@ export async function startHost(options: HostOptions): Promise<Host> {
   }
 }
 
-/** The part of libp2p's registrar by which services say what they speak. */
+/** The part of libp2p's registrar by which services register their protocols. */
 interface Registrar {
   handle(protocol: string, handler: StreamHandler, options?: object): Promise<void>
 }
 
 /**
- * Keeps every protocol but the hello's own from peers that are not admitted: identify, gossip, relaying and the signalling of WebRTC wait for the ticket.
- * (libp2p has middleware for this, and calls a handler once more for each stream that came before.)
+ * Blocks all protocols except the hello for peers that are not admitted: identify, gossip, relaying and the signalling of WebRTC wait for
+ * the ticket. (libp2p has middleware for this, but it calls a handler once more for each stream that came before.)
  */
 function guard(registrar: Registrar, { admission }: HostOptions): void {
   const handle = registrar.handle.bind(registrar)
@@ -139,13 +142,13 @@ async function settings(options: HostOptions): Promise<Libp2pOptions> {
     transports: [...(await transports.load(options.logger, entrance))],
     connectionEncrypters: [joiningNoise(transports.noiseCrypto === undefined ? {} : { crypto: transports.noiseCrypto })],
     streamMuxers: [sturdyYamux()],
-    // Who may connect is decided by the network: libp2p's own limits would turn members away while strangers hold the places.
+    // The network enforces its own limits: libp2p's would refuse members while strangers hold the slots.
     connectionManager: {
       maxConnections: connectionsMax + 2 * strangersMax,
       maxIncomingPendingConnections: Number.MAX_SAFE_INTEGER,
       inboundConnectionThreshold: Number.MAX_SAFE_INTEGER,
       maxDialQueueLength: dialsWaitingMax,
-      // The dialler and the places for strangers give up earlier where they should.
+      // Only an upper bound: the dialler and the stranger slots have shorter timeouts.
       addressDialTimeout: 2 * patientDialMs,
       inboundUpgradeTimeout: handshakeMs,
       reconnectRetries: 0
@@ -168,7 +171,7 @@ function relayServer(): ReturnType<typeof circuitRelayServer> {
   })
 }
 
-/** Listens on each address; relays are asked when they are met. */
+/** Listens on each address. Relay reservations are made later, when a relay connects. */
 async function listenOnAll(
   manager: TransportManager,
   addresses: readonly string[],
@@ -190,8 +193,8 @@ async function listenOnAll(
 }
 
 /**
- * Listens on the port that the last run was given, for an address that leaves the port open: other members know it, and after all have stopped they would find
- * each other by nothing else. Rejects when there was none, or it is taken.
+ * For an address with port 0, reuses the last run's port. Other members know that port, and need it to find each other after a full
+ * restart. Rejects if there was none, or it is taken.
  */
 async function listenAgain(manager: TransportManager, address: string, earlier: readonly string[]): Promise<void> {
   const [, host, webSocket = ''] = /^(.+\/tcp\/)0(\/ws)?$/.exec(address) ?? []
@@ -203,7 +206,7 @@ async function listenAgain(manager: TransportManager, address: string, earlier: 
   await manager.listen([multiaddr(`${host}${ports[0]}${webSocket}`)])
 }
 
-/** The operating system's own word for the reason, where there is one. */
+/** A plain explanation for common listen errors; otherwise the first line of the error. */
 function reasonOf(error: unknown): string {
   const text = error instanceof Error ? error.message : String(error)
   if (text.includes('EADDRINUSE')) return 'another process already listens there'

@@ -1,9 +1,9 @@
-/** Which connections that nobody keeps are to end: those on which nothing passed for a while, and the least recently used where there is no room. */
+/** Picks the on-demand connections to close: idle ones, and the least recently used when slots run short. */
 import type { PeerId } from '../../core/identifiers.ts'
 import { distantIdleMs } from '../../core/limits.ts'
 
 export class IdleConnections {
-  /** Peers with which something passed since the last look. */
+  /** Peers with traffic since the last check. */
   readonly #active = new Set<PeerId>()
   readonly #usedMs = new Map<PeerId, number>()
 
@@ -12,7 +12,7 @@ export class IdleConnections {
     this.#active.add(peer)
   }
 
-  /** Of the connected peers that nobody keeps a connection to, those whose connections are to end; `surplus` more than are idle if need be. */
+  /** The `distant` peers to disconnect: the idle ones, and more if needed to free `surplus` connections. */
   toClose(nowMs: number, distant: readonly PeerId[], surplus: number): readonly PeerId[] {
     const known = new Set(distant)
     for (const peer of this.#usedMs.keys()) if (!known.has(peer)) this.#usedMs.delete(peer)

@@ -10,9 +10,9 @@ export class JoinAddresses {
   readonly #clock: Clock
   readonly #logger: Logger | undefined
   readonly #texts = new Set<string>()
-  /** The peers that they name, or the addresses that name none, until they answer. */
+  /** Entries that have not answered yet: the peer id, or the address if it has none. */
   readonly #awaited = new Set<string>()
-  /** How to take back the warning of each address that failed. */
+  /** Cancels the pending warning of each failed address. */
   readonly #warnings = new Map<string, () => void>()
 
   constructor(clock: Clock, logger: Logger | undefined) {

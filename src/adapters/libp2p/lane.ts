@@ -1,15 +1,14 @@
 /**
  * One long-lived stream to one peer, carrying many frames per write.
  *
- * `send` encodes a message straight into the outgoing batch; the batch leaves once per macrotask, or earlier when it is large.
- * A stream per message costs 57 times as much, and a write per message 7 times.
+ * `send` encodes a message straight into the outgoing batch; the batch leaves once per macrotask, or earlier when it is large. A stream per
+ * message costs 57 times as much, and a write per message 7 times.
  *
- * Credit bounds memory on both sides: messages under way, of which the other end has not said that it took them, stay below a window
- * (`send-window.ts`). Behind it they wait here, up to a bound; past the bound `send` answers false. Frames are never cut at the window (a whole batch may
- * exceed it), and control frames are exempt, so the two directions cannot lock each other. Streams over WebRTC have no backpressure of
- * their own: this is all there is.
+ * Credit bounds memory on both sides: unacknowledged messages stay below a window (`send-window.ts`). Further messages wait here, up to a
+ * bound; past the bound `send` answers false. Frames are never cut at the window (a whole batch may exceed it), and control frames are
+ * exempt, so the two directions cannot deadlock. Streams over WebRTC have no backpressure of their own: this is all there is.
  *
- * A large message travels in parts: small ones, credit and signs of life overtake it.
+ * A large message travels in parts, so small messages, credit and heartbeats can overtake it.
  */
 import { Reader, Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
@@ -25,9 +24,9 @@ const smallestBatchBytes = 1024
 /** A message with a longer frame travels in parts. */
 const wholeFrameBytesMax = 32 * 1024
 const partBytes = 16 * 1024
-/** Bytes that the other end takes before it says so. */
+/** Bytes that the receiver consumes before it returns credit. */
 const creditStepBytes = windowBytesMin / 4
-/** Time after which a large message is slow, and how often that is told. */
+/** Time after which a large message counts as slow, and the interval between its progress reports. */
 const slowMs = 250
 
 /** What arrives: a `Uint8Array`, or a list of them (libp2p's `Uint8ArrayList`). */
@@ -47,15 +46,15 @@ export interface LaneOptions {
   /** Bytes of messages that may be under way in each direction; the same at both ends. */
   readonly creditBytes: number
   nowMs(): number
-  /** A large message is on its way for a while, and a part of it has just arrived or was taken. */
+  /** Reports progress of a slow large message: a part arrived or was acknowledged. */
   readonly partMoved: () => void
-  /** Anything arrived. */
+  /** Called on any received data. */
   readonly heard: () => void
   /** Runs a function once, after the events of this turn. */
   readonly afterTurn: (run: () => void) => void
-  /** A frame arrived, credit and signs of life excepted. Throwing resets the stream. */
+  /** A frame other than credit or a heartbeat arrived. Throwing resets the stream. */
   readonly frame: (kind: number, body: Uint8Array) => void
-  /** The stream ended: `error` is a fault of the other end, or `undefined` for any other end. Called once. */
+  /** Called once when the stream ends. `error` is set only for a protocol violation by the other peer. */
   readonly closed: (error: StoreError | undefined) => void
 }
 
@@ -108,7 +107,9 @@ export class Lane {
     return this.#sealedBytes + this.#batch.length
   }
 
-  /** Queues a message; false when the queue is full or the lane has ended. A message that is too large throws `ERR_WIRE_FRAME_TOO_LARGE`. */
+  /**
+   * Queues a message; false when the queue is full or the lane has ended. A message that is too large throws `ERR_WIRE_FRAME_TOO_LARGE`.
+   */
   send(encode: (out: Writer) => void): boolean {
     if (this.#ended || this.queuedBytes >= laneQueueBytesMax) return false
     const start = this.#batch.length
@@ -139,7 +140,6 @@ export class Lane {
     this.#write(out.take(0))
   }
 
-  /** Asks the other end for a sign of life. */
   ping(): void {
     this.#pings = 1
     this.#flushSoon()
@@ -354,7 +354,7 @@ function writeFrame(out: Writer, kind: number, encode: (out: Writer) => void): v
   out.patchUint32(start, bodyBytes + 1)
 }
 
-/** What the other end did wrong. An error of ours counts as that too: the frame could not be used. */
+/** Wraps an error as a protocol violation. Internal errors count too, because the frame could not be processed. */
 function asFault(error: unknown): StoreError {
   if (error instanceof StoreError) return error
   return new StoreError('ERR_WIRE_MALFORMED', 'A frame could not be used.', { cause: error })

@@ -1,15 +1,15 @@
 /**
- * The stream muxer: libp2p's yamux, made to bear that a connection closes under it.
+ * libp2p's yamux with three fixes.
  *
- * When the other end goes away, bytes that it sent before may still be read. Yamux answers them (pings, windows, resets), and where that fails
- * it says so to the other end, which fails as well; all of it in event listeners and microtasks, where nobody catches. Under Node.js that ends
- * the process. Here such bytes are dropped: they would have been lost on the way, too, and the event that tells of the end follows.
+ * After the other end disconnects, buffered bytes may still be read. Yamux answers them (pings, windows, resets), and the failed writes
+ * throw in event listeners and microtasks. Under Node.js that ends the process. Here such writes are dropped: they would have been lost
+ * anyway, and the close event follows.
  *
- * Yamux also answers each frame of data with a frame that opens the window again by as much. Here these wait until together they open a quarter of the window: the
- * other end has the rest of it meanwhile.
+ * Yamux answers each data frame with a window update. Here updates are batched until they add up to a quarter of the window; the sender can
+ * use the rest meanwhile.
  *
- * And it answers every ping and opens every stream, which takes it longer than the other end: 240 kB of them kept a peer busy for 1.5 s. So only few frames
- * are taken before the other end is admitted.
+ * Yamux answers every ping and opens every stream, which costs more than sending them: 240 kB of such frames kept a peer busy for 1.5 s. So
+ * only a few frames are accepted before admission.
  */
 import type { Connection, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
@@ -28,7 +28,7 @@ export function sturdyYamux(init: YamuxMuxerInit = {}): () => StreamMuxerFactory
     const factory = create()
     return {
       protocol: factory.protocol,
-      createStreamMuxer: connection => patientFor(factory.createStreamMuxer(withFewerUpdates(withoutLastWords(connection))))
+      createStreamMuxer: connection => withFrameLimit(factory.createStreamMuxer(withFewerUpdates(withoutLateWrites(connection))))
     }
   }
 }
@@ -52,7 +52,7 @@ function withFewerUpdates(connection: MessageStream): MessageStream {
       waiting.set(stream, bytes)
       return true
     }
-    // One with a flag opens, ends or resets the stream as well.
+    // An update with a flag also opens, ends or resets the stream.
     waiting.delete(stream)
     header.setUint32(8, bytes)
     return send(data)
@@ -60,8 +60,8 @@ function withFewerUpdates(connection: MessageStream): MessageStream {
   return connection
 }
 
-/** The muxer, which gives the connection up after so many frames. */
-function patientFor(muxer: StreamMuxer): StreamMuxer {
+/** Makes the muxer abort the connection if a stranger sends too many frames. */
+function withFrameLimit(muxer: StreamMuxer): StreamMuxer {
   const taker = muxer as FrameTaker
   const handleFrame = taker.handleFrame?.bind(muxer)
   let frames = 0
@@ -72,14 +72,14 @@ function patientFor(muxer: StreamMuxer): StreamMuxer {
   return muxer
 }
 
-/** The other end is admitted: it may send what it likes. */
+/** Lifts the frame limit once the other end is admitted. */
 export function trustMuxer(connection: Connection): void {
-  // What is left is the method of its class.
+  // Deleting the override restores the class's own method.
   delete (connection as { readonly muxer?: FrameTaker }).muxer?.handleFrame
 }
 
-/** The same connection; what is sent over it once it is closed is lost without a word. */
-function withoutLastWords(connection: MessageStream): MessageStream {
+/** Wraps a connection so that writes after its close are silently dropped. */
+function withoutLateWrites(connection: MessageStream): MessageStream {
   const send = connection.send.bind(connection)
   connection.send = data => {
     try {

@@ -50,9 +50,12 @@ export interface Libp2pNetworkOptions {
   readonly announce: readonly string[]
   /** Forward connections for others. */
   readonly relay: boolean
-  /** Addresses to reach for ever. Malformed ones are ignored: see `checkAddress`. */
+  /** Addresses to join by, redialled indefinitely. Malformed ones are ignored: see `checkAddress`. */
   readonly join: readonly string[]
-  /** The cluster has neither a secret nor is it open: it dials nobody beyond this machine, and turns pages of other origins away. @default false */
+  /**
+   * The cluster has neither a secret nor is it open: it dials nobody beyond this machine, and turns pages of other origins away.
+   * @default false
+   */
   readonly isLocalOnly?: boolean
   readonly transports: TransportSet
   readonly clock: Clock
@@ -67,7 +70,7 @@ export interface Libp2pNetworkOptions {
 
 /** The network of a peer over libp2p. */
 export interface Libp2pNetwork extends Network {
-  /** Adds addresses to reach for ever. */
+  /** Adds addresses to join by, redialled indefinitely. */
   join(addresses: readonly string[]): void
 }
 
@@ -76,7 +79,7 @@ export function libp2pNetwork(options: Libp2pNetworkOptions): Libp2pNetwork {
   return new Libp2pPeerNetwork(options)
 }
 
-/** Rounds of signs of life: well below the 60 s after which connections are dropped on the way. */
+/** Heartbeat interval: well below the 60 s after which middleboxes drop idle connections. */
 const beatMs = 10_000
 
 class Libp2pPeerNetwork implements Libp2pNetwork {
@@ -187,7 +190,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     return this.#addresses
   }
 
-  /** Nothing comes through these any more, and it would take seconds to find that out. Who can be reached all the same is dialled again. */
+  /** Closes all connections: they are dead, and heartbeats would take seconds to show it. Peers that are still reachable are redialled. */
   #endAll(why: string): void {
     const reason = new StoreError('ERR_CLOSED', why)
     for (const session of [...this.#sessions.values()]) session.abort(reason)
@@ -298,7 +301,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     }
   }
 
-  /** libp2p would remember for hours whoever connected once. */
+  /** Otherwise libp2p remembers every peer that connected, for hours. */
   #forget({ remotePeer }: Connection): void {
     if (this.#table.current(remotePeer.toString() as PeerId) !== undefined) return
     this.#host?.libp2p.peerStore.delete(remotePeer).catch(() => undefined)
@@ -330,7 +333,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
 
   #refused(peer: PeerId, refusal: Refusal): void {
     this.#options.metrics?.count('network.refused')
-    // It may just be slow to hear of us, or we of it, or have no room now.
+    // No penalty for a timeout or a full peer: both are transient.
     if (refusal.code !== 'ERR_WIRE_IDLE' && refusal.code !== noRoom.code) this.#supervisor.punish(peer)
     this.#handlers?.refused(peer, refusal)
   }
@@ -362,7 +365,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#handlers?.addresses(addresses)
   }
 
-  /** Connections from before may be dead: they were closed while nobody looked, or belong to another network. */
+  /** Existing connections may be dead: closed while the page was suspended, or made on another network. */
   #resumed(): void {
     for (const session of this.#table.all()) session.doubt()
     this.#supervisor.hurry()

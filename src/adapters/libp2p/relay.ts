@@ -1,8 +1,8 @@
 /**
  * Reservations at relays: how a tab, which nobody can dial, becomes reachable.
  *
- * Every directly connected peer that offers to relay is asked, up to a bound. libp2p renews a reservation while the connection lasts and drops
- * it with the connection. It never asks a relay again that was away, or whose second connection is the one that stays; so what is
+ * Every directly connected peer that offers to relay is asked, up to a bound. libp2p renews a reservation while the connection lasts and
+ * drops it with the connection. It never asks a relay again that was away, or whose second connection is the one that stays; so what is
  * reserved is reviewed here whenever a connection comes or goes, and from time to time.
  */
 import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2'
@@ -21,14 +21,14 @@ export interface RelayOptions {
   isReserved(peer: PeerId): boolean
   /** True while there is a direct connection to the peer. */
   isConnected(peer: PeerId): boolean
-  /** True while a connection to the peer has no address that others could use: libp2p would make it part of the reservation, and stumble over it. */
+  /** True while a connection to the peer has no address that others could use: libp2p would make it part of the reservation, and fail. */
   isNameless(peer: PeerId): boolean
 }
 
 interface Relay {
   readonly address: string
   failures: number
-  /** It is being asked, or will be asked again later. */
+  /** True while a reservation request is running or scheduled. */
   isBusy: boolean
   cancelRetry: () => void
 }
@@ -41,7 +41,7 @@ export class RelayReservations {
     this.#options = options
   }
 
-  /** A peer said what it speaks. */
+  /** Call with the protocols that a peer announced. */
   identified(peer: PeerId, address: string, protocols: readonly string[]): void {
     if (!protocols.includes(RELAY_V2_HOP_CODEC)) return
     const via = address.includes('/p2p/') ? address : `${address}/p2p/${peer}`

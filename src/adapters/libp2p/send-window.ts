@@ -1,16 +1,16 @@
 /**
- * How many bytes of messages a lane may have under way: as many as the line carries in a fraction of a second. What is under way is in buffers that nobody can
- * overtake, so over a slow line it would keep everything else waiting.
+ * The bytes that a lane may have in flight: what the link carries in a fraction of a second. Bytes in flight sit in FIFO buffers, so on a
+ * slow link a larger window would delay everything else.
  *
- * The window doubles while it holds messages up and a fuller one takes hardly longer to be taken, and halves once that takes much longer: the rest was only
- * waiting. So it finds the line's capacity, whatever its length.
+ * The window doubles while it is the bottleneck and its round trip barely grows. It halves when the round trip grows a lot, which means
+ * queueing. So it finds the link's capacity at any latency.
  */
 
-/** Smallest window; a line of 1 Mbit/s carries it in half a second. */
+/** Smallest window; a link of 1 Mbit/s carries it in half a second. */
 export const windowBytesMin: number = 64 * 1024
-/** Time that a fuller window may take longer than the quickest one, to grow and to stay. */
+/** Queueing delay, above the fastest round trip, up to which the window grows or keeps its size. */
 const queueMs = { grow: 100, stay: 250 } as const
-/** Time after which the quickest one is forgotten: the way may have become longer. */
+/** Time after which the fastest round trip is forgotten: the route may have changed. */
 const rememberedMs = 10_000
 
 export class SendWindow {
@@ -18,7 +18,7 @@ export class SendWindow {
   #bytes: number
   #writtenBytes = 0
   #takenBytes = 0
-  /** Where a full window ended, and when; until it is taken. */
+  /** Offset and time at which the window filled; kept until acknowledged. */
   #mark: { readonly atBytes: number; readonly atMs: number } | undefined
   #quickest = { tookMs: Number.POSITIVE_INFINITY, atMs: 0 }
 
@@ -44,11 +44,11 @@ export class SendWindow {
     this.#mark ??= { atBytes: this.#writtenBytes, atMs: nowMs }
   }
 
-  /** The other end took so many bytes more. */
+  /** The other end acknowledged `bytes` more. */
   taken(nowMs: number, bytes: number): void {
     this.#takenBytes += bytes
     const mark = this.#mark
-    // The other end does not tell of the last few bytes before others follow.
+    // Credit comes in steps, so the last few bytes are not acknowledged until more follow.
     if (mark === undefined || this.#takenBytes < mark.atBytes - windowBytesMin / 4) return
     this.#mark = undefined
     const tookMs = nowMs - mark.atMs

@@ -1,10 +1,10 @@
 /**
  * Which sessions there are with each peer, and which of them is used.
  *
- * Two peers that dial each other at the same time get two connections; so does a pair that was relayed and now reaches each other
- * directly. Both ends choose by the same rule (streams before WebRTC before relayed, then the one dialled by the smaller peer id, then the younger) and
- * send on the chosen one. The smaller peer id closes the others, after a grace in which what is under way still arrives; only one end
- * does, because the two may disagree about which of two connections is younger.
+ * Two peers that dial each other at the same time get two connections; so does a pair that was relayed and now reaches each other directly.
+ * Both ends choose by the same rule (streams before WebRTC before relayed, then the one dialled by the smaller peer id, then the younger)
+ * and send on the chosen one. The smaller peer id closes the others, after a grace period for messages in flight; only one end does,
+ * because the two may disagree about which of two connections is younger.
  */
 import type { Admission, Lane } from '../../ports/network.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -15,7 +15,7 @@ import type { Hello } from './hello.ts'
 import { isBetter, reachOf } from './reach.ts'
 import type { Session } from './session.ts'
 
-/** How long a session that is no longer used stays open: for what is under way, and until it is known whether the one in use is alive. */
+/** How long a replaced session stays open: to drain messages in flight, and to confirm that its replacement is alive. */
 const surplusGraceMs = 5_000
 
 export interface SessionTableEvents {
@@ -57,11 +57,11 @@ export class SessionTable {
     return this.#open.get(peer)?.[0]?.send(lane, encode) ?? false
   }
 
-  /** Judges a hello by the run that it names: an older run than one that is connected is a copied identity, or a late ghost. */
+  /** Checks the run in a hello. A run older than the connected one is a copied identity, or a delayed connection from a dead process. */
   judgeRun(peer: PeerId, hello: Hello): Admission {
     const others = this.#otherRuns(peer, hello)
     if (others.every(other => (other.remote?.startedMs ?? 0) <= hello.startedMs)) return { admit: true }
-    // After a power loss the clock may be behind, and the connection of the run before dead.
+    // After a power loss the peer's clock may be behind, and its previous connection dead.
     for (const other of others) other.doubt()
     const message = `Another process that started later is connected as ${peer}. If both are meant to run, give one an identity of its own.`
     return { admit: false, code: 'ERR_DUPLICATE_IDENTITY', message }
@@ -77,7 +77,7 @@ export class SessionTable {
     )
     if (sessions.length === 1) this.#events.connected(session.peer)
     else this.#closeSurplus(session.peer)
-    // The other end may have dialled because nothing passes on the older ones any more.
+    // The other end may have dialled because the older connections are dead.
     for (const other of older) other.doubt()
   }
 
@@ -108,7 +108,7 @@ export class SessionTable {
     })
   }
 
-  /** Negative when `a` is to be preferred. Both ends agree, but for the last criterion, where the order of arrival may differ. */
+  /** Negative when `a` is to be preferred. Both ends agree, except on the last criterion, where the order of arrival may differ. */
   #compare(a: Session, b: Session): number {
     const [reachA, reachB] = [reachOf(a.info), reachOf(b.info)]
     if (reachA !== reachB) return isBetter(reachA, reachB) ? -1 : 1

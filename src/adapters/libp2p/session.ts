@@ -1,9 +1,9 @@
 /**
  * One libp2p connection between two peers: the mutual hello, then its lanes.
  *
- * Whoever dialled the connection opens its streams, so the two ends can never both open one. The dialler says hello first; the other end judges it, and
- * only then says hello itself: a stranger learns nothing from it. Each end answers the other's hello with *admit* or *refuse*. A session is open when this
- * end has admitted and was admitted. Nothing but the hello exchange is taken before.
+ * The dialler opens all streams, so the two ends can never both open one. The dialler says hello first; the other end checks it, and only
+ * then says hello itself: a stranger learns nothing from it. Each end answers the other's hello with *admit* or *refuse*. A session is open
+ * when this end has admitted and was admitted. Nothing but the hello exchange is accepted until then.
  */
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -20,11 +20,11 @@ const helloTimeoutMs = 10_000
 /** How long a refused peer may take to read why. */
 const refusalTimeoutMs = 1_000
 const goodbyeTimeoutMs = 1_000
-/** Rounds of signs of life without any after which the other end counts as gone. */
+/** Missed heartbeats after which the other end counts as gone. */
 const silentBeatsMax = 4
-/** Time between two rounds at least while something is sent: whoever uses a dead connection notices it soon. */
+/** Minimum heartbeat interval while sending, so that a dead connection in use is noticed soon. */
 const busyBeatMs = 2_000
-/** The same while there is a reason to doubt the connection. */
+/** Heartbeat interval while the connection is suspect. */
 const doubtBeatMs = 1_000
 /** A stranger may send this much in one frame: a hello and its fields. */
 const greetingFrameBytesMax = helloBytesMax + 64
@@ -32,7 +32,7 @@ const greetingFrameBytesMax = helloBytesMax + 64
 /** What a session needs of a libp2p connection. */
 export interface SessionConnection {
   readonly direction: 'inbound' | 'outbound'
-  /** What a relay that is not ours lets through; bulk transfer would soon end the connection. */
+  /** Limits set by a third-party relay. Bulk transfer would soon exhaust them and end the connection. */
   readonly limits?: unknown
   newStream(protocol: string, options: { readonly signal: AbortSignal; readonly runOnLimitedConnection: boolean }): Promise<LaneStream>
   abort(error: Error): void
@@ -72,7 +72,7 @@ type State = 'greeting' | 'open' | 'closed'
 export class Session {
   readonly peer: PeerId
   readonly info: ConnectionInfo
-  /** Place in the order in which this end saw its connections begin. */
+  /** Local sequence number of the connection. */
   readonly order: number
   /** True when this end dialled. */
   readonly isOpener: boolean
@@ -118,7 +118,7 @@ export class Session {
     return this.#state === 'open'
   }
 
-  /** Peers that only a relay brings together must still get their hints and repairs. */
+  /** Peers connected only through a relay still need hints and repairs. */
   get #bearsBulk(): boolean {
     return this.#connection.limits === undefined
   }
@@ -147,13 +147,13 @@ export class Session {
     const nowMs = this.#options.clock.monotonicMs()
     if (nowMs - this.#beatAtMs >= busyBeatMs) {
       this.#beatAtMs = nowMs
-      // Its user must not hear of an end while it sends.
+      // Deferred, so that the caller gets no close event from inside `send`.
       this.#options.afterTurn(() => this.beat())
     }
     return this.#lanes[lane]?.send(encode) ?? false
   }
 
-  /** One round of signs of life; closes the session when the other end is silent for too long. */
+  /** One heartbeat; closes the session when the other end is silent for too long. */
   beat(): void {
     if (this.#state !== 'open') return
     this.#beatAtMs = this.#options.clock.monotonicMs()
@@ -162,7 +162,7 @@ export class Session {
     for (const lane of Object.values(this.#lanes)) lane.ping()
   }
 
-  /** The connection may be dead, though nobody closed it: enough rounds follow each other quickly to tell. */
+  /** Marks the connection as suspect: fast heartbeats then test whether it is alive. */
   doubt(): void {
     if (this.#isDoubted || this.#state !== 'open') return
     this.#isDoubted = true
@@ -214,7 +214,7 @@ export class Session {
     }
   }
 
-  /** The bulk lane is a convenience: a session without it stays. */
+  /** The bulk lane is optional: the session works without it. */
   async #openBulkLane(): Promise<void> {
     try {
       const stream = await this.#newStream('bulk')

@@ -1,10 +1,10 @@
 /**
- * Places for connections whose other end has not been admitted yet: silent sockets, half-finished handshakes, hellos that never come.
+ * Slots for strangers, that is, connections not yet admitted: silent sockets, half-finished handshakes, hellos that never come.
  *
- * They are bounded in total and for each address, apart from the places of members. Where there are too many, the oldest of the address that has the most
- * is ended: an honest newcomer needs a moment only, so whoever holds on to places loses them, and locks nobody out. Addresses that members came from are spared, and
- * whoever has had a turn, while these hold no more than half of the places.
- * Each may send little: libp2p keeps what nobody reads yet.
+ * They are bounded in total and per address, separately from members. At the limit, the oldest connection of the busiest address is closed.
+ * An honest newcomer needs only a moment, so hoarding slots locks nobody out. Addresses that members came from, and connections whose
+ * handshake has begun, are spared while they hold at most half of the slots. Each stranger may send only a little, because libp2p buffers
+ * unread data.
  */
 import type { Clock } from '../../ports/clock.ts'
 import { RecentMap } from '../../core/recent-map.ts'
@@ -15,16 +15,16 @@ import { HandshakeTurns } from './handshake-turns.ts'
 export const handshakeMs = 20_000
 /** Longest silence within it: one such round trip. */
 const silenceMs = 8_000
-/** So many do not make an address busier than one does: some tabs, or a dial beside one that was given up. */
+/** Up to this many slots count as one when ranking addresses: a few tabs, or a redial next to an abandoned dial. */
 const fewPlaces = 4
 
 /** A socket, from its first moment until its peer is admitted. */
 export interface Stranger {
-  /** It is ended when it falls silent, or takes too long, before its connection is secured. */
+  /** Starts the silence and handshake timeouts, which run until the connection is secured. */
   owesHandshake(): void
-  /** It has sent so many more bytes. */
+  /** Counts bytes received from the stranger. */
   sent(bytes: number): void
-  /** Calls back when what it says may be listened to. */
+  /** Calls `listen` when the stranger's handshake may start. */
   speaks(listen: () => void): void
   /** The socket was closed. */
   left(): void
@@ -44,7 +44,7 @@ interface Place {
 }
 
 export class Strangers {
-  /** The places of each address, the oldest first. One address and port may have several: one for each port that it knocks at. */
+  /** The slots of each address, oldest first. One remote address and port may have one for each local port. */
   readonly #hosts = new Map<string, Set<Place>>()
   readonly #clock: Clock
   readonly #turns: HandshakeTurns
@@ -84,12 +84,12 @@ export class Strangers {
     }
   }
 
-  /** The handshake at this address and port is over; the hello has a time of its own. */
+  /** The handshake at this address and port is over; the hello has its own timeout. */
   secured(address: string, port: number): void {
     for (const place of this.#hosts.get(networkOf(address)) ?? []) if (place.port === port) place.cancelTimeout()
   }
 
-  /** The peer at this address and port is known: it needs no place here. */
+  /** Frees the slot of an admitted peer. */
   admitted(address: string, port: number): void {
     this.#familiar.set(networkOf(address), true)
     for (const place of this.#hosts.get(networkOf(address)) ?? []) if (place.port === port) this.#free(place)
@@ -128,7 +128,7 @@ export class Strangers {
     const all = [...this.#hosts]
     const unknown = all.filter(([host]) => this.#familiar.get(host) !== true)
     const unheard = unknown.filter(([, places]) => [...places].some(({ isHeard }) => !isHeard))
-    // If nearly all were spared, each newcomer would be the one to go.
+    // If nearly all were spared, each newcomer would be evicted at once.
     const among = [unheard, unknown].find(hosts => hosts.reduce((sum, [, { size }]) => sum + size, 0) > strangersMax / 2) ?? all
     return among
       .map(([, places]) => places)
@@ -145,7 +145,10 @@ function oldest(places: ReadonlySet<Place>): Place | undefined {
   return first
 }
 
-/** Who has an IPv6 address has a whole network of them, named by its first half. IPv4 addresses, which IPv6 may carry, stand for themselves. */
+/**
+ * Groups IPv6 addresses by their /64 prefix, because one user has the whole network. IPv4 addresses, also IPv4-mapped ones, count
+ * individually.
+ */
 function networkOf(address: string): string {
   if (!address.includes(':') || address.startsWith('::')) return address
   const [start = [], end] = address.split('::').map(part => part.split(':'))

@@ -1,6 +1,4 @@
-/**
- * What differs between platforms: the transports to use, how many connections they bear, and how to wait for the end of a turn.
- */
+/** What differs between platforms: the transports to use, how many connections they support, and how to wait for the end of a turn. */
 import type { TopologyFilter } from '@libp2p/interface'
 import type { ICryptoInterface } from '@libp2p/noise'
 import type { Libp2pOptions } from 'libp2p'
@@ -11,7 +9,7 @@ import type { Stranger } from './strangers.ts'
 /** Makes a transport from the parts of a libp2p host. */
 export type TransportFactory = NonNullable<Libp2pOptions['transports']>[number]
 
-/** Whom a platform that listens on sockets tells of those who connect. */
+/** Receives inbound connections on a platform that listens on sockets. */
 export interface Entrance {
   came(host: string, port: number, end: () => void): Stranger
   /** False for a page whose origin may not connect. */
@@ -38,7 +36,7 @@ export interface TransportSet {
 }
 
 /**
- * Keeps libp2p from looking for relays by itself: it would ask in the same moment as `relay.ts` does, for itself, and both would fail.
- * A filter that has seen everybody lets nobody through.
+ * Disables libp2p's relay discovery: it would race with `relay.ts`, and both reservations would fail. The filter reports every peer as
+ * already seen.
  */
 export const noDiscovery: TopologyFilter = { has: () => true, add: () => {}, remove: () => {} }

@@ -23,8 +23,8 @@ export const browserTransports: TransportSet = {
 }
 
 /**
- * A page cannot open TCP connections, nor plain WebSockets from https (but to this machine). Addresses of private ranges come
- * from other peers and could make a page knock at doors within its user's network: they are dialled only in a cluster that lives there.
+ * A page cannot open TCP connections, nor plain WebSockets from https (except to this machine). Addresses of private ranges come from other
+ * peers and could make a page probe its user's network: they are dialled only in a cluster that lives there.
  */
 function mayDial(address: ParsedAddress, isLocal: boolean): boolean {
   if (address.transport === 'tcp') return false

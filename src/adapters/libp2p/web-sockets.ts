@@ -1,9 +1,9 @@
 /**
- * libp2p's WebSockets, made to end when they are told to.
+ * libp2p's WebSockets, patched to close reliably.
  *
- * It aborts a connection with the close code 1006, which no WebSocket takes: the call fails, and the socket stays open for as long as the other end likes
- * (js-libp2p pull request 3625). And it leaves a socket to itself that is given up before it is open. Chromium opens one at a time to a host, so one that gets no answer
- * would hold up all others for minutes; under Node.js it keeps the process alive.
+ * libp2p aborts a connection with the close code 1006, which no WebSocket accepts: the call fails, and the socket stays open for as long as
+ * the other end likes (js-libp2p pull request 3625). It also leaks a socket whose dial is aborted before it opens. Chromium opens one at a
+ * time to a host, so one that gets no answer would hold up all others for minutes; under Node.js it keeps the process alive.
  */
 import type { Transport } from '@libp2p/interface'
 import { webSockets } from '@libp2p/websockets'
@@ -11,7 +11,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddrToUri } from '@multiformats/multiaddr-to-uri'
 import type { TransportFactory } from './transport-set.ts'
 
-/** The part of a WebSocket that is mended here. */
+/** The part of a WebSocket that is patched here. */
 interface Closing {
   close(code?: number, reason?: string): void
 }

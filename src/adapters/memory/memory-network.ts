@@ -1,8 +1,8 @@
 /**
  * A network within one process: for tests, examples and trying things out.
  *
- * It keeps the port's contract, with real asynchrony: nothing is delivered within the call that sends it, hellos are exchanged and
- * judged, queues are bounded, a cut cuts. It never loses, repeats or reorders a message of a connection; the simulation does.
+ * It keeps the port's contract, with real asynchrony: nothing is delivered within the call that sends it, hellos are exchanged and checked,
+ * queues are bounded, `cut` stops all traffic. It never loses, duplicates or reorders a message of a connection; the simulation does.
  */
 import { toHex } from '../../core/bytes.ts'
 import { Writer } from '../../core/codec.ts'
@@ -20,7 +20,7 @@ const seenMax = 4096
 
 export interface MemoryNetworkOptions {
   readonly peerId: PeerId
-  /** Addresses of this hub to reach for ever. @default [] */
+  /** Addresses of this hub to join by, redialled indefinitely. @default [] */
   readonly join?: readonly string[]
 }
 
@@ -195,7 +195,7 @@ class HubNetwork implements MemoryNetwork {
     const mine = this.#handlers?.hello().slice()
     if (mine === undefined || other.#handlers === undefined) return
     const verdict = other.#handlers.admit(this.peerId, mine)
-    // Who is refused does not get to see the other's hello.
+    // A refused dialler does not see the listener's hello.
     const refusal = verdict.admit ? this.#handlers?.admit(other.peerId, other.#handlers.hello().slice()) : verdict
     if (refusal?.admit === false) {
       const { code, message } = refusal

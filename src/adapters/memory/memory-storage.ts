@@ -91,7 +91,7 @@ class MemoryStorage implements Storage {
   }
 }
 
-/** Keys in order, brought up to date only when somebody looks. */
+/** Keys, sorted lazily. */
 class SortedKeys {
   readonly #exists: (text: string) => boolean
   #sorted: readonly string[] = []
@@ -110,7 +110,7 @@ class SortedKeys {
     this.#removed++
   }
 
-  /** Keys from `from` (where `isBehind`: behind it) to `end`; removed ones may still be among them. */
+  /** Keys from `from` (exclusive if `isBehind`) to `end`; removed ones may still be among them. */
   *between(from: string, isBehind: boolean, end: string | undefined, isBackwards: boolean): Generator<string, void, undefined> {
     if (this.#added.length > 0 || this.#removed > this.#sorted.length / 2) this.#refresh()
     const sorted = this.#sorted

@@ -1,8 +1,8 @@
 /**
  * The machine's own clocks and timers, in Node.js and in browsers.
  *
- * Timers may be late (or a millisecond early, where the platform counts in whole ones). A browser delays those of a hidden page to once a second and later once a minute: a peer in a tab uses
- * `workerClock` instead.
+ * Timers may be late (or a millisecond early, where the platform counts in whole ones). A browser delays those of a hidden page to once a
+ * second and later once a minute: a peer in a tab uses `workerClock` instead.
  */
 import type { Clock } from '../../ports/clock.ts'
 

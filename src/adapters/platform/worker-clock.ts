@@ -2,8 +2,8 @@
  * A clock for pages: its timers run in a tiny worker, because a browser slows the timers of a hidden page down to one a second, and after
  * five minutes to one a minute, which other peers take for a crash. Timers of workers keep their pace.
  *
- * Where no worker is to be had (a content security policy or Trusted Types forbid it, or there are none), the page's own timers do the work.
- * Until the worker reports for duty they do it too, so a worker that never starts costs nothing.
+ * Where no worker is available (a content security policy or Trusted Types forbid it, or there are none), the page's own timers do the
+ * work. Until the worker is ready they do it too, so a worker that never starts costs nothing.
  */
 import type { Clock } from '../../ports/clock.ts'
 import { systemClock, timerDelayMsMax } from './system-clock.ts'
@@ -23,7 +23,7 @@ onmessage = ({ data: [id, delayMs] }) => {
 postMessage(0)
 `
 
-/** Id of the message by which the worker reports for duty. */
+/** Id of the worker's ready message. */
 const READY = 0
 
 interface Timer {
@@ -111,14 +111,14 @@ class WorkerClock implements Clock {
     }
   }
 
-  /** The worker is there: it takes over what the page's timers have begun. */
+  /** Moves the page's pending timers to the worker once it is ready. */
   #handOver(): void {
     this.#isReady = true
     URL.revokeObjectURL(this.#url)
     this.#rearm()
   }
 
-  /** The worker was refused or broke: the page's timers take over what it had. */
+  /** Moves the pending timers back to the page if the worker is refused or fails. */
   #takeBack(): void {
     this.#dismissWorker()
     this.#rearm()

@@ -17,11 +17,11 @@ export type Batch = readonly StorageOperation[]
 /** What a {@link GroupCommit} needs of the engine underneath. */
 export interface GroupCommitOptions {
   /**
-   * Applies the batches in order in one atomic, durable step. Answers for each batch why it was left out, or `undefined` where it was
+   * Applies the batches in order in one atomic, durable step. Returns for each batch why it was left out, or `undefined` where it was
    * applied. Rejects when the step failed as a whole; then it must be safe to apply the batches again.
    */
   readonly commit: (batches: readonly Batch[]) => Promise<readonly (StoreError | undefined)[]>
-  /** Lets callers that were just answered, or are about to write in the same breath, join the next commit. */
+  /** Lets callers that were just answered, or are about to write in the same tick, join the next commit. */
   readonly turn: () => Promise<void>
 }
 

@@ -16,7 +16,7 @@ export function keyBytes(text: string): Uint8Array {
   return bytes
 }
 
-/** Where a scan begins and ends: at `from` or, where `isBehind`, right behind it; in front of `end`. `undefined` where nothing can lie between. */
+/** The bounds of a scan: `from` (exclusive if `isBehind`) and `end` (exclusive). `undefined` for an empty range. */
 export function scanBounds({
   prefix,
   from: first = prefix,
@@ -31,7 +31,7 @@ export function scanBounds({
   return end !== undefined && keyText(from) >= keyText(end) ? undefined : { from, isBehind, end }
 }
 
-/** The first byte string behind all that start with `prefix`, or `undefined` when there is none (all bytes 0xff). */
+/** The first byte string after all that start with `prefix`, or `undefined` when there is none (all bytes 0xff). */
 export function prefixEnd(prefix: Uint8Array): Uint8Array | undefined {
   let length = prefix.length
   while (length > 0 && prefix[length - 1] === 0xff) length--

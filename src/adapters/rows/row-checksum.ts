@@ -41,7 +41,7 @@ function checksumOf(key: Uint8Array, value: Uint8Array): number {
   return ~crc32c(value, crc32c(key, 0xffff_ffff)) >>> 0
 }
 
-/** CRC-32C, to be begun with and ended by a complement. */
+/** Raw CRC-32C. The caller applies the initial and final complement. */
 export function crc32c(bytes: Uint8Array, initial: number): number {
   let crc = initial
   let index = 0

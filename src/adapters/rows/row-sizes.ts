@@ -25,7 +25,6 @@ export class RowSizes {
     this.#young = new Map()
   }
 
-  /** Forgets all. */
   clear(): void {
     this.#young = new Map()
     this.#old = new Map()
