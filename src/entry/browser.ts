@@ -25,7 +25,7 @@ export * from './public.ts'
 export { indexedDbStorage } from '../adapters/indexeddb/indexeddb-storage.ts'
 export { tabStorage } from '../adapters/indexeddb/tab-storage.ts'
 
-/** A browser tab, as a peer needs it. */
+/** The platform of a browser tab. */
 export function browserPlatform(): Platform {
   const clock = workerClock()
   const random = systemRandom()
@@ -70,8 +70,9 @@ function isTcp(address: string): boolean {
 /**
  * Creates a peer in this tab and starts it. Needs a secure context: https, or localhost.
  *
- * With `join`, a peer that is new to the cluster waits until it can answer a first read, for `timeoutMs` at most; without an answer it starts isolated and
- * joins when it can. It goes on joining meanwhile: `member:up` tells of the end. What was kept in `storage` can be read at once.
+ * With `join`, a peer that is new to the cluster waits until it can answer a first read, for `timeoutMs` at most; without an answer it
+ * starts isolated and joins when it can. Joining continues in the background, and `member:up` signals completion. Data already in `storage`
+ * can be read at once.
  *
  * @throws StoreError `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR` for bad options (all problems in one);
  * `ERR_INSECURE_CONTEXT`, `ERR_IDB_UNAVAILABLE`, `ERR_STORE_LOCKED` (32 tabs have this storage open), `ERR_STORE_VERSION`,

@@ -1,9 +1,9 @@
-/** For the command line: repairs the data folder of a peer that does not run. Apart from other entries, which need not load what this does. */
+/** Repairs the data folder of a stopped peer, for the command line. A separate entry, so that the others need not load this code. */
 import { ed25519Identity } from '../adapters/identity/ed25519-identity.ts'
 import { repairFolder } from '../adapters/filesystem/repair-folder.ts'
 import { describeStorage } from '../store/storage-state.ts'
 
-/** What a repair of a data folder would save, and how to decide about it; see `repairFolder`. */
+/** A prepared repair of a data folder, to apply or discard; see `repairFolder`. */
 export interface DataRepair {
   readonly problems: readonly string[]
   /** True when nothing is missing. */

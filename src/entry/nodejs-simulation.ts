@@ -1,6 +1,6 @@
 /**
- * `dynamesh/simulation` under Node.js: the same as everywhere, but for `Cluster`, whose calls return when they are answered, so that a scenario needs
- * no `await`. `simulateCluster` gives the one whose calls are awaited.
+ * `dynamesh/simulation` under Node.js. Only `Cluster` differs: its calls block, so a scenario needs no `await`. `simulateCluster` returns
+ * the asynchronous cluster.
  */
 export * from './simulation.ts'
 export { type Blocking, Cluster } from './blocking/blocking-cluster.ts'

@@ -2,7 +2,10 @@
 import { systemRandom } from '../adapters/platform/system-random.ts'
 import { newSecret } from '../store/secret.ts'
 
-/** A new secret for a cluster: 125 random bits as 29 characters that can be read out. Give the same one to all its peers, as the option `secret`. */
+/**
+ * A new secret for a cluster: 125 random bits as 29 characters that can be read out. Give the same one to all its peers, as the option
+ * `secret`.
+ */
 export function createSecret(): string {
   return newSecret(systemRandom())
 }

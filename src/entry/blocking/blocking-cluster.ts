@@ -11,16 +11,16 @@
  *     cluster.peer(ben).clock.wallSkewMs += 60_000
  *     cluster.runUntil(() => cluster.get(ben, 'cart').values.length === 0, 10_000)
  *
- * The cluster runs in another thread, and each call blocks this one until it is answered. It is the cluster that `simulateCluster` gives, member
- * by member and event by event, with these differences:
+ * The cluster runs in another thread, and each call blocks this one until it is answered. It is the cluster that `simulateCluster` gives,
+ * member by member and event by event, with these differences:
  *
  * - A peer that was started or added has read its storage when the call returns.
- * - What calls answer is a copy, but for objects of classes, like a peer or its storage: those stay there, and so do plain objects that are
- *   members of them, like `network.statistics`.
- * - Functions that are handed over, like an observer's, are called while the cluster waits. They may call everything that takes no virtual
- *   time. The condition of `cluster.runUntil` may call everything.
- * - All clusters of a process share one thread. A cluster is freed when it is garbage, which a script without `await` never gets to; one that
- *   makes hundreds of clusters calls `cluster.close()` after each.
+ * - Results are copied. Class instances, like a peer or its storage, are proxied instead, and so are their plain-object members, like
+ *   `network.statistics`.
+ * - Callbacks, like an observer's, are called while the cluster waits. They may call everything that takes no virtual time. The condition
+ *   of `cluster.runUntil` may call everything.
+ * - All clusters of a process share one thread. A cluster is freed by garbage collection, but never in a script without `await`. A script
+ *   that makes hundreds of clusters calls `cluster.close()` after each.
  *
  * In tests that run side by side, and in a server, use `simulateCluster`, which blocks nobody.
  */
@@ -46,7 +46,7 @@ type Copied =
   | ReadonlyMap<unknown, unknown>
   | ReadonlySet<unknown>
 
-/** The same, with all promises taken off. */
+/** `Value` with all promises unwrapped. */
 export type Blocking<Value> = Value extends Copied
   ? Value
   : Value extends AsyncIterable<infer Each>
@@ -63,7 +63,7 @@ export interface Cluster extends Omit<Blocking<AwaitedCluster>, 'ask'> {
   close(): void
 }
 
-/** The members that are not those of the cluster in the other thread. */
+/** The members implemented in the script's thread. */
 class LocalMembers {
   constructor(options: ClusterOptions = {}) {
     const line: Line<FromScript, FromClusters> = openLine()
@@ -74,7 +74,7 @@ class LocalMembers {
     return objects.standIn(this, { kind: 'object', id: 0 }) as this
   }
 
-  /** Here, so that the condition may call everything. */
+  /** Runs in the script's thread, so that the condition may make any call. */
   runUntil(this: Cluster, condition: () => boolean, withinMs = 120_000): boolean {
     const { time } = this
     const untilMs = time.nowMs + withinMs

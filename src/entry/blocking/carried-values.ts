@@ -1,13 +1,13 @@
 /**
- * Values on their way from one thread to the other. Plain data is copied, with its arrays, maps, sets and bytes; all else stays where it is and
- * travels as a reference.
+ * Values on their way from one thread to the other. Plain data is copied, with its arrays, maps, sets and bytes; all else stays where it is
+ * and travels as a reference.
  */
 import { types } from 'node:util'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 
 /** Something that stays in its thread. */
 export interface Reference {
-  /** An object or a function of the clusters' thread, a promise there that nobody can wait for yet, or a function of the script. */
+  /** An object or a function of the clusters' thread, a promise there that cannot be awaited yet, or a function of the script. */
   readonly kind: 'object' | 'function' | 'promise' | 'callback'
   readonly id: number
 }

@@ -1,4 +1,4 @@
-/** The thread in which the clusters of a script run: see `blocking-cluster.ts`. Every cluster has a line of its own. */
+/** The thread in which the clusters of a script run: see `blocking-cluster.ts`. Every cluster has its own channel. */
 import { workerData, type MessagePort } from 'node:worker_threads'
 import { assert } from '../../core/errors.ts'
 import { Cluster, type ClusterOptions } from '../../simulation/cluster/cluster.ts'
@@ -29,7 +29,7 @@ function serve(port: MessagePort, signals: Signals): void {
       return cluster
     },
     wait: async (target, promise) => {
-      // These let time pass by themselves. For all others somebody must.
+      // These advance virtual time themselves. For other targets it is advanced here.
       if (target === cluster || target === cluster?.time) return await promise
       let isSettled = false
       const settle = (): void => void (isSettled = true)
@@ -46,7 +46,7 @@ function serve(port: MessagePort, signals: Signals): void {
   objects.serve()
 }
 
-/** Waits for the peers that were started just now: a script goes on to look at them. */
+/** Waits for newly started peers, because the script may inspect them next. */
 async function started(cluster: Cluster): Promise<void> {
   const { nowMs } = cluster.time
   const isReading = ({ isRunning, ringPeer }: SimulatedPeer): boolean => isRunning && ringPeer === undefined

@@ -1,4 +1,4 @@
-/** The checks of `simulation/checks/convergence.ts` for both kinds of clusters: they wait for nothing. */
+/** The checks of `simulation/checks/convergence.ts` for both kinds of clusters: they are synchronous. */
 import { agreedRecord as agreed, divergences as found } from '../../simulation/checks/convergence.ts'
 import type { Cluster as AwaitedCluster } from '../../simulation/cluster/cluster.ts'
 import type { Cluster } from './blocking-cluster.ts'

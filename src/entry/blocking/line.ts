@@ -1,12 +1,14 @@
 /**
- * Messages between two threads that can wait for each other without an event loop: the one that waits sleeps until the other has sent something.
+ * A blocking channel between two threads. The receiver sleeps until a message arrives, without an event loop.
  *
- * A thread that sleeps hears of no event. So whoever watches the thread of the clusters says in shared memory when it has ended.
+ * A sleeping thread gets no events, so a watcher thread signals the exit of the clusters' thread through shared memory.
  */
 import { receiveMessageOnPort, type MessagePort } from 'node:worker_threads'
 import { StoreError } from '../../core/errors.ts'
 
-/** Shared by both threads: how many messages were sent to the script, how many to the clusters, and whether the clusters' thread has ended. */
+/**
+ * Shared by both threads: how many messages were sent to the script, how many to the clusters, and whether the clusters' thread has ended.
+ */
 export type Signals = Int32Array<SharedArrayBuffer>
 
 export const toScript = 0
@@ -24,7 +26,7 @@ export function tellEnd(signals: Signals): void {
 
 export const isEnded = (signals: Signals): boolean => Atomics.load(signals, hasEnded) === 1
 
-/** One end of a line. */
+/** One end of a channel. */
 export class Line<Sent, Received> {
   readonly port: MessagePort
   #isClosed = false
@@ -50,7 +52,7 @@ export class Line<Sent, Received> {
     Atomics.notify(this.#signals, other)
   }
 
-  /** Ends the line. `last` tells the other end to do the same: it would not notice while this thread has no event loop. */
+  /** Closes the channel. `last` tells the other end to do the same: it would not notice while this thread has no event loop. */
   close(last?: Sent): void {
     if (this.#isClosed) return
     if (last !== undefined) this.send(last)

@@ -1,8 +1,8 @@
 /**
  * Objects of another thread, as the script sees them: each member is read, called or assigned there, while this thread waits.
  *
- * Functions that the script hands over stay here. They are called while it waits, and the other thread waits for them; so they can look at anything
- * and change anything, but nothing that takes virtual time.
+ * Functions that the script hands over stay here. They are called while it waits, and the other thread waits for them; so they can look at
+ * anything and change anything, but nothing that takes virtual time.
  */
 import { inspect, types, type InspectOptions } from 'node:util'
 import { assert, StoreError } from '../../core/errors.ts'
@@ -15,7 +15,7 @@ type AnyFunction = (...args: readonly unknown[]) => unknown
 /** Clusters that wait for a function of the script at the moment, the innermost last. */
 const waitedFor: RemoteObjects[] = []
 
-/** What stands for what, over all clusters. */
+/** The remote object behind each proxy, across all clusters. */
 const references = new WeakMap<object, { readonly owner: RemoteObjects; readonly reference: Reference }>()
 
 /** The REPL shows a proxy's traps beside the object. */
@@ -58,7 +58,7 @@ export class RemoteObjects {
     this.#line.close({ type: 'closing' })
   }
 
-  /** Makes `shown` stand for an object of the other thread. Members that `shown` has itself stay its own. */
+  /** Makes `shown` a proxy for an object of the other thread. Its own members stay local. */
   standIn(shown: object, reference: Reference): object {
     const { id } = reference
     const methods = new Map<string, unknown>()
@@ -106,7 +106,7 @@ export class RemoteObjects {
         throw new StoreError('ERR_USAGE', 'An object of one simulated cluster cannot be given to another.')
       }
       if (types.isPromise(value)) {
-        // Whatever comes of it, nobody will look.
+        // The result is never used; avoid an unhandled rejection.
         value.catch(() => undefined)
         throw cannotWait()
       }
@@ -138,7 +138,7 @@ export class RemoteObjects {
       const value: unknown = Reflect.apply(callback.call, callback.owner, given)
       this.#line.send({ type: 'answer', value: this.#pack(value) })
     } catch (error) {
-      // The simulation goes on as if it had answered nothing; the script hears of it when its call returns.
+      // The simulation continues as if the callback had returned nothing. The error is rethrown when the script's call returns.
       this.#thrown ??= { error }
       this.#line.send({ type: 'answer', value: undefined })
     } finally {
@@ -146,7 +146,7 @@ export class RemoteObjects {
     }
   }
 
-  /** What a function of the script threw reaches the script as it was, whatever the simulation made of it. */
+  /** Rethrows a callback's original error in the script. */
   #throwAgain(): void {
     const thrown = this.#thrown
     this.#thrown = undefined

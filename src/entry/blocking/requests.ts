@@ -1,6 +1,6 @@
-/** What the script's thread and that of the clusters say to each other. Values are packed by `carried-values.ts`. */
+/** Messages between the script's thread and the clusters' thread. Values are packed by `carried-values.ts`. */
 
-/** What can be done to an object of the other thread: as a proxy's traps, but for `call`, which calls a method. */
+/** Operations on an object of the other thread: the proxy traps, plus `call` for methods. */
 export type Act =
   | 'create'
   | 'get'

@@ -4,13 +4,13 @@ import { isPlain, pack, unpack, type Reference } from './carried-values.ts'
 import type { Line } from './line.ts'
 import { methodMark, type Answer, type Failure, type FromClusters, type FromScript, type Request } from './requests.ts'
 
-/** What serving needs to know of the objects. */
+/** Hooks for creating the served objects and awaiting their work. */
 export interface Host {
   /** Creates the first object, whose number is 0. */
   create(...args: readonly unknown[]): Promise<object>
-  /** Waits for a promise that a member of `target` has answered. */
+  /** Waits for a promise that a member of `target` returned. */
   wait<Value>(target: unknown, promise: Promise<Value>): Promise<Value>
-  /** Resolves when nothing goes on any more that the last request has begun. */
+  /** Resolves when all work started by the last request has finished. */
   settled(): Promise<void>
 }
 
@@ -34,7 +34,7 @@ export class ServedObjects {
     this.#host = host
   }
 
-  /** Answers whatever comes, until the line is closed. */
+  /** Serves requests until the channel closes. */
   serve(): void {
     this.#line.port.on('message', (message: FromScript) => {
       if (message.type === 'request') void this.#answer(message)
@@ -61,7 +61,7 @@ export class ServedObjects {
     }
   }
 
-  /** The same for a function of the script that is waited for: there is no time for a promise. */
+  /** Serves a request made from inside a callback. This thread is blocked then, so it cannot await. */
   #answerAtOnce(request: Request): Answer | Failure {
     try {
       return { type: 'answer', value: this.#packAnswer(request, this.#perform(request)) }

@@ -1,4 +1,6 @@
-/** Starts the clusters' thread and tells the script when it has ended: the script waits without an event loop and would hear of it too late. */
+/**
+ * Starts the clusters' thread and tells the script when it has ended: the script waits without an event loop and would hear of it too late.
+ */
 import { writeSync } from 'node:fs'
 import { inspect } from 'node:util'
 import { Worker, workerData } from 'node:worker_threads'
