@@ -8,7 +8,7 @@ import { nodeVersionProblem } from '../entry/nodejs-requirement.ts'
 
 const problem = nodeVersionProblem(process.versions.node)
 if (problem === undefined) {
-  // Modules that were compiled before need not be compiled again at this start. An older Node.js lacks the function, so it is not imported above.
+  // The compile cache speeds up later starts. An older Node.js lacks the function, so it is not imported above.
   const { enableCompileCache } = await import('node:module')
   enableCompileCache()
   const { main } = await import('./program.ts')

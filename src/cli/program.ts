@@ -44,8 +44,8 @@ export async function main(words: readonly string[]): Promise<void> {
 }
 
 /**
- * What nobody awaited must not end in a stack trace, nor in the exit code of something else: an exception ends the process as an internal
- * error, a rejected promise is told and a running peer goes on.
+ * Handles uncaught errors without a stack trace or a misleading exit code. An exception ends the process as an internal error. An unhandled
+ * rejection is reported, and a running peer continues.
  */
 function watchSurprises(terminal: Terminal, isVerbose: boolean): void {
   const tell = (error: unknown): void => terminal.note(failureText('dynamesh', toStoreError(error), isVerbose))
@@ -58,7 +58,7 @@ function watchSurprises(terminal: Terminal, isVerbose: boolean): void {
   if (!isVerbose) process.removeAllListeners('warning')
 }
 
-/** Runs one command line; answers the exit code and never rejects. */
+/** Runs one command line; returns the exit code and never rejects. */
 export async function runProgram(words: readonly string[], terminal: Terminal): Promise<number> {
   const [name = '', ...rest] = words
   try {

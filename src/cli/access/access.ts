@@ -38,11 +38,11 @@ export interface Access {
   close(): Promise<void>
 }
 
-/** How far a peer has come that leaves. */
+/** Progress of a leaving peer. */
 export type LeaveProgress = Pick<PeerStatus, 'moves' | 'keys'>
 
-/** A peer of this machine, which alone may be told to leave: nobody speaks for a peer that runs elsewhere. */
+/** A peer on this machine. Only a local peer can be told to leave. */
 export interface LocalAccess extends Access {
-  /** Resolves when the peer has left. The signal ends the wait, not the leaving. */
+  /** Resolves when the peer has left. The signal aborts the wait, but the peer keeps leaving. */
   leave(tell: (progress: LeaveProgress) => void, signal: AbortSignal): Promise<void>
 }

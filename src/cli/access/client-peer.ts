@@ -33,7 +33,7 @@ export async function clientPeer(invocation: Invocation, terminal: Terminal, clu
     relay: false,
     listen: [],
     logger: terminalLogger(terminal, invocation.switch('verbose'), (text, _message, { code }) => {
-      // The command fails with the same sentence, or has got in by another address.
+      // Skip these warnings: the command either fails with the same message, or joined by another address.
       if (code !== 'ERR_NOT_ADMITTED' && (code !== 'ERR_BOOTSTRAP_ADDR' || !hasJoined)) terminal.note(text)
     }),
     ...(partitions === undefined ? {} : { partitions }),
@@ -49,7 +49,9 @@ export async function clientPeer(invocation: Invocation, terminal: Terminal, clu
   return peerAccess(peer, Math.min(2, replicas ?? 2))
 }
 
-/** A peer of this process as an {@link Access}. It is gone with the command, so W is always asked for by name: fewer acknowledgements are a failure. */
+/**
+ * A peer of this process as an {@link Access}. It is gone with the command, so W is always explicit: fewer acknowledgements are a failure.
+ */
 function peerAccess(peer: Peer, w: number): Access {
   return {
     get: (key, options) => getOnceMet(peer, key, options),
@@ -67,8 +69,8 @@ function peerAccess(peer: Peer, w: number): Access {
 }
 
 /**
- * A client that has just joined may not be connected to enough owners yet: while there are members that it has not met, a get that is short of
- * answers is made again with the next one.
+ * A new client may not be connected to enough owners yet. While it has not met all members, a get that misses its quorum is retried after
+ * each new connection.
  */
 async function getOnceMet(peer: Peer, key: Uint8Array, options: GetOptions): Promise<GetResult> {
   const endsAt = performance.now() + (options.timeoutMs ?? requestTimeoutMsDefault)
@@ -106,7 +108,7 @@ async function leave(peer: Peer): Promise<void> {
   await peer.leave({ signal: AbortSignal.timeout(leaveTimeoutMs) }).catch(() => peer.stop())
 }
 
-/** Joins and waits for a member that can be asked and has told who else is one; a refusal ends the wait, since it would be repeated. */
+/** Joins, and waits for a reachable member and its view. A refusal ends the wait, because a retry would be refused too. */
 async function joined(peer: Peer, join: readonly string[], terminal: Terminal, timeoutMs: number): Promise<void> {
   const over = new AbortController()
   const options = { signal: over.signal }
@@ -130,7 +132,7 @@ async function joined(peer: Peer, join: readonly string[], terminal: Terminal, t
         peer.addEventListener(name, check, options)
       over.signal.addEventListener('abort', () => reject(over.signal.reason as Error), { once: true })
       if (over.signal.aborted) reject(over.signal.reason as Error)
-      // Only now, so that no refusal is missed.
+      // Join only after the listeners are attached, so that no refusal is missed.
       else peer.join(join)
     })
   } finally {

@@ -1,4 +1,4 @@
-/** Opens the way to the ring that a command's flags name: the control socket of a peer on this machine, or a client peer over the network. */
+/** Connects a command to the ring as its flags specify: the control socket of a peer on this machine, or a client peer over the network. */
 import { resolve } from 'node:path'
 import type { Access, LocalAccess } from './access.ts'
 import { usageError } from '../invocation/arguments.ts'

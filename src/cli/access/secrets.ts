@@ -1,4 +1,7 @@
-/** The cluster's secret as the command line gets it: from a file or the environment, never from an argument, which others of this machine can read. */
+/**
+ * The cluster's secret as the command line gets it: from a file or the environment, never from an argument, which other users of this
+ * machine can read.
+ */
 import { decodeUtf8 } from '../terminal/escape.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { PeerOptions } from '../../store/api.ts'
@@ -30,7 +33,7 @@ async function textOf(terminal: Terminal, file: string): Promise<string> {
   return text
 }
 
-/** Quotes neither the name nor the system's error, which has it too: somebody may have given the secret itself. */
+/** Quotes neither the file name nor the system error that contains it: the user may have passed the secret itself. */
 function unread({ folder }: Terminal, error: unknown): StoreError {
   const why = reason(error instanceof Error ? error.cause : error)
   return new StoreError(

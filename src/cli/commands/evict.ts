@@ -20,13 +20,13 @@ export const evictCommand: Command = {
   ],
   arguments: [{ name: 'PEER', required: true }],
   flags: {
-    force: { kind: 'switch', help: 'Also when it answers: it comes back at once if it is really there.' },
+    force: { kind: 'switch', help: 'Evict the peer even if it is reachable. A live peer rejoins at once.' },
     ...accessFlags,
     ...commonFlags
   },
   examples: [
     ['dynamesh evict 3dkYq8tBvW', 'by the end of its id, which members shows'],
-    ['dynamesh evict 12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA --json', 'by all of it, for programs']
+    ['dynamesh evict 12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA --json', 'by its full id, for programs']
   ],
   run: async (invocation, terminal) => {
     const name = invocation.argument('PEER') ?? ''
@@ -39,7 +39,7 @@ export const evictCommand: Command = {
   }
 }
 
-/** The plan is made before, while the ring still has the member. */
+/** Plans first, while the ring still has the member. */
 async function evict(
   access: Access,
   name: string,
@@ -50,7 +50,7 @@ async function evict(
   return [await access.evict(name, { force, signal }), plan]
 }
 
-/** How to see what moves: a client over the network has nothing to see. */
+/** The command for watching the moves. A network client has none to watch. */
 function watchWords(invocation: Invocation): string | undefined {
   if (invocation.has('join')) return undefined
   const data = invocation.text('data')

@@ -1,4 +1,7 @@
-/** `dynamesh get`: writes a value's bytes. Of several concurrent values it writes none unless it is told which: joined they would be garbage. */
+/**
+ * `dynamesh get`: writes a value's bytes. With several concurrent values it writes none unless told which, because concatenating them would
+ * give garbage.
+ */
 import { counted } from '../../core/counted.ts'
 import { writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'

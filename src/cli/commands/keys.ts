@@ -13,15 +13,15 @@ export const keysCommand: Command = {
   summary: 'List the keys that a peer stores.',
   description: [
     'One key per line, in byte order: the keys that the peer itself stores, as an owner or for one that is away. Other peers of the cluster may have more.',
-    `Each is printed as it can be typed again: text as it is, an item of a list as ["list","item"], text with characters that could act on a terminal as a JSON string, bytes that are no text as hex:00ff. For the shell, put what has quotes between '…'.`
+    `Each is printed as it can be typed again: text as it is, an item of a list as ["list","item"], text with characters that could act on a terminal as a JSON string, binary keys as hex:00ff. For the shell, put what has quotes between '…'.`
   ],
   arguments: [],
   flags: {
     prefix: { kind: 'text', value: 'TEXT', help: `Only keys that begin with TEXT; those of a list: '["list",""]'.` },
-    after: { kind: 'text', value: 'KEY', help: 'Only keys behind KEY, to continue a list.' },
+    after: { kind: 'text', value: 'KEY', help: 'Only keys after KEY, to continue a list.' },
     limit: { kind: 'integer', value: 'COUNT', min: 1, help: 'At most so many keys. Default: all.' },
     long: { kind: 'switch', short: 'l', help: 'Also siblings, bytes, and whether the peer owns the key.' },
-    deleted: { kind: 'switch', help: 'Also keys of which only the delete is still stored.' },
+    deleted: { kind: 'switch', help: 'Include deleted keys whose tombstone is still stored.' },
     ...localFlags,
     ...commonFlags
   },
@@ -48,7 +48,7 @@ export const keysCommand: Command = {
   }
 }
 
-/** Deletes are left out here, so the peer itself can only be given the limit when they are asked for. */
+/** Deleted keys are filtered out here, so the limit is passed to the peer only when they are included. */
 function range(invocation: Invocation): KeyRange {
   const prefix = bytes(invocation, 'prefix')
   const after = bytes(invocation, 'after')

@@ -1,4 +1,4 @@
-/** `dynamesh leave`: a peer of this machine goes for good, after the others have everything. */
+/** `dynamesh leave`: a local peer hands off its data and leaves for good. */
 import { counted } from '../../core/counted.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { LeaveProgress, LocalAccess } from '../access/access.ts'
@@ -19,7 +19,7 @@ export const leaveCommand: Command = {
   summary: 'Let the peer of this machine leave for good.',
   description: [
     'The peer serves until the other members have everything that it stores, then it stops, and `dynamesh start` ends with exit code 0. It does not wait for tabs that were closed. This command shows how far it has come and ends with 0 when the peer has left.',
-    'Ctrl-C ends this command, not the leaving; another `dynamesh leave` waits for the same. Ctrl-C of `dynamesh start` is no leaving: the data and the place in the ring stay, also when it was about to leave.',
+    'Ctrl-C ends this command, but the peer keeps leaving; another `dynamesh leave` resumes waiting. Ctrl-C of `dynamesh start` only stops the peer: the data and the place in the ring stay, also when it was about to leave.',
     'While others exist and none can be reached, the peer waits for them. Where there are none, it leaves at once, and its data is in its folder and nowhere else.'
   ],
   arguments: [],
@@ -40,7 +40,7 @@ export const leaveCommand: Command = {
   }
 }
 
-/** What is about to happen. */
+/** Prints what is about to happen. */
 async function announce(access: LocalAccess, peerId: string, invocation: Invocation, terminal: Terminal): Promise<void> {
   const plan = await access.planChange({ leave: [peerId] })
   if (invocation.switch('json'))
@@ -57,12 +57,12 @@ async function announce(access: LocalAccess, peerId: string, invocation: Invocat
   for (const { peerId: other } of away)
     terminal.note(
       away.length < plan.after.members
-        ? `${shortPeer(other)} does not answer: the leaving waits until it has what it is to get, or until ${evict(other)}`
+        ? `${shortPeer(other)} does not answer: the leaving waits until it has received its copies, or until ${evict(other)}`
         : `${shortPeer(other)} does not answer, and nobody else can take what is here: the leaving waits for it. If it is gone for good, restart this peer, then ${evict(other)}, and leave`
     )
 }
 
-/** Shows how far it has come; answers the last state. */
+/** Shows progress, and returns the last state. */
 async function untilLeft(access: LocalAccess, before: LeaveProgress, isJson: boolean, terminal: Terminal): Promise<LeaveProgress> {
   const lines = new MoveLines(terminal)
   let last = before
@@ -76,7 +76,7 @@ async function untilLeft(access: LocalAccess, before: LeaveProgress, isJson: boo
     await access.leave(tell, terminal.interrupted)
   } catch (error) {
     if (!terminal.interrupted.aborted) throw error
-    const message = 'The wait was interrupted; the peer goes on leaving while it runs. Another `dynamesh leave` waits for the same.'
+    const message = 'The wait was interrupted; the peer goes on leaving while it runs. Another `dynamesh leave` resumes waiting.'
     throw new StoreError('ERR_ABORTED', message, { cause: error })
   } finally {
     lines.end()

@@ -19,7 +19,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'LINK' }
 ]
 
-/** Members that nobody needs to wait for. */
+/** Statuses of departed members. */
 const GONE: ReadonlySet<MemberInfo['status']> = new Set(['left', 'evicted'])
 
 export const membersCommand: Command = {

@@ -16,7 +16,7 @@ export const planCommand: Command = {
   summary: 'Tell what a change of the members would do.',
   description: [
     'CHANGE is `join` or `join COUNT` for new peers, `leave PEER…`, `evict PEER…`, or several of them, which then happen at once. `leave` alone is the peer that is asked. Nothing is done.',
-    'It tells how many copies of partitions would move and how many would have to in any ring, their size as far as the peer that is asked can tell, and how safe and even the ring is now and then. --json adds every move: partition, new owners, and who gives.',
+    'It tells how many copies of partitions would move and how many would have to in any ring, their size as far as the peer that is asked can tell, and how safe and even the ring is before and after. --json adds every move: partition, new owners, and sources.',
     'Which partitions a new peer gets depends on its peer id; how many hardly does.'
   ],
   arguments: [{ name: 'CHANGE', required: true, repeated: true }],
@@ -45,7 +45,7 @@ export const planCommand: Command = {
   }
 }
 
-/** What the words ask for; `undefined` is the peer that is asked. */
+/** The change that the arguments describe; `undefined` means the queried peer itself. */
 interface ChangeWords {
   readonly join: number
   readonly leave: readonly (string | undefined)[]
@@ -64,7 +64,7 @@ function parseChange(words: readonly string[]): ChangeWords {
   return change
 }
 
-/** The words, cut before each verb. */
+/** Splits the arguments before each verb. */
 function clausesOf(words: readonly string[]): readonly (readonly string[])[] {
   const clauses: string[][] = []
   for (const word of words) {

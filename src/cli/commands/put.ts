@@ -20,7 +20,7 @@ export const putCommand: Command = {
   name: 'put',
   summary: 'Store a value under a key.',
   description: [
-    'The value is the bytes of FILE, of standard input (FILE is - or left out), or the text of --value. An empty one has to be meant: --value "", an empty FILE, or -.',
+    'The value is the bytes of FILE, of standard input (FILE is - or left out), or the text of --value. An empty value must be explicit: --value "", an empty FILE, or -.',
     'Supersedes the value that the key has now. If the key has several concurrent values (siblings), nothing is written and the exit code is 2: look at them with `dynamesh get`, then write the merged value with --resolve. A value that somebody else writes at the same moment is not lost; it becomes a sibling.',
     'With --context, or --context-file, the write supersedes exactly what an earlier get had read. With --add-sibling it supersedes nothing. Neither reads first, so both work when too few peers answer a read.',
     keyHelp

@@ -1,4 +1,4 @@
-/** `dynamesh secret`: makes what protects a cluster. */
+/** `dynamesh secret`: generates a cluster secret. */
 import { createSecret } from '../../entry/secret.ts'
 import type { Command } from '../invocation/command.ts'
 import { printableJson } from '../terminal/escape.ts'

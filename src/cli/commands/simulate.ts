@@ -15,7 +15,7 @@ import type { ReportedRun } from '../seeds/worker.ts'
 import { WorkerPool } from '../seeds/worker-pool.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
-/** Failures after which a range ends: the first few say what there is to say. */
+/** Failures after which a seed range stops: more would add little. */
 const failuresMax = 5
 const shrinkRunsMax = 800
 const progressEveryMs = 2000
@@ -25,7 +25,7 @@ export const simulateCommand: Command = {
   summary: 'Run whole clusters under virtual time and faults.',
   description: [
     'A seed decides everything: the cluster, its clients, and every fault of networks, disks, clocks and peers. It is checked all along that nothing acknowledged is lost and no conflict is invented, and at the end that all replicas are equal. The same seed gives the same run, event by event.',
-    'A seed that fails is made small: with fewer calls, fewer peers and only the faults that it takes. Its story is printed with the command that shows it again, and the exit code is 70.'
+    'A seed that fails is shrunk to fewer calls, fewer peers and only the faults that it takes. It is printed with its replay command, and the exit code is 70.'
   ],
   arguments: [],
   flags: {
@@ -49,7 +49,7 @@ export const simulateCommand: Command = {
       help: 'Of the faults drawn, let only these happen: numbers of the schedule, and lost, repeated, late for messages.'
     },
     trace: { kind: 'switch', help: 'Print what happens, line by line. With --seed.' },
-    'no-shrink': { kind: 'switch', help: 'Do not make failing runs small.' },
+    'no-shrink': { kind: 'switch', help: 'Do not shrink failing runs.' },
     workers: { kind: 'integer', value: 'COUNT', min: 1, max: 256, help: 'Threads. Default: one for each core.' },
     ...commonFlags
   },
@@ -112,7 +112,7 @@ async function runPlan(plan: Plan, pool: WorkerPool, invocation: Invocation, ter
   return terminal.interrupted.aborted ? interruptedCode(terminal.interrupted) : exitCode.ok
 }
 
-/** The failures as they are shown: made small unless that was not wanted. */
+/** The failures to show, shrunk unless that is turned off. */
 async function shownFailures(
   failures: readonly ReportedRun[],
   pool: WorkerPool,
@@ -123,7 +123,7 @@ async function shownFailures(
   terminal.note(`making ${failures.length} failing runs small…`)
   const small = failures.map(async failure => {
     const shrunk = pool.run({ type: 'shrink', options: failure.options, runsMax: shrinkRunsMax })
-    // Whoever does not want to wait for it sees the failure as it was found.
+    // If the user interrupts shrinking, show the original failure.
     const { reported } = await shrunk.catch((error: unknown) => {
       if (terminal.interrupted.aborted) return { reported: [failure] }
       throw error

@@ -77,7 +77,7 @@ export const startCommand: Command = {
   }
 }
 
-/** A peer that runs on the folder has its ports as well: it is named, and not these. */
+/** A peer already running on the folder also holds the ports. Report that peer, not the port conflict. */
 async function refuseSecond(data: string): Promise<void> {
   const isRunning = await controlClient(data, { silenceMs: 1000 })
     .then(running => running.status())
@@ -106,7 +106,7 @@ async function serve(peer: Peer, data: string, invocation: Invocation, terminal:
     await peer.stop()
     throw error
   })
-  // The socket went with the folder.
+  // The control socket was lost with the folder.
   peer.addEventListener('storage:reopened', () => {
     control = control.then(async before => {
       await before.close(async () => {})
@@ -127,7 +127,7 @@ async function serve(peer: Peer, data: string, invocation: Invocation, terminal:
   if (tellsNews(invocation)) terminal.note(hasLeft ? 'left the cluster for good' : 'stopped; the data and the place in the ring are kept')
 }
 
-/** True when a person watches who wants to know what happens. */
+/** True unless --json or --quiet is given. */
 function tellsNews(invocation: Invocation): boolean {
   return !invocation.switch('json') && !invocation.switch('quiet')
 }

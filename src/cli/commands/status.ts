@@ -14,7 +14,7 @@ import { shortPeer } from '../report/short-peer.ts'
 import { pairs } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
-/** How often a peer is asked that is watched. */
+/** Polling interval while watching a peer. */
 const watchEveryMs = 250
 
 export const statusCommand: Command = {
@@ -43,7 +43,7 @@ export const statusCommand: Command = {
   }
 }
 
-/** Shows what moves until it is done, or somebody has seen enough. */
+/** Shows the moves until they finish or the user interrupts. */
 async function watch(access: Access, isJson: boolean, terminal: Terminal): Promise<void> {
   const lines = new MoveLines(terminal)
   let told = ''

@@ -15,19 +15,19 @@ import { choosePorts, demoHost, type EdgePlan } from './layout.ts'
 /** Longest wait for a first sign of life, and for a clean end before it is forced. */
 const readyWaitMs = 60_000
 const stopWaitMs = 10_000
-/** Waits before a dead peer is started again: doubled each time from the first to the last, anew after it ran for longer than the last. */
+/** Exponential backoff for restarting a dead peer. It resets once the peer has run for longer than `last`. */
 const restartWaitMs = { first: 500, last: 30_000 } as const
-/** Times that a peer whose port was taken in the moment of starting gets other ports. */
+/** Attempts with new ports when a peer finds its port taken at startup. */
 const portAttempts = 3
 
 /** What the demo gives to its peers. */
 export interface EdgeSurroundings {
   readonly cluster: string
-  /** Passed on in the environment, where others of this machine cannot read it. */
+  /** Passed on in the environment, where other users of this machine cannot read it. */
   readonly secret: string
   /** Addresses that `plan` should join by at the moment. */
   readonly joinOf: (plan: EdgePlan) => readonly string[]
-  /** A line for the person who watches. */
+  /** Prints a line for the user. */
   readonly note: (text: string) => void
   /** The peer is running, for the first time or again. */
   readonly ready: (plan: EdgePlan) => Promise<void>

@@ -74,11 +74,11 @@ export async function choosePorts(plan: EdgePlan): Promise<void> {
   plan.webSocketPort = webSocketPort ?? 0
 }
 
-/** Saves one after another what several peers change at the same time: each call resolves when what it saw is saved. */
+/** Serialises concurrent saves of the layout. Each call resolves once its state is on disk. */
 export function layoutSaver(folder: string, plans: readonly EdgePlan[]): () => Promise<void> {
   let last: Promise<void> = Promise.resolve()
   return () => {
-    // Whoever asked for the save before hears of its failure.
+    // The previous save reports its failure to its own caller.
     last = last.catch(() => undefined).then(async () => saveLayout(folder, plans))
     return last
   }
@@ -97,7 +97,7 @@ export async function saveLayout(folder: string, plans: readonly EdgePlan[]): Pr
   }
 }
 
-/** Peers of the last run by name; none when there was no run or its file cannot be read, for it holds nothing that is not found again. */
+/** Peers of the last run by name; none when there was no run or its file cannot be read. Everything in that file can be rebuilt. */
 async function readLayout(folder: string): Promise<ReadonlyMap<string, EdgePlan>> {
   const plans = new Map<string, EdgePlan>()
   try {

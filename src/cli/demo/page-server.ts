@@ -104,15 +104,12 @@ async function respond(folder: string, config: () => PageConfig, request: Incomi
   await sendFile(response, folder, path === '/' ? '/index.html' : path, isHead)
 }
 
-/**
- * False for a page of another origin, and for a name that somebody made lead to this machine: either could read the cluster's secret in the name of
- * whoever looks at it.
- */
+/** False for cross-origin requests and DNS rebinding. Either could read the cluster's secret through the user's browser. */
 function isOwnPage({ headers, socket }: IncomingMessage): boolean {
   const names = ['localhost', '127.0.0.1', '[::1]']
   const hosts = socket.localPort === 80 ? names : names.map(name => `${name}:${socket.localPort ?? 0}`)
   const { host = '', origin } = headers
-  // A link on another page may lead here; what it may not do is read.
+  // Another site may link here, but must not read the response.
   const isReader = headers['sec-fetch-site'] === 'cross-site' && headers['sec-fetch-mode'] !== 'navigate'
   return hosts.includes(host) && (origin === undefined || origin === `http://${host}`) && !isReader
 }

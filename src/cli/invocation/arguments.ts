@@ -1,6 +1,6 @@
 /**
- * From words on the command line to an {@link Invocation}. `node:util` splits the words; what they mean, and every complaint about
- * them, is ours: each names the flag and the value that was typed.
+ * From words on the command line to an {@link Invocation}. `node:util` splits the words; this file interprets them. Each error names the
+ * flag and the value that was typed.
  */
 import { parseArgs } from 'node:util'
 import { StoreError } from '../../core/errors.ts'
@@ -16,7 +16,6 @@ interface OptionToken {
   readonly inlineValue: boolean | undefined
 }
 
-/** A complaint about how the program was called. */
 export function usageError(message: string): StoreError {
   return new StoreError('ERR_USAGE', message)
 }
@@ -34,7 +33,7 @@ export function parseInvocation(command: Command, words: readonly string[]): Inv
   return new Invocation(command, values, positionals)
 }
 
-/** The value of a flag from its text; `where` is how the flag was written, for the complaint. */
+/** The value of a flag from its text; `where` is how the flag was written, for the error message. */
 export function parseFlagText(flag: Flag, where: string, text: string): FlagValue {
   if (flag.kind === 'integer') return parseInteger(flag, where, text)
   if (flag.kind === 'duration') return parseDuration(where, text)
@@ -107,7 +106,7 @@ function parseDuration(where: string, text: string): number {
   throw usageError(`${where} takes a time with its unit, like 500ms, 5s or 1m, and '${text}' is not one.`)
 }
 
-/** A long word that is no path or address may be a secret in the wrong place. It is not repeated: what a service prints is kept. */
+/** A long word that is not a path or an address may be a misplaced secret. It is not echoed, because a service's output is logged. */
 function shown(word: string): string {
   if (word.length >= 16 && !/[/.:]/.test(word)) return `a word of ${word.length} characters`
   return word.startsWith('-') ? word : `'${word}'`

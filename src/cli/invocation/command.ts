@@ -41,7 +41,7 @@ export interface Command {
   readonly arguments: readonly Argument[]
   readonly flags: Flags
   readonly examples: readonly (readonly [commandLine: string, what: string])[]
-  /** Does the work; answers the exit code, or throws. */
+  /** Does the work; returns the exit code, or throws. */
   run(invocation: Invocation, terminal: Terminal): Promise<number>
 }
 

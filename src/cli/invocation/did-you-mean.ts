@@ -1,6 +1,6 @@
 /** Suggests the name that was probably meant, by edit distance; nothing when no name is close. */
 
-/** The name among `names` nearest to `typed`, or `undefined` when none is near enough to be a slip. */
+/** The name among `names` nearest to `typed`, or `undefined` when none is near enough to be a typo. */
 export function didYouMean(typed: string, names: readonly string[]): string | undefined {
   const lower = typed.toLowerCase().slice(0, 64)
   const prefixed = names.filter(name => lower.length > 1 && name.startsWith(lower))

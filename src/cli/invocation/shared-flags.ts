@@ -73,8 +73,8 @@ export const writeFlags: Flags = {
     help: 'Supersede exactly what the get that printed this context had read; nothing is read first.'
   },
   'context-file': { kind: 'text', value: 'FILE', help: 'The same, with the context from a file that get --context-file wrote.' },
-  'request-id': { kind: 'text', value: 'ID', help: 'Repeat a write whose outcome is unknown; it cannot count twice.' }
+  'request-id': { kind: 'text', value: 'ID', help: 'Retry a write whose outcome is unknown; it cannot count twice.' }
 }
 
 /** How keys are typed, for `--help`. */
-export const keyHelp = `KEY is typed as "dynamesh keys" prints it: text as it is, an item of a list as '["list","item"]', bytes that are no text as hex:00ff.`
+export const keyHelp = `KEY is typed as "dynamesh keys" prints it: text as it is, an item of a list as '["list","item"]', binary keys as hex:00ff.`

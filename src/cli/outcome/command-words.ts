@@ -1,7 +1,4 @@
-/**
- * Messages of a store in the words of the command line. A store tells programs what to do, by the names of its options; a person at a prompt has flags and
- * commands. What a message says beside that stays as it is.
- */
+/** Rewrites the store's messages for the command line: option names become flags and commands. The rest of a message is unchanged. */
 
 /** Options of a peer or a request that have a flag of another name. */
 const FLAGS: Readonly<Record<string, string>> = {
@@ -52,7 +49,7 @@ const PHRASES: readonly (readonly [ofPrograms: RegExp, ofCommands: string])[] = 
   [/Evicted by force\b/g, 'Evicted with --force']
 ]
 
-/** `message` as a command says it. */
+/** Rewrites `message` in terms of flags and commands. */
 export function commandWords(message: string): string {
   const told = PHRASES.reduce((text, [ofPrograms, ofCommands]) => text.replace(ofPrograms, ofCommands), message)
   // Problems of options begin with the option's name.

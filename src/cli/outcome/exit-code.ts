@@ -1,6 +1,6 @@
 /**
- * What the process says when it ends. Numbers from 64 on are those of BSD's sysexits.h, so that scripts and service managers
- * can tell "you typed it wrong" from "try again later". They are part of the public interface and printed by `--help`.
+ * Exit codes. Numbers from 64 on are those of BSD's sysexits.h, so that scripts and service managers can tell "you typed it wrong" from
+ * "try again later". They are part of the public interface and printed by `--help`.
  */
 import { isStoreError, type ErrorClass, type ErrorCode } from '../../core/errors.ts'
 
@@ -70,7 +70,7 @@ export function interruptedCode(interrupted: AbortSignal): number {
   return interrupted.reason === 'SIGINT' ? exitCode.interrupted : exitCode.terminated
 }
 
-/** The exit code that `error` ends the process with. Only of `start` can 1 mean a refusal: after `get` it says that there is no value. */
+/** The exit code that `error` ends the process with. 1 means a refusal only for `start`; for `get` it means that there is no value. */
 export function exitCodeOf(error: unknown, command: string): number {
   if (isStoreError(error) && error.code === 'ERR_NOT_ADMITTED' && command === 'dynamesh start') return exitCode.notFound
   if (isStoreError(error)) return BY_CODE[error.code] ?? BY_CLASS[error.class]

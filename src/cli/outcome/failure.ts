@@ -1,6 +1,5 @@
 /**
- * How an error is told to a person: what happened, what is known about a write, and what to do next. A stack trace is for
- * `--verbose` only.
+ * Formats an error for the user: what happened, what is known about a write, and what to do next. A stack trace is for `--verbose` only.
  */
 import { toBase64Url } from '../../core/bytes.ts'
 import { isStoreError, StoreError, type ErrorCode, type WriteOutcome } from '../../core/errors.ts'

@@ -1,7 +1,4 @@
-/**
- * How far the moves of a ring change have come, for people: a bar that is drawn over and over on a terminal, and a line now and then where it is written
- * to a file or a log.
- */
+/** Shows the progress of a ring change: a progress bar on a terminal, or occasional lines in a file or log. */
 import { counted } from '../../core/counted.ts'
 import type { MoveCount, MoveProgress } from '../../entry/public.ts'
 import { bytesText } from './bytes-text.ts'
@@ -13,7 +10,7 @@ const BAR_WIDTH = 24
 /** Least time between two lines where no bar can be drawn. */
 const lineEveryMs = 2000
 
-/** True when everything that a change moves here has arrived where it belongs. */
+/** True when all of this peer's moves are complete. */
 export function isMoved({ give, take }: MoveProgress): boolean {
   return give.partitionsDone >= give.partitions && take.partitionsDone >= take.partitions
 }
@@ -23,13 +20,13 @@ export function hasMoves({ give, take }: MoveProgress): boolean {
   return give.partitions + take.partitions > 0
 }
 
-/** What is given and taken, and what of it is done: `giving 3 of 12 partitions, 1.0 of 4.0 MiB`. */
+/** Progress of outgoing and incoming moves: `giving 3 of 12 partitions, 1.0 of 4.0 MiB`. */
 export function movesText({ give, take }: MoveProgress): string {
   const parts = [countText('giving', give), countText('taking', take)].filter(part => part !== '')
   return parts.length === 0 ? 'nothing moves' : parts.join('; ')
 }
 
-/** What was given, once it is: `12 partitions, 4.0 MiB`. */
+/** Summary of a finished handoff: `12 partitions, 4.0 MiB`. */
 export function gaveText({ partitionsDone, bytesDone }: MoveCount): string {
   return `${counted(partitionsDone, 'partition')}, ${bytesText(bytesDone)}`
 }
@@ -42,7 +39,7 @@ function countText(word: string, { partitions, partitionsDone, bytes, bytesDone 
 
 type MoveTerminal = Pick<Terminal, 'stderrIsTerminal' | 'note' | 'redraw'>
 
-/** Shows one change after the other as it goes on. */
+/** Shows the progress of successive ring changes. */
 export class MoveLines {
   readonly #terminal: MoveTerminal
   readonly #nowMs: () => number
@@ -56,7 +53,6 @@ export class MoveLines {
     this.#nowMs = nowMs
   }
 
-  /** Shows this state. */
   show(moves: MoveProgress): void {
     if (!hasMoves(moves)) return
     const [now, total] = [this.#nowMs(), totalOf(moves)]
@@ -83,7 +79,7 @@ export class MoveLines {
     this.#last = ''
   }
 
-  /** Time left and rate, as far as they can be told: they come first in a bar, because a narrow terminal cuts its end off. */
+  /** Time left and rate, if known. They come first in a bar, because a narrow terminal cuts its end off. */
   #rateText(total: MoveCount): readonly string[] {
     const byBytes = total.bytes > total.bytesDone
     const rate = this.#bytes.perSecond

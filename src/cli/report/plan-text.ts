@@ -23,7 +23,7 @@ export function planText(plan: ChangePlan): string {
 /** How much moves: copies of partitions, and what is known of their size. */
 export function movedText({ copies, size }: ChangePlan): string {
   const moved = counted(copies, 'copy of a partition', 'copies of partitions')
-  if (size === undefined) return `${moved}; how large they are, a peer that stores some can tell`
+  if (size === undefined) return `${moved}; for their size, ask a peer that stores data`
   return `${moved}: ${size.keysAreExact ? '' : 'about '}${counted(size.keys, 'key', 'keys')}, about ${bytesText(size.bytes)}`
 }
 

@@ -19,7 +19,7 @@ export interface TerminalLogger {
 /** Where warnings go; the default is a line on standard error. */
 export type TellWarning = (text: string, message: string, details: Details) => void
 
-/** Different warnings that are remembered; past it the oldest is forgotten, and told again. */
+/** Different warnings that are remembered; past it the oldest is forgotten, and may be printed again. */
 const warningsMax = 256
 
 export function terminalLogger(terminal: Terminal, isVerbose: boolean, tell: TellWarning = text => terminal.note(text)): TerminalLogger {
@@ -43,7 +43,7 @@ export function terminalLogger(terminal: Terminal, isVerbose: boolean, tell: Tel
   return { debug: quiet, info: quiet, warn }
 }
 
-/** A warning about an error says the error; another says its details. */
+/** The text of a warning: its error message if it has one, otherwise its details. */
 function warningText(message: string, { peer, code, ...details }: Details): string {
   const from = typeof peer === 'string' ? ` (${shortPeer(peer)})` : ''
   if (typeof details['message'] === 'string')

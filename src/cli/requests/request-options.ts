@@ -21,7 +21,9 @@ export function keyArgument(invocation: Invocation): Uint8Array {
   return typedKey(invocation.argument('KEY') ?? '', 'KEY')
 }
 
-/** The bytes of a key that was typed as `keyText` prints it. What a list's keys begin with is typed as `["list",""]`, and only a prefix. */
+/**
+ * The bytes of a key that was typed as `keyText` prints it. `["list",""]` stands for a list's key prefix, and is valid only as a prefix.
+ */
 export function typedKey(text: string, what: string, isPrefix = false): Uint8Array {
   const typed = typedBytes(text, what, 'write it as hex: and hexadecimal digits')
   if (text.startsWith('hex:')) return hexBytes(text.slice('hex:'.length), what)
@@ -44,7 +46,10 @@ function parseJson(text: string): unknown {
   }
 }
 
-/** The bytes of a text as it was typed. Node.js reads words that are not UTF-8 with replacement characters, so that different ones would become one. */
+/**
+ * The bytes of a text as it was typed. Node.js decodes invalid UTF-8 in arguments to replacement characters, so different inputs would
+ * collide.
+ */
 export function typedBytes(text: string, what: string, advice: string): Uint8Array {
   if (!/[\uFFFD\p{Cs}]/u.test(text)) return encoder.encode(text)
   throw usageError(`${what} has characters that cannot be told apart from bytes that are not UTF-8; ${advice}.`)

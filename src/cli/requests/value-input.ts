@@ -9,7 +9,7 @@ import { reason } from '../terminal/named-file.ts'
 import { typedBytes } from './request-options.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
-/** Standard input is counted up to so many bytes, to say how much too large it is. */
+/** Oversized standard input is counted up to this limit, to report its size. */
 const countedBytesMax: number = 16 * valueBytesMax
 
 /** Reads the value that the invocation names. */
@@ -22,7 +22,7 @@ export async function readValue(invocation: Invocation, terminal: Terminal): Pro
   if (file === undefined && terminal.stdinIsTerminal)
     throw usageError('put needs a value: --value TEXT, a FILE, or - to type it here and end with Ctrl-D.')
   const value = await interruptible(terminal, 'standard input', collect(terminal.stdin, 'Standard input'))
-  // A script or a service without an input of its own has an empty one: nobody has given a value.
+  // Scripts and services often have an empty standard input. Treat that as a missing value.
   if (file === undefined && value.length === 0)
     throw usageError(
       "put needs a value, and standard input is empty: give --value TEXT, a FILE, or bytes on standard input. For an empty value: --value ''."

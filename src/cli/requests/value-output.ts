@@ -1,6 +1,6 @@
 /**
- * How a value reaches standard output. Into a file or a pipe: its bytes, nothing added. Onto a terminal: text that cannot act on
- * the terminal, and only the beginning of what is no text; `--raw` overrides.
+ * Writes a value to standard output. A file or pipe gets the exact bytes. A terminal gets escaped text, or the beginning of a binary value;
+ * `--raw` overrides that.
  */
 import { counted } from '../../core/counted.ts'
 import { concatBytes, toHex } from '../../core/bytes.ts'
@@ -8,7 +8,7 @@ import type { SiblingInfo } from '../../store/api.ts'
 import { decodeUtf8, printableLines } from '../terminal/escape.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
-/** Bytes of a value that is no text shown on a terminal. */
+/** Bytes of a binary value shown on a terminal. */
 const hexBytesShown = 256
 const hexBytesPerLine = 16
 

@@ -1,8 +1,7 @@
 /**
- * What a write from the command line supersedes. A program keeps the context of what it has read; a person at a prompt has just
- * the key. So without a context the key is read first and the write supersedes what is there, as long as that is one value: of
- * several, a person has to say that all of them are meant. A value that somebody else writes in between is not lost, it becomes
- * a sibling.
+ * What a write from the command line supersedes. A program keeps the context of what it has read; a person at a prompt has just the key. So
+ * without a context the key is read first and the write supersedes what is there, as long as that is one value. Superseding several
+ * siblings needs `--resolve`. A value that somebody else writes in between is not lost, it becomes a sibling.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { GetResult } from '../../store/api.ts'
@@ -29,7 +28,7 @@ export async function writeContext(invocation: Invocation, terminal: Terminal, a
   return { context: read.context, read }
 }
 
-/** A write is taken also where nobody who knows the key can be reached: then it stands beside whatever is there. */
+/** The write proceeds even if the key cannot be read. It then becomes a sibling of any existing value. */
 async function readIfKnown(invocation: Invocation, terminal: Terminal, access: Access, key: Uint8Array): Promise<GetResult | undefined> {
   try {
     return await access.get(key, getOptions(invocation, terminal))

@@ -1,4 +1,4 @@
-/** What people read of simulations: sums, tables of faults and outcomes, and the story of a failure. */
+/** Simulation reports: totals, tables of faults and outcomes, and details of each failure. */
 import { replayFlags, type SimulationResult, type SimulationTotals } from '../../entry/simulation.ts'
 import { pairs, table } from '../terminal/table.ts'
 import type { ReportedRun } from './worker.ts'
@@ -28,7 +28,7 @@ export function reportText(
   ].join('\n\n')
 }
 
-/** The same for programs. */
+/** The report as JSON. */
 export function reportJson(
   totals: SimulationTotals,
   failures: readonly ReportedRun[],
@@ -82,12 +82,12 @@ export function failureStory({ options, result }: ReportedRun, command: string):
   ].join('\n')
 }
 
-/** The command line that gives a run again, with its trace. */
+/** The command line that replays a run, with its trace. */
 function replayCommand(options: ReportedRun['options'], command: string): string {
   return `${command} ${replayFlags(options)} --trace`
 }
 
-/** The end of a trace that nobody asked for. */
+/** The tail of a trace, shown when no full trace was requested. */
 function traceText({ trace }: SimulationResult): readonly string[] {
   if (trace.length === 0) return []
   const telling = trace.filter(line => !ROUTINE.test(line))

@@ -1,4 +1,4 @@
-/** Runs many seeds on all threads of a pool, until the range, the time, or the patience for failures is used up. */
+/** Runs many seeds on all threads of a pool, until the range, the time, or the failure limit is used up. */
 import { addTotals, noTotals, type SimulationOptions, type SimulationTotals } from '../../entry/simulation.ts'
 import type { ReportedRun } from './worker.ts'
 import type { WorkerPool } from './worker-pool.ts'

@@ -19,7 +19,7 @@ interface Problem {
   readonly message: string
 }
 
-/** Reads `file`; answers values by the names of `flags`. Throws `ERR_CONFIG` with all problems. */
+/** Reads `file`; returns values by the names of `flags`. Throws `ERR_CONFIG` with all problems. */
 export async function readConfigFile(terminal: Terminal, file: string, flags: Flags): Promise<ReadonlyMap<string, FlagValue>> {
   const bytes = await readNamedFile(terminal, file, configBytesMax)
   const text = bytes.length > configBytesMax ? undefined : decodeUtf8(bytes)

@@ -1,6 +1,6 @@
 /**
- * JSON with the place of everything in it, for configuration files that people write: each complaint says line and column, and what
- * `JSON.parse` lets pass in silence (the same key twice) is refused.
+ * A JSON parser that records positions, for hand-written configuration files. Each error has a line and column. Unlike `JSON.parse`, it
+ * rejects duplicate keys.
  */
 
 /** A place in a text, both counted from 1. */

@@ -41,7 +41,7 @@ export async function isPortFree(host: string, port: number): Promise<boolean> {
   )
 }
 
-/** Ports from which none is given to an outgoing connection, by any system. */
+/** A range below the ephemeral ports of all operating systems. */
 const lastingPorts = { first: 20_000, count: 12_000 } as const
 
 /** `count` different ports of `host` that are free, and will be as long as no other program listens there. */

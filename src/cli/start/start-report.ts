@@ -1,4 +1,4 @@
-/** What a running peer says: first who it is and how to reach it, then what changes around it. As JSON, one object per line. */
+/** Output of a running peer: first who it is and how to reach it, then what changes around it. As JSON, one object per line. */
 import process from 'node:process'
 import type { Peer, PeerStatus } from '../../store/api.ts'
 import { printableJson } from '../terminal/escape.ts'
@@ -18,7 +18,7 @@ export async function reportReady(peer: Peer, data: string, terminal: Terminal, 
   terminal.tellParent({ type: 'ready', peerId: peer.peerId, addresses, data })
 }
 
-/** Tells how far a peer has come that is to join others, and when it is one of them, unless `signal` aborts before. */
+/** Reports the progress and completion of a join, until `signal` aborts. */
 export function reportJoined(peer: Peer, terminal: Terminal, signal: AbortSignal): void {
   const over = new AbortController()
   const others = (): number => peer.members().filter(member => !member.self && member.status === 'up').length
@@ -35,7 +35,7 @@ export function reportJoined(peer: Peer, terminal: Terminal, signal: AbortSignal
   terminal.note(
     isAlone
       ? 'no peer of --join answered yet; this one serves already, and keeps trying'
-      : 'serves already, and counts once it has what it will own'
+      : 'serves already, and counts towards quorums once it has received its partitions'
   )
 }
 
@@ -52,13 +52,13 @@ export function reportEvents(peer: Peer, terminal: Terminal, isJson: boolean, si
       { signal }
     )
   }
-  // That it was gone is a warning of the peer itself.
+  // The peer itself has already logged the loss as a warning.
   peer.addEventListener('storage:reopened', ({ detail }) => tell('storage:reopened', detail, 'the data folder can be used again'), {
     signal
   })
 }
 
-/** Tells how far a change of the ring has come, and what the ring cannot do any more, until `signal` aborts. */
+/** Reports the progress of ring changes and new ring warnings, until `signal` aborts. */
 export function reportMoves(peer: Peer, terminal: Terminal, isJson: boolean, signal: AbortSignal): void {
   const lines = new MoveLines(terminal)
   const tell = (moves: PeerStatus['moves']): void => {

@@ -23,8 +23,8 @@ export function printableLines(text: string): string {
 }
 
 /**
- * A key as people read and type it: plain text as it is, other text as a JSON string, an item of a list as `["list","item"]`, bytes that are no text as
- * `hex:…`. `typedKey` makes the same key of it again.
+ * A key as people read and type it: plain text as it is, other text as a JSON string, an item of a list as `["list","item"]`, binary keys
+ * as `hex:…`. `typedKey` is the inverse.
  */
 export function keyText(key: Uint8Array): string {
   const text = decodeUtf8(key)
@@ -33,7 +33,7 @@ export function keyText(key: Uint8Array): string {
   return parts === undefined || parts.includes(undefined) ? `hex:${toHex(key)}` : quoted(parts)
 }
 
-/** U+FFFD is escaped, too: typed as it is, it may stand for bytes that are no text. */
+/** U+FFFD is escaped, too: typed as it is, it may stand for invalid UTF-8. */
 function quoted(text: unknown): string {
   return printable(JSON.stringify(text)).replaceAll('\uFFFD', String.raw`\ufffd`)
 }

@@ -5,7 +5,7 @@ import { concatBytes } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { Terminal } from './terminal.ts'
 
-/** The bytes of a file that the command line names: of one with more than `bytesMax`, just one more than that. */
+/** Reads a file named on the command line. Stops at `bytesMax` + 1 bytes, so that the caller can detect an oversized file. */
 export async function readNamedFile(terminal: Terminal, file: string, bytesMax: number): Promise<Uint8Array> {
   try {
     await using handle = await open(resolve(terminal.folder, file), 'r')

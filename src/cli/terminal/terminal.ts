@@ -1,6 +1,6 @@
 /**
- * The outside of the program as its commands see it: three streams, the working folder, and the wish to stop. A test passes
- * its own; `program.ts` passes the process.
+ * The outside of the program as its commands see it: three streams, the working folder, and the stop signal. A test passes its own;
+ * `program.ts` passes the process.
  */
 import process from 'node:process'
 import { StoreError } from '../../core/errors.ts'
@@ -22,7 +22,7 @@ export interface Terminal {
   printBytes(bytes: Uint8Array): Promise<void>
   /** Writes lines of text, made printable, to standard error. */
   note(text: string): void
-  /** Draws a line on standard error in the place of the one drawn before; an empty one takes it away. Nothing where that is no terminal. */
+  /** Redraws the status line on standard error; an empty line clears it. Does nothing if standard error is not a terminal. */
   redraw(line: string): void
   /** Tells the process that started this one, when it asked to be told (`child_process.fork`). */
   tellParent(message: ParentMessage): void
@@ -72,8 +72,8 @@ export function processTerminal(): Terminal {
 }
 
 /**
- * Wishes to stop, from signals or from a parent process. A second signal ends the process at once. A forked child leaves Ctrl-C, which
- * a terminal sends to parent and child alike, to its parent.
+ * Stop requests, from signals or from a parent process. A second signal ends the process at once. A forked child leaves Ctrl-C, which a
+ * terminal sends to parent and child alike, to its parent.
  */
 function interruptions(): AbortSignal {
   const controller = new AbortController()
@@ -88,7 +88,7 @@ function interruptions(): AbortSignal {
   process.on('message', message => {
     if (message === stopMessage) controller.abort('SIGTERM')
   })
-  // The parent that forked this process may be gone before anybody listened.
+  // The parent may have exited before the listener was attached.
   if (process.send !== undefined && !process.connected) controller.abort('SIGTERM')
   return controller.signal
 }
@@ -100,7 +100,7 @@ function drawnLine(): { readonly redraw: (line: string) => void; readonly above:
   return {
     redraw: line => {
       if (!process.stderr.isTTY) return
-      // One column is left free: a full line would go on in the next, and stay. A terminal that does not know its width says 0.
+      // One column is left free: a full line would wrap and could not be erased. A terminal that does not know its width says 0.
       const fits = line.slice(0, (process.stderr.columns || 80) - 1)
       if (fits !== drawn) process.stderr.write(erase + fits)
       drawn = fits

@@ -1,7 +1,7 @@
 /**
- * One request on the control socket. When the command is interrupted while it changes something, the peer is asked to give the request up and
- * the answer is awaited a moment longer, because the answer says whether a write happened; closing the connection would lose that. A read
- * just closes it. A peer that hangs does not answer either: then an interruption, or a long silence, ends the wait.
+ * One request on the control socket. If a write is interrupted, the command asks the peer to cancel it and briefly waits for the answer,
+ * which says whether the write happened. An interrupted read just closes the connection. If the peer hangs, an interruption, or a long
+ * silence, ends the wait.
  */
 import { randomUUID } from 'node:crypto'
 import { request as httpRequest, type IncomingMessage } from 'node:http'
@@ -14,9 +14,9 @@ import type { Plain } from './plain.ts'
 const cancelWaitMs = 2000
 /** Largest answer taken: more than the largest record that peers exchange. */
 const answerBytesMax: number = 4 + headBytesMax + readBytesMax
-/** How long a peer may be silent beyond the time that its request has: longer than the largest plan takes. */
+/** How long a peer may be silent beyond the request's timeout: longer than the largest plan takes. */
 export const silenceMsDefault: number = 60_000
-/** What may have happened although no answer came. */
+/** Operations that may have taken effect even if no answer came. */
 const CHANGES: ReadonlySet<string> = new Set(['put', 'delete', 'evict'])
 /** Longest line of a list: more than the longest key takes. */
 const lineCharactersMax: number = 64 * 1024
@@ -25,11 +25,11 @@ const lineCharactersMax: number = 64 * 1024
 export interface ControlSocket {
   readonly path: string
   readonly folder: string
-  /** A peer that is silent for so much longer than a request may take is taken for one that hangs. */
+  /** Silence beyond the request's timeout after which the peer counts as hung. */
   readonly silenceMs: number
 }
 
-/** Sends one request and answers the whole body; rejects with the error that the peer answered. */
+/** Sends one request and returns the whole body; rejects with the error that the peer answered. */
 export async function call(
   socket: ControlSocket,
   operation: string,
@@ -49,10 +49,10 @@ export async function call(
   }
 }
 
-/** Sends one request and answers the lines of its body as they come. */
+/** Sends one request and returns the lines of its body as they come. */
 export async function* callLines(socket: ControlSocket, operation: string, head: Plain, signal?: AbortSignal): AsyncIterable<string> {
   const response = await send(socket, operation, encodeFrame(head), socket.silenceMs, signal)
-  // From here on the peer may have nothing to tell, or the reader may be slow.
+  // No timeout from here on: the peer may have nothing to send, or the reader may be slow.
   response.socket.setTimeout(0)
   let pending = ''
   response.setEncoding('utf8')
@@ -77,7 +77,7 @@ function endedEarly(cause: unknown): StoreError {
   return new StoreError('ERR_CLOSED', 'The answer ended early: the peer stopped or could not go on.', { cause })
 }
 
-/** The whole answer to a frame, within the time that its head gives the request. */
+/** Sends a frame and reads the whole answer, within the timeout in the frame's head. */
 async function ask(socket: ControlSocket, operation: string, frame: Uint8Array, head: Plain, signal?: AbortSignal): Promise<Uint8Array> {
   const requestMs = typeof head['timeoutMs'] === 'number' ? head['timeoutMs'] : 0
   try {
@@ -91,7 +91,7 @@ function interrupted(operation: string): StoreError {
   return new StoreError('ERR_ABORTED', `The wait for \`${operation}\` was interrupted.`)
 }
 
-/** Rejects some time after `signal` aborts, and asks the peer to give request `id` up when it does; never does so once `over` aborted. */
+/** When `signal` aborts, asks the peer to cancel request `id`, then rejects after a delay. Does nothing once `over` has aborted. */
 function interruption(socket: ControlSocket, id: string, operation: string, signal: AbortSignal, over: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
     const cancel = (): void => {

@@ -11,7 +11,7 @@ import { decodeGetResult, parseKeyed, parseResult, type Plain } from './plain.ts
 
 const noBytes = new Uint8Array()
 
-/** How to ask; see {@link ControlSocket.silenceMs}. */
+/** See {@link ControlSocket.silenceMs}. */
 export interface ControlClientOptions {
   /** Ends every wait for an answer. */
   readonly signal?: AbortSignal

@@ -1,8 +1,8 @@
 /**
- * One request or answer on the control socket that carries a value: a JSON head with the small things, then bytes as they are.
+ * One request or answer on the control socket that carries a value: a JSON head with the metadata, then raw bytes.
  *
- * Layout: length of the head (4 bytes, big-endian), the head (UTF-8 JSON object), the bytes. A context can be larger than what
- * HTTP allows in a header, and base64 would cost a third more for values; hence not headers and not JSON alone.
+ * Layout: length of the head (4 bytes, big-endian), the head (UTF-8 JSON object), the bytes. A context can be larger than what HTTP allows
+ * in a header, and base64 would cost a third more for values; hence not headers and not JSON alone.
  */
 import { concatBytes } from '../../../core/bytes.ts'
 import { StoreError } from '../../../core/errors.ts'
@@ -36,7 +36,7 @@ function parseHead(bytes: Uint8Array): Readonly<Record<string, unknown>> {
     const head: unknown = JSON.parse(decodeUtf8(bytes) ?? '')
     if (typeof head === 'object' && head !== null && !Array.isArray(head)) return head as Readonly<Record<string, unknown>>
   } catch {
-    // Reported below, with the other ways of not being a head.
+    // Reported below, like any other malformed head.
   }
   throw malformed('has no JSON object as its head')
 }

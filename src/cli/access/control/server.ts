@@ -17,7 +17,7 @@ import { bytesField, encodeGetResult, numberField, optionsOf, plainKeyed, plainR
 
 /** Commands that may be connected at a time; further ones are turned away by the operating system's queue. */
 const connectionsMax = 256
-/** How often somebody who waits is told how far it has come. */
+/** Interval between progress reports. */
 const tellEveryMs = 250
 /** The last line of a list that is complete. */
 const lastLine = '{"end":true}\n'
@@ -69,7 +69,7 @@ export async function controlServer(peer: ControlledPeer, folder: string): Promi
   const server = createServer((request, response) => void answer(peer, calls, request, response))
   server.maxConnections = connectionsMax
   await listenPrivately(server, endpoint.path)
-  // A connection that could not be accepted, as when descriptors run out, is that command's misfortune and not the peer's.
+  // A failed accept, as when file descriptors run out, must not crash the peer.
   server.on('error', () => {})
   return {
     path: endpoint.path,
@@ -173,7 +173,7 @@ async function streamKeys({ peer, head, signal, response }: Call): Promise<void>
   response.end(lastLine)
 }
 
-/** Tells how far it has come until the peer has left. Whoever stops listening does not stop the leaving. */
+/** Streams progress until the peer has left. The peer keeps leaving if the client disconnects. */
 async function streamLeave({ peer, signal, response }: Call): Promise<void> {
   const left = peer.leave({ signal })
   response.writeHead(200, { 'content-type': 'application/x-ndjson' })
