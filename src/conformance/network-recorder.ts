@@ -1,11 +1,8 @@
-/**
- * Handlers that remember what a network told them, and wait for it: what the network suite is written with.
- */
+/** Handlers for the network suite: they record a network's events and can wait for them. */
 import { toHex } from '../core/bytes.ts'
 import type { PeerId } from '../core/identifiers.ts'
 import type { Admission, Lane, NetworkHandlers, Refusal } from '../ports/network.ts'
 
-/** Something that a network told its user. */
 export type NetworkEvent =
   | { readonly type: 'connected'; readonly peer: PeerId }
   | { readonly type: 'disconnected'; readonly peer: PeerId }
@@ -26,7 +23,7 @@ export interface RecorderOptions {
   readonly frame?: (bytes: Uint8Array) => void
 }
 
-const patienceMs = 25_000
+const timeoutMs = 25_000
 
 export class NetworkRecorder {
   readonly events: NetworkEvent[] = []
@@ -63,7 +60,7 @@ export class NetworkRecorder {
     return this.events.filter((event): event is Extract<NetworkEvent, { readonly type: Type }> => event.type === type)
   }
 
-  /** Waits until so many events of a type have happened, and returns the last of them. */
+  /** Waits until this many events of a type have happened, and returns the last of them. */
   async seen<Type extends NetworkEvent['type']>(type: Type, count = 1): Promise<Extract<NetworkEvent, { readonly type: Type }>> {
     await this.until(() => this.of(type).length >= count, `${count} x ${type}`)
     return this.of(type)[count - 1] as Extract<NetworkEvent, { readonly type: Type }>
@@ -84,8 +81,8 @@ export class NetworkRecorder {
       const timer = setTimeout(() => {
         finish()
         const seen = this.events.map(event => event.type).slice(-20)
-        reject(new Error(`Waited ${patienceMs} ms in vain for ${what}; the last events were: ${seen.join(', ') || 'none'}.`))
-      }, patienceMs)
+        reject(new Error(`Waited ${timeoutMs} ms in vain for ${what}; the last events were: ${seen.join(', ') || 'none'}.`))
+      }, timeoutMs)
       this.#waiting.add(look)
       look()
     })

@@ -22,7 +22,7 @@ import { NetworkRecorder, type RecorderOptions } from './network-recorder.ts'
 export interface NetworkConformanceOptions {
   /** Registers a test. A rejected promise means that it failed. */
   readonly test: (name: string, run: () => Promise<void>) => unknown
-  /** Makes room for networks that can reach each other, and nobody else. */
+  /** Creates an isolated environment whose networks can reach only each other. */
   readonly create: () => Promise<NetworkPlace>
 }
 

@@ -1,9 +1,9 @@
 /** What a case of the storage suite works on, and how it is registered. */
 import type { Storage } from '../ports/storage.ts'
 
-/** One place for data, and ways to look at it from outside. */
+/** A storage location, with hooks to manipulate it from outside. */
 export interface StorageUnderTest {
-  /** A storage on the place, closed. Each call may return a new object; a storage without a place of its own returns the same one. */
+  /** A closed storage at this location. Each call may return a new object; a storage without an external location returns the same one. */
   storage(): Storage
   /** Removes the place. All its storages are closed. */
   dispose(): Promise<void>
@@ -13,7 +13,7 @@ export interface StorageUnderTest {
   makeCurrent?(): Promise<void>
   /** Flips a bit in the stored value of `key` while the place is closed. Leave out where nothing can rot. */
   damage?(key: Uint8Array): Promise<void>
-  /** Takes the place away while a storage is open on it, as somebody who deletes the folder or clears the site's data. Leave out where nobody can. */
+  /** Removes the location while a storage is open, like deleting the folder or clearing site data. Omit it if that cannot happen. */
   vanish?(): Promise<void>
 }
 

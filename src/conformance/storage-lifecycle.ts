@@ -62,7 +62,7 @@ export function lifecycle(check: RegisterCase): void {
   })
 }
 
-/** Places that are taken away from under an open storage. */
+/** Locations that are removed while the storage is open. */
 export function disappearance(check: RegisterCase): void {
   check(
     'a place that is gone takes no write and answers no read, and the storage begins anew when it is opened again',
@@ -129,7 +129,7 @@ async function growthCase(storage: Storage): Promise<void> {
   expectSame(storage.status().bytesMax, 100, 'the limit')
 }
 
-/** Places that changed while nobody looked. */
+/** Locations that were changed while the storage was closed. */
 export function damageAndFormats(check: RegisterCase): void {
   check('a damaged row is reported with its key, never returned, and healed by overwriting it', async (storage, place) => {
     if (place.damage === undefined) return

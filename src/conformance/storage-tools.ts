@@ -1,6 +1,4 @@
-/**
- * What the storage suite is written with: short forms for rows, and a random walk beside a plain map.
- */
+/** Helpers of the storage suite: shorthands for rows, and a randomised test against a plain map as model. */
 import { compareBytes, equalBytes, toHex } from '../core/bytes.ts'
 import type { Prng } from '../core/prng.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow } from '../ports/storage.ts'
