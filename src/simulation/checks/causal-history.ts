@@ -1,8 +1,8 @@
 /**
- * The truth beside the cluster: every write that a client made, and the whole set of writes that its client had seen. No vectors, no dots:
- * a write is known by its request id, and what it has seen follows from the values that were read, never from a context.
+ * The reference model: every write that a client made, and the whole set of writes that its client had seen. No vectors, no dots: a write
+ * is known by its request id, and what it has seen follows from the values that were read, never from a context.
  *
- * So it catches a cluster whose contexts lie.
+ * So it catches a cluster whose contexts are wrong.
  */
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 
@@ -27,7 +27,7 @@ export class CausalHistory {
   readonly #writes = new Map<RequestId, TrueWrite>()
   readonly #byKey = new Map<string, TrueWrite[]>()
 
-  /** A client begins to write, having seen `seen` (closed: see {@link pastOf}). */
+  /** A client begins to write, having seen `seen` (transitively closed: see {@link pastOf}). */
   begin(request: RequestId, key: string, value: string | undefined, seen: ReadonlySet<RequestId>): TrueWrite {
     const write: TrueWrite = {
       request,

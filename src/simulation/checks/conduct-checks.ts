@@ -1,9 +1,9 @@
 /**
- * How peers behave towards callers and each other: what a broken peer may do wrong while nothing is lost by it.
+ * Checks for misbehaviour that loses no data.
  *
- * Checked in every run, of peers whose ring has not changed for a while: a repair goes to owners only, and "not found" is never the answer of
- * fallbacks alone. Checked in calm runs, whose network is perfect and where at most whole peers come and go: a call succeeds while enough peers
- * are there, a peer that has joined holds what it owns, and nothing is repaired where nothing failed.
+ * Checked in every run, of peers whose ring has not changed for a while: a repair goes to owners only, and "not found" is never the answer
+ * of fallbacks alone. Checked in calm runs, whose network is perfect and where at most whole peers come and go: a call succeeds while
+ * enough peers are up, a peer that has joined holds what it owns, and nothing is repaired where nothing failed.
  */
 import { toHex, toMapKey } from '../../core/bytes.ts'
 import { covers } from '../../core/versions/causal-context.ts'
@@ -25,12 +25,15 @@ import { damagingKinds, type FaultKind } from '../faults/fault-kinds.ts'
 /** Faults of calm runs. */
 export const calmKinds: readonly FaultKind[] = ['crash', 'join', 'leave', 'clock-jump']
 
-/** Time that a peer has had one ring before it is judged by it: longer than any call of a client takes, also where timers fire once a minute. */
+/**
+ * How long a peer's ring must be stable before the peer is checked against it: longer than any call of a client takes, also where timers
+ * fire once a minute.
+ */
 const steadyAfterMs = { usual: 10_000, throttled: 80_000 } as const
-/** Time in a calm run after which everything in reach has taken notice of a start, a new ring or a write. */
+/** Time in a calm run after which all reachable peers have noticed a start, a new ring or a write. */
 const noticedAfterMs = 2000
 
-/** Faults after which a peer may not know what it has said. */
+/** Faults after which a peer may have lost its own member records. */
 const forgetful: ReadonlySet<FaultKind> = new Set<FaultKind>([...damagingKinds, 'disk-error-once', 'disk-error-lasting', 'disk-full'])
 
 export interface CalmRun {
@@ -46,12 +49,12 @@ export class ConductChecks {
   readonly #readRepair: ReadRepairChecks
   readonly #ringChangedMs = new Map<PeerId, number>()
   readonly #joining = new Set<PeerId>()
-  /** By the run of the protocol: a peer whose storage was taken away begins another one. */
+  /** Keyed by run: a peer that loses its storage starts a new run. */
   readonly #learntLast = new WeakMap<RingPeer, Map<PeerId, MemberRecord>>()
   readonly #said = new Map<string, string>()
   readonly #acknowledged: { readonly key: string; readonly dot: Dot; readonly atMs: number }[] = []
 
-  /** `found` hears of each problem. */
+  /** `found` is called with each problem. */
   constructor(cluster: Cluster, run: CalmRun, found: (problem: string) => void) {
     this.#cluster = cluster
     this.#run = run
@@ -71,12 +74,12 @@ export class ConductChecks {
       this.#found(`${peer} repairs a key at ${target}, which does not own it`)
   }
 
-  /** A peer says that another has got everything from it: it has worked through its ring, and owes that one nothing more. */
+  /** A peer that reports a finished handoff must have processed its ring and owe the receiver nothing. */
   #gave(from: PeerId, to: PeerId): void {
     if (this.#takesDamage()) return
     if (this.#hints(from).some(({ target }) => target === to))
       this.#found(`${from} tells ${to} that it has everything, and holds hints for it`)
-    // What has not found its owners yet is still being offered to the others.
+    // While moves are running, copies may still be on their way to other owners.
     if (this.#cluster.peer(from).ringPeer?.isMoving === true) return
     const owed = new Set(this.#hints(from).map(({ key }) => toMapKey(key)))
     for (const key of this.#copies(from)) {
@@ -168,12 +171,12 @@ export class ConductChecks {
     return ring === undefined ? [] : ring.owners(partitionOfKey(ring, key))
   }
 
-  /** Time after which a peer has taken notice of another's start: one that is not dialled by it has to find its old connection dead first. */
+  /** Time that `peer` needs to notice a restart. Unless the restarted peer dials it, it must first detect the dead connection. */
   #noticedMs(peer: PeerId, started: PeerId): number {
     return this.#cluster.peer(peer).isDistant(started) ? noticedAfterMs + this.#cluster.network.quality.detectionMs : noticedAfterMs
   }
 
-  /** A durable peer coordinates, and has the write, while one is there all the time. */
+  /** If a durable peer was up throughout the call, a durable peer must coordinate and store the write. */
   #checkDurable(call: AskedCall, { durable: isDurable, coordinator }: PutAnswer): void {
     if (isDurable && coordinator !== undefined && this.#isDurable(call.peer, coordinator)) return
     const there = this.#there(call)
@@ -191,7 +194,7 @@ export class ConductChecks {
     return this.#cluster.peer(seer).ringPeer?.view.get(peer)?.durable === true
   }
 
-  /** A call found no quorum: it may do so only when too few peers were there all the time, by the rings of the peer that coordinated it. */
+  /** A call may miss its quorum only if too few peers of the coordinator's rings were up throughout. */
   #refused(call: AskedCall, coordinator = call.peer): void {
     const { peer, key, kind, quorum, sloppy } = call
     const there = this.#there(call)
@@ -204,7 +207,7 @@ export class ConductChecks {
       this.#found(`a ${kind} of ${key} at ${peer} found no quorum of ${quorum}, while ${there.join()} were there`)
   }
 
-  /** Members that were there, and known to the peer of the call, all the time that it took; nobody where that cannot be told. */
+  /** Members that were up and known to the calling peer throughout the call; empty if that is unclear. */
   #there({ peer, askedAtMs }: AskedCall): readonly PeerId[] {
     const lastedMs = this.#cluster.time.nowMs - askedAtMs
     if (!this.#run.isCalm || this.#steadyMs(peer) < lastedMs + noticedAfterMs) return []
@@ -216,7 +219,7 @@ export class ConductChecks {
       .map(present => present.peer)
   }
 
-  /** A view only grows; and where no disk forgets, a peer says something new of itself under a new version only. */
+  /** A view only grows. Unless a disk loses data, a peer never publishes two different records with one version. */
   #learnt(seer: PeerId, member: PeerId): void {
     const { ringPeer } = this.#cluster.peer(seer)
     const record = ringPeer?.view.get(member)
@@ -239,7 +242,7 @@ export class ConductChecks {
     else if (status === 'up' && this.#joining.delete(peer)) this.#checkComplete(peer)
   }
 
-  /** A peer that counts for quorums holds what it owns, as far as others do. */
+  /** A peer that counts for quorums must hold the keys it owns, if other peers hold them. */
   #checkComplete(peer: PeerId): void {
     if (!this.#run.isCalm || this.#run.kinds.includes('crash')) return
     const cluster = this.#cluster
@@ -260,7 +263,7 @@ export class ConductChecks {
     if (!this.#cluster.peer(peer).storage.wasDamaged(storageKey)) this.#found(`${peer} takes a row for damaged that it can read`)
   }
 
-  /** Only deletes are forgotten. */
+  /** Only tombstones may be reaped. */
   #forgot(peer: PeerId, record: StoredRecord): void {
     const siblings = maximalSiblings(record)
     if (siblings.some(({ value }) => value !== undefined)) this.#found(`${peer} forgot a value as if it were a delete`)
@@ -270,7 +273,7 @@ export class ConductChecks {
     const { isCalm, kinds, lines } = this.#run
     // While somebody joins or leaves, copies are on their way to their new owners.
     if (this.#cluster.running().some(({ ringPeer }) => ringPeer?.isMoving === true)) return
-    // Over slow lines a write arrives at one owner long before it does at another: they need not wait for it.
+    // Over slow links a write reaches one owner long before another, so a repair may come first.
     if (isCalm && lines.length === 0 && kinds.every(kind => kind === 'clock-jump'))
       this.#found(`${peer} and ${other} found a difference to repair, though nothing had failed`)
   }

@@ -1,11 +1,11 @@
 /**
- * Deletes stay deleted: a tombstone is reaped only once it was there for the grace by true time, whatever the clocks say, and every owner has known it, as
- * the very record that they were asked about; what was reaped is not taken back; and nothing that a reaped tombstone had deleted is there at the end.
+ * Checks that deletes stay deleted. A tombstone is reaped only after the grace period in true time, whatever the clocks say, and only after
+ * every owner has confirmed that exact record. A reaped tombstone is not accepted again, and no value that it deleted exists at the end.
  *
- * Two exceptions are promised to nobody, and let pass write by write: what a hint somewhere still carried when the tombstone went, and what a peer
- * back from a long absence keeps because it may be the last copy. An acknowledged write outranks a delete.
+ * Two cases are exempt, write by write: a write still held as a hint when the tombstone was reaped, and a write that a peer keeps after a
+ * long absence because it may be the last copy. An acknowledged write outranks a delete.
  *
- * And where peers that had never met the others were a cluster of their own, their deletes are as much older for the others as these had counted ahead.
+ * Peers that have never met the others have their own cluster time. To the others, their deletes look older by the difference.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { covers, type CausalContext } from '../../core/versions/causal-context.ts'
@@ -22,7 +22,7 @@ import { describeRecord, keyText } from '../run/trace.ts'
 import { hasSeen } from './safety-checks.ts'
 import { storedRow } from '../cluster/stored-copy.ts'
 
-/** A tombstone that went, and the run of the peer that remembers it. */
+/** A reaped tombstone, and the run of the peer that remembers it. */
 interface Grave {
   readonly context: CausalContext
   readonly startedAtMs: number | undefined
@@ -34,7 +34,7 @@ export interface DeleteChecksParts {
   readonly graceMs: number
   /** All that a peer ever held durably of a key. */
   everHeld(peer: PeerId, key: Uint8Array): CausalContext
-  /** A copy of a tombstone went for good. */
+  /** Called when a copy of a tombstone is removed for good. */
   forgotten(record: StoredRecord): void
   found(problem: string): void
 }
@@ -46,7 +46,7 @@ export class DeleteChecks {
   readonly #graves = new Map<string, Grave>()
   /** Virtual time at which each delete was first on a disk. */
   readonly #deletedAtMs = new Map<string, number>()
-  /** How far others, who were not in contact, had counted ahead then. */
+  /** How far the cluster time of disconnected peers was ahead at each delete. */
   readonly #leadMs = new Map<string, number>()
   /** Hashes of the tombstones that a peer was told to drop, or told others to drop, by peer and key. */
   readonly #orders = new Map<string, Set<string>>()
@@ -58,7 +58,7 @@ export class DeleteChecks {
     this.#parts = parts
   }
 
-  /** Values, and deletes of values, that were deleted and may be there all the same. */
+  /** Deleted writes that are allowed to reappear. */
   get mayReturn(): ReadonlySet<RequestId> {
     return this.#mayReturn
   }
@@ -76,7 +76,7 @@ export class DeleteChecks {
 
   /** A batch became durable at a peer, which may end before it can report what it did. */
   becameDurable(peer: PeerId, batch: readonly BatchOperation[]): void {
-    // A copy that a fallback drops goes with its last hint, and is somewhere else.
+    // A fallback drops a copy with its last hint; the copy then exists elsewhere.
     const isHandedOff = batch.some(({ key }) => key[0] === prefixes.hint[0])
     for (const operation of batch) {
       if (operation.type === 'delete' && !isHandedOff) this.#deleted(peer, operation.key)
@@ -123,7 +123,7 @@ export class DeleteChecks {
     return Math.max(0, ...others.map(other => timeOf(other.peer) - timeOf(peer)))
   }
 
-  /** A row goes: the mark of a tombstone old enough to be reaped, perhaps. */
+  /** A row was deleted, possibly because a tombstone was reaped. */
   #deleted(peer: PeerId, storageKey: Uint8Array): void {
     const mark = storageKey[0] === prefixes.tombstone[0] ? parseTombstoneKey(storageKey) : undefined
     if (mark === undefined || this.#copy(peer, mark.key) !== undefined) return
@@ -138,7 +138,7 @@ export class DeleteChecks {
     return Math.min(...deletes.map(({ dot }) => nowMs - (this.#deletedAtMs.get(formatDot(dot)) ?? nowMs)))
   }
 
-  /** What a peer reaped while it runs it knows for a while: none of that comes back to it. */
+  /** Within one run a peer remembers what it reaped for a while, and must not store it again. */
   #checkNew(peer: PeerId, key: Uint8Array, record: StoredRecord): void {
     const grave = this.#graves.get(nameOf(peer, key))
     if (grave === undefined || grave.startedAtMs !== this.#parts.cluster.peer(peer).startedAtMs) return
@@ -153,7 +153,7 @@ export class DeleteChecks {
     forgotten(record)
     const ageMs = this.#ageMs(record)
     const leadMs = Math.max(0, ...record.siblings.map(({ dot }) => this.#leadMs.get(formatDot(dot)) ?? 0))
-    // Cluster times may differ as little as this.
+    // Tolerates small differences in cluster time.
     if (ageMs + leadMs < (graceMs * 9) / 10) found(`${peer} forgot a delete of ${keyText(key)} after ${ageMs} ms`)
     const { startedAtMs } = cluster.peer(peer)
     this.#graves.set(nameOf(peer, key), { context: record.context, startedAtMs, atMs: cluster.time.nowMs })
@@ -164,7 +164,7 @@ export class DeleteChecks {
     for (const other of cluster.peers) if (this.#hasHint(other, key)) this.#excuse(other, key)
   }
 
-  /** Each owner holds the tombstone, or what has seen it, or nothing any more. */
+  /** Each owner must hold the tombstone, a successor of it, or nothing. */
   #checkOwner(peer: PeerId, owner: PeerId, key: Uint8Array, record: StoredRecord): void {
     const copy = this.#copy(owner, key)
     const known = copy?.context ?? this.#parts.everHeld(owner, key)
@@ -174,7 +174,7 @@ export class DeleteChecks {
     this.#parts.found(`${peer} reaped ${keyText(key)}, and its owner ${owner} holds ${held} instead of ${describeRecord(record)}`)
   }
 
-  /** What a peer holds of a key may come back: a copy is kept and given whole, so older deletes come along with the write that it is kept for. */
+  /** Allows a peer's whole copy of a key to reappear. Copies are kept and handed off whole, including older deletes. */
   #excuse(peer: PeerId, key: Uint8Array): void {
     for (const { request } of this.#copy(peer, key)?.siblings ?? []) this.#mayReturn.add(request)
   }

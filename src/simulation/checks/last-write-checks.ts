@@ -1,10 +1,11 @@
 /**
- * Last-write-wins: of two writes that one owner took one after the other, the second wins, whatever its clock says. Nothing is promised of writes whose
- * coordinators had not heard of each other's.
+ * Checks last-write-wins: of two successive writes at one owner the second wins, whatever its clock says. Concurrent writes at different
+ * coordinators are not checked.
  *
- * Nor is anything promised of a write that its owner has replaced meanwhile, by one whose clock was put back: a reader that has not heard of that one may take it for the last.
+ * Nor is a write that its owner replaced after its clock was set back: a reader that lacks the replacement may take it for the latest.
  *
- * Only where disks work, and while the owner runs on in one ring: else it may have lost the first write before it took the second.
+ * Applies only without disk faults, and within one run and ring of the owner. Otherwise the owner may have lost the first write before the
+ * second.
  */
 import { replicaOf, type PeerId } from '../../core/identifiers.ts'
 import { formatDot } from '../../core/versions/dot.ts'
@@ -26,7 +27,7 @@ export class LastWriteChecks {
   readonly #found: (problem: string) => void
   /** Acknowledged writes by dot. */
   readonly #writes = new Map<string, Write>()
-  /** Requests by id: one that is repeated may have been carried out the first time. */
+  /** Request ids seen so far: a retry may have been applied by its first attempt. */
   readonly #asked = new Set<string>()
   /** Rings that each peer has had. */
   readonly #rings = new Map<PeerId, number>()
@@ -46,7 +47,7 @@ export class LastWriteChecks {
     this.#asked.add(request)
     if (status !== 'ok' || dot === undefined || coordinator === undefined || !isSure) return
     const { ringPeer, startedAtMs } = this.#cluster.peer(coordinator)
-    // A request that was repeated through another owner is answered with the first one's dot.
+    // A retry through another owner is answered with the first attempt's dot.
     if (ringPeer?.mintingId !== replicaOf(dot.actor) || !this.#cluster.owners(key, coordinator).includes(coordinator)) return
     const owner = `${coordinator} ${startedAtMs} ${this.#rings.get(coordinator)}`
     this.#writes.set(formatDot(dot), { owner, askedAtMs, endedAtMs: this.#cluster.time.nowMs })

@@ -6,7 +6,7 @@ import { agreedRecord } from './convergence.ts'
 /** Small, so that pages end between any two items. */
 const limit = 2
 
-/** A sentence for each peer that shows the items `keys` of `list` otherwise. Over slow lines that takes the time which callers have there. */
+/** One problem for each peer whose view of the items `keys` of `list` differs. Uses the callers' timeout, to allow for slow links. */
 export async function listProblems(cluster: Cluster, list: string, keys: readonly string[], timeoutMs: number): Promise<readonly string[]> {
   const expected = keys.toSorted().flatMap(key => textOf(key, agreedRecord(cluster, key)))
   const found: string[] = []

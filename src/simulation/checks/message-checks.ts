@@ -1,4 +1,4 @@
-/** Whether messages stay small, however large the records are that they tell of. */
+/** Checks that messages stay small, however large their records are. */
 import type { StoredRecord } from '../../core/versions/record.ts'
 import { bytesAtHand } from '../../core/versions/record-values.ts'
 import type { Message } from '../../protocol/wire/messages.ts'

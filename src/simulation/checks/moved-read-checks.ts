@@ -1,8 +1,8 @@
 /**
- * No read misses an acknowledged write because of a change of the ring: checked in runs in which nothing else happens, of every read that R owners of each of
- * its peer's rings answered, and every write that was acknowledged before, with R + W larger than N.
+ * Checks that a ring change makes no read miss an acknowledged write. Applies in runs without other faults, to reads that R owners of each
+ * ring answered, and to earlier acknowledged writes with R + W > N.
  *
- * Not checked: what a peer reads or writes that has met nobody yet, and what fallbacks took, which find the owners later.
+ * Not checked: requests through a peer that has met no member yet, and writes held by fallbacks, which reach the owners later.
  */
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
@@ -26,7 +26,7 @@ export class MovedReadChecks {
   /** Since when each peer has known the others. */
   readonly #acquaintedMs = new Map<PeerId, number>()
 
-  /** `found` hears of each problem. */
+  /** `found` is called with each problem. */
   constructor(cluster: Cluster, history: CausalHistory, found: (problem: string) => void) {
     this.#cluster = cluster
     this.#history = history

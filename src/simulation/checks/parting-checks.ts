@@ -1,18 +1,17 @@
 /**
- * Nobody parts with a copy that others rely on it to have: at the moment at which a peer asks its disk to drop a copy of which it is no owner any more, every
- * owner in its ring has had all of it on its own disk; and a peer that has left leaves nothing behind that its heirs lack. One that goes as heard is gone
- * for good on the disk of another.
+ * Checks that no peer drops a copy that others still need. When a former owner asks its disk to drop a copy, every owner in its ring must
+ * have stored all of it. A peer that has left holds nothing that its successors lack. If its departure was acknowledged, another peer has
+ * recorded it on disk.
  *
- * What an owner has ever held counts, as it parts with copies by the same rule, perhaps because of a newer ring than the dropper knows of. Excepted is
- * what is promised to nobody or judged elsewhere:
+ * Anything that an owner has ever held counts, because it drops copies by the same rule, perhaps under a newer ring. Exceptions:
  *
- * - The one disk of a run that takes damage may have lost what it confirmed.
- * - A peer that leaves does not wait for tabs that were closed: a durable owner that has everything gives them theirs.
- * - A copy that goes with its last hint was never its peer's to keep: whoever coordinated the write cares for the other owners.
- * - What a leaving peer took since it gave everything is the business of whoever coordinated the write. So what it drops once it has said that it left is not
- *   judged here: that no acknowledged write is lost is checked at the end of each run.
- * - Copies that are reaped, or discarded after a long absence, go for another reason, which is reported with them (`delete-checks.ts`).
- * - A peer that ends before it could report what it dropped is not judged: by then nobody can tell which of these it was.
+ * - The one damaged disk of a run may have lost what it acknowledged.
+ * - A leaving peer does not wait for closed tabs: a durable owner with all the data hands off to them later.
+ * - A copy dropped with its last hint was never owned: the write's coordinator is responsible for the other owners.
+ * - The coordinator is also responsible for writes that a leaving peer accepted after its handoff. So drops after it has left are not
+ *   checked here; lost writes are caught at the end of the run.
+ * - Reaped copies, and copies discarded after a long absence, are checked in `delete-checks.ts`.
+ * - A peer that crashes before reporting a drop is not checked, because the reason for the drop is unknown.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'
@@ -39,7 +38,7 @@ export interface PartingChecksParts {
 
 export class PartingChecks {
   readonly #parts: PartingChecksParts
-  /** What is wrong about the drops under way, by peer and key. */
+  /** Suspected violations among pending drops, by peer and key. */
   readonly #suspected = new Map<string, string>()
   /** Peers that had others to give their copies to when they began to leave. */
   readonly #hasHeirs = new Set<PeerId>()
@@ -48,7 +47,7 @@ export class PartingChecks {
     this.#parts = parts
   }
 
-  /** A peer asks its disk for something: what it drops it has made up its mind about just now, by the ring that it has. */
+  /** Checks drops when they are requested from the disk, against the ring that the peer has at that moment. */
   asked(peer: PeerId, operation: AskedOperation): void {
     if (operation.kind !== 'write' || operation.batch.some(isHintGone)) return
     for (const { type, key } of operation.batch) if (type === 'delete' && key[0] === prefixes.row[0]) this.#drops(peer, key)
@@ -85,7 +84,7 @@ export class PartingChecks {
     else if (ringPeer?.status === 'leaving' && ringPeer.ring().members.length > 0) this.#hasHeirs.add(peer)
   }
 
-  /** The last member leaves with all it has; one that had heirs leaves nothing behind that they lack. */
+  /** The last member may leave with its data. Any other must hold nothing that its successors lack. */
   #left(peer: PeerId, isHeard: boolean): void {
     if (isHeard && this.#parts.damaged() === undefined && !this.#isRemembered(peer))
       this.#parts.found(`${peer} has left, and nobody would remember it`)
@@ -105,7 +104,7 @@ export class PartingChecks {
     })
   }
 
-  /** Who would miss a copy that a peer parts with; `undefined` when nobody would. */
+  /** Why the peer must not drop this copy; `undefined` if it may. */
   #lacking(peer: PeerId, key: Uint8Array, record: StoredRecord): string | undefined {
     const { cluster, everHeld, damaged } = this.#parts
     const ring = cluster.peer(peer).ringPeer?.ring()

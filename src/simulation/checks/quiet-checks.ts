@@ -1,6 +1,6 @@
 /**
- * What must hold of a cluster that has converged and that nobody uses: nothing is repaired or moved any more, whatever was under way has come
- * to its end, and nothing is fuller than its bound. What fails here would cost an idle cluster traffic and memory for ever.
+ * Checks a converged, idle cluster: no repairs or moves, no unfinished work, and no structure above its limit. A violation would cost an
+ * idle cluster traffic or memory for ever.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { hintBytesPerTargetMax, rememberedRequestsMax, rowCacheMax } from '../../core/limits.ts'
@@ -8,22 +8,22 @@ import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 
-/** Time in which the last gets and puts end that nobody waits for any more. */
+/** Time for abandoned gets and puts to finish. */
 const calmMs = 20_000
-/** Virtual time that is looked at, several rounds of every periodic task, and how often. */
+/** Virtual time to observe, covering several rounds of every periodic task, and the sampling interval. */
 const quietMs = 40_000
 const lookEveryMs = 500
-/** Events that may wait for their time, for each peer: timers and messages of periodic tasks. */
+/** Pending events allowed per peer: timers and messages of periodic tasks. */
 const eventsPerPeerMax = 500
 
 const UNDER_WAY = ['storage', 'puts', 'calls', 'gets'] as const
 
-/** Watches a quiet cluster for a while; a sentence for everything that is not as it must be. */
+/** Observes an idle cluster and returns the problems found. */
 export async function quietProblems(cluster: Cluster): Promise<readonly string[]> {
   await cluster.run(calmMs)
   const found = new Set<string>()
   const { observer } = cluster
-  // The operator may only now say that a lost member is gone: then copies move.
+  // The operator may evict a lost member only now, which moves copies.
   let hasRingChanged = false
   cluster.observer = {
     ...observer,

@@ -1,7 +1,6 @@
 /**
- * A read that shows what an owner lacks repairs that owner (the paper, section 5). Hints and anti-entropy bring the owner what it lacks too, so
- * that the copies at the end do not tell whether reads do their part: here the messages are watched. Not checked: repairs by what arrives after
- * the caller got its answer, and reads after whose answer the ring changes.
+ * Checks that a read repairs stale owners (the paper, section 5). Hints and anti-entropy would hide a broken read repair in the final
+ * state, so this watches messages. Not checked: repairs based on replies that arrive after the answer, and reads followed by a ring change.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { covers, emptyContext, joinContexts, type CausalContext } from '../../core/versions/causal-context.ts'
@@ -24,7 +23,7 @@ export interface ReadRepairParts {
 
 export class ReadRepairChecks {
   readonly #parts: ReadRepairParts
-  /** The key of each fetch, by who sent it and its number. */
+  /** The key of each fetch, by sender and request number. */
   readonly #fetched = new Map<string, string>()
   /** All that an owner ever told a reader of a key. */
   readonly #told = new Map<string, CausalContext>()
@@ -51,11 +50,11 @@ export class ReadRepairChecks {
     if (record !== undefined) this.#told.set(name, joinContexts(this.#told.get(name) ?? emptyContext, record.context))
   }
 
-  /** A caller's get succeeded: whoever of those that replied owns the key and lacks what is shown is sent a repair. */
+  /** After a successful get, every stale owner that replied must be sent a repair. */
   got({ peer, key, askedAtMs }: AskedCall, { replied }: GetAnswer, record: StoredRecord): void {
     const { cluster, steadyMs } = this.#parts
     if (steadyMs(peer) <= cluster.time.nowMs - askedAtMs) return
-    // The peer also shows what its own callers wrote a moment ago, and what it owes: that is no news to be repaired by a read.
+    // The result also includes the peer's own recent writes and hints. Read repair need not spread those.
     const heard = replied.map(other => this.#toldBy(peer, other, key))
     const siblings = record.siblings.filter(({ dot }) => heard.some(told => covers(told, dot)))
     for (const owner of cluster.owners(key, peer)) if (owner !== peer && replied.includes(owner)) this.#judge(peer, owner, key, siblings)
@@ -78,10 +77,10 @@ export class ReadRepairChecks {
     const peer = cluster.peer(reader)
     const { startedAtMs } = peer
     cluster.time.after(patienceMs, () => {
-      // One that lost the key to another while the read still listened is not repaired: the ring has to be the one of the answer.
+      // A peer that lost ownership while the read still listened is not repaired, so check only under a stable ring.
       if (steadyMs(reader) < patienceMs) return
       const isRepaired = (this.#repairedMs.get(name) ?? Number.NEGATIVE_INFINITY) >= sinceMs
-      // A fetch that the network repeated is answered twice: the owner may have it by then, and say so.
+      // A duplicated fetch is answered twice, and the second reply may show that the owner has caught up.
       if (!isRepaired && !hasTold() && peer.startedAtMs === startedAtMs && !peer.isPaused)
         found(`${reader} read more of ${key} than ${owner} had, and did not repair it`)
     })

@@ -25,8 +25,8 @@ const ROW = 'r'.charCodeAt(0)
 
 export class SafetyChecks {
   /**
-   * True where records travel in parts. What a large record supersedes is told last: while it is under way, a read may show a value beside one that superseded
-   * it. At the end it must not.
+   * True if records are sent in parts. The part that supersedes old values comes last, so a read may briefly show a value next to its
+   * successor. The final state must not.
    */
   isInParts = false
   readonly problems: string[] = []
@@ -42,14 +42,14 @@ export class SafetyChecks {
   readonly #copies = new Map<string, StoredRecord>()
   /** Copies that were dropped at least once. */
   readonly #dropped = new Set<string>()
-  /** What peers were asked to make durable, by who asked whom and the number. */
+  /** Records that peers were asked to store, by sender, receiver and request number. */
   readonly #asked = new Map<string, readonly (readonly [key: Uint8Array, record: StoredRecord])[]>()
-  /** Deletes of which nothing was left at some peer. */
+  /** Deletes that at least one peer has reaped. */
   readonly #reaped = new Set<RequestId>()
   /** Values shown beside a newer one because their request was coordinated twice: allowed, and rare. */
   repeatedShown = 0
 
-  /** `found` hears of each problem as it is found; `damaged` answers the peer whose disk took damage, if any did. */
+  /** `found` is called with each problem as it is found; `damaged` answers the peer whose disk took damage, if any did. */
   constructor(
     history: CausalHistory,
     found: (problem: string) => void = () => undefined,
@@ -60,7 +60,7 @@ export class SafetyChecks {
     this.#damaged = damaged
   }
 
-  /** A record of a key was seen anywhere. A dot is one write of that key for ever. */
+  /** Call for every record observed. A dot must always identify the same write of its key. */
   sawRecord(key: Uint8Array, record: StoredRecord): void {
     for (const { dot, request } of record.siblings) {
       const text = formatDot(dot)
@@ -96,13 +96,13 @@ export class SafetyChecks {
   }
 
   /**
-   * The replica that writes a request finds what the request left there, as long as that is current, or what superseded it. Only a dot that nobody has seen is
-   * written just now: a copy may get the second dot of a request from others, beside the first. A disk that took damage has forgotten some, and a write may be
-   * told when it was superseded already. Where several writes become durable at once, the first may have pushed names out that the next one would have found.
+   * A replica must not write a request again while it holds that write or its successor. Only a dot never seen before counts as a new
+   * write, because a second dot may also arrive from another replica. Exceptions: a damaged disk forgets writes; a write may be reported
+   * after it was superseded; and within one batch, an earlier write may push a request off the superseded list.
    */
   #checkWrittenOnce(peer: PeerId, key: Uint8Array, { siblings }: StoredRecord): void {
     const copy = this.#copies.get(copyName(peer, key))
-    // What has large values cannot be told at once, and is written once more.
+    // A write with large values cannot be returned at once, so its retry is written again.
     const before = copy === undefined || peer === this.#damaged() || !isWhole(copy) ? [] : copy.siblings
     for (const { dot, request } of siblings) {
       if (this.#requestByDot.has(`${toMapKey(key)}/${formatDot(dot)}`) || (copy !== undefined && covers(copy.context, dot))) continue
@@ -126,8 +126,8 @@ export class SafetyChecks {
   }
 
   /**
-   * A caller was shown this record by a read that had begun at `begunAtMs` and that these peers replied to. Whoever of them had
-   * acknowledged a write before that must have shown it, or what superseded it, unless that was a delete that all owners have forgotten.
+   * Checks the result of a read that began at `begunAtMs`. It must include every write that a replying peer had acknowledged by then, or a
+   * successor, unless that was a delete that all owners have reaped.
    */
   shown(key: string, record: WholeRecord, replied: readonly PeerId[] = [], begunAtMs = 0): void {
     this.#checkInvented(key, record)
@@ -140,11 +140,11 @@ export class SafetyChecks {
     )
   }
 
-  /** Whoever replied to a read had acknowledged nothing before that is not in `past`. */
+  /** `past` must contain every write that a replying peer acknowledged before the read. */
   #mustKnow(key: string, past: ReadonlySet<RequestId>, replied: readonly PeerId[], begunAtMs: number): void {
     for (const write of this.#history.of(key)) {
       if (past.has(write.request)) continue
-      // A repeated request is acknowledged by others later.
+      // Other peers may acknowledge a retry later, so times are per peer.
       const hadIt = (peer: PeerId): boolean => (write.acknowledgedBy.get(peer) ?? begunAtMs) < begunAtMs
       const witness = replied.find(peer => hadIt(peer) && !this.#mayHaveForgotten(peer, key))
       if (witness !== undefined)
@@ -153,8 +153,8 @@ export class SafetyChecks {
   }
 
   /**
-   * A caller was shown a whole list, which may have these keys. The items are in order, each is there once, and shows what a get would have shown. One that
-   * is not there must have been deleted by somebody who had seen what the peers that replied had acknowledged.
+   * Checks a full read of a list that may have these keys. Items must be ordered and unique, and show what a get would. A missing item must
+   * have a delete that covers all writes that the replying peers acknowledged.
    */
   listed(keys: readonly string[], isBackwards: boolean, { items, replied }: ListAnswer, begunAtMs: number): void {
     const shown = items.map(({ key }) => key)
@@ -169,14 +169,14 @@ export class SafetyChecks {
     }
   }
 
-  /** Nothing of a delete is left here: all owners have had it for long enough. */
+  /** Records that a tombstone was reaped. */
   reaped(record: StoredRecord): void {
     for (const { request } of record.siblings) this.#reaped.add(request)
   }
 
   /**
-   * The state in which all owners of a key agree at the end: exactly the maximal elements of the true history, which is all that was
-   * acknowledged, all that is there, and what was reaped. Of what was deleted and forgotten, `mayReturn` may be there all the same.
+   * Checks the owners' final record of a key. It must hold exactly the maximal elements of the true history: all acknowledged, stored and
+   * reaped writes. Deleted writes in `mayReturn` are tolerated.
    */
   finalState(key: string, record: WholeRecord, mayReturn: ReadonlySet<RequestId> = new Set()): void {
     this.#checkInvented(key, record)
@@ -228,7 +228,7 @@ export class SafetyChecks {
     }
   }
 
-  /** Of writes asked for at one moment more were answered than a peer takes. */
+  /** Reports that a peer accepted more simultaneous writes than its limit. */
   tookTooMany(peer: PeerId): void {
     this.#problem(`${peer} took more writes at once than may be in flight`)
   }
@@ -275,7 +275,9 @@ export class SafetyChecks {
       )
   }
 
-  /** True for a write after which more were begun than a context names: repeated, or kept somewhere by a second coordinator, it may come back. */
+  /**
+   * True for a write followed by more writes than a context lists. It may reappear if it is retried, or if a second coordinator stored it.
+   */
   #isLongAgo(request: RequestId): boolean {
     const writes = this.#history.of(this.#history.get(request)?.key ?? '')
     return writes.length - writes.findIndex(write => write.request === request) > seenWritesMax

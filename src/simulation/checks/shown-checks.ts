@@ -1,8 +1,7 @@
 /**
- * What a peer has shown to its callers it can show again, whoever can be reached: a caller who is content with one answer gets that of the peer itself.
- * A peer that is cut off is asked for everything that it has shown.
+ * Checks that a peer can serve, with R=1, every key that it has shown before, even while cut off.
  *
- * Only where disks work, and for one run of a peer: what was shown right before a crash need not be on the disk.
+ * Applies only without disk faults, and within one run: a key shown just before a crash need not be on disk.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
@@ -11,7 +10,7 @@ import type { FaultKind } from '../faults/fault-kinds.ts'
 import type { RunProfile } from '../run/run-profile.ts'
 import type { AskedCall, GetAnswer } from '../run/client-call.ts'
 
-/** Kinds of faults after which a peer may have lost what it kept, or trusts it no more, though it runs on. */
+/** Faults that can make a running peer lose or distrust its kept copies. */
 const harmful: readonly FaultKind[] = ['disk-error-once', 'disk-error-lasting', 'disk-full', 'bit-flip', 'long-absence']
 /** Time after which a peer that is cut off is asked. */
 const askAfterMs = 1500
@@ -27,7 +26,7 @@ export class ShownChecks {
     this.#found = found
   }
 
-  /** A large copy that the replica gave up is not there again at once: it is read from its new owners. */
+  /** A large copy that the replica dropped is unavailable until it is read back from its new owners. */
   static isFor({ kinds, partBytesMax }: Pick<RunProfile, 'kinds' | 'partBytesMax'>): boolean {
     return partBytesMax === undefined && !kinds.some(kind => harmful.includes(kind))
   }

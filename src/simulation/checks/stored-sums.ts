@@ -1,6 +1,6 @@
 /**
- * What must be true of every disk at every moment: the sum of a partition that is kept there is that of the index rows beside it. A partition that
- * is marked, or has a row that cannot be read, says nothing.
+ * A disk invariant: each stored partition sum equals the sum of that partition's index rows. Partitions that are marked as outdated or have
+ * an unreadable row are skipped.
  */
 import { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
 import { positionBytes } from '../../core/ring/position.ts'

@@ -1,6 +1,6 @@
 /**
- * A whole cluster in one process, under virtual time and decided by one seed. Its peers are those that users run, on simulated clocks, disks and
- * networks. A call resolves when the cluster has answered, and virtual time has passed meanwhile.
+ * A whole cluster in one process, under virtual time and decided by one seed. Its peers are those that users run, on simulated clocks,
+ * disks and networks. A call resolves when the cluster has answered, and virtual time has passed meanwhile.
  *
  *     const cluster = await simulateCluster({ seed: 1, peers: 3 })
  *     const [ada, ben] = cluster.peers
@@ -65,18 +65,18 @@ export interface ClusterOptions {
   readonly tombstoneGraceMs?: number
   /** Members that a peer keeps connections to. @default the protocol's default */
   readonly neighboursMax?: number
-  /** Bytes of values in one part of a record: with few of them small records are large ones. @default the protocol's default */
+  /** Bytes of values in one part of a record: a low value makes small records travel in parts. @default the protocol's default */
   readonly partBytesMax?: number
   /** Keep a trace. @default true */
   readonly trace?: boolean
-  /** What the peers say about themselves, by number. @default weight 1, durable */
+  /** The profile of each peer, by index. @default weight 1, durable */
   profile?(index: number): PeerProfile
 }
 
 /** Watches everything that happens. */
 export interface ClusterObserver {
   sent?(from: PeerId, to: PeerId, message: Message, lane: 'request' | 'bulk'): void
-  /** A message left for another peer, in so many bytes. */
+  /** A message left for another peer, in this many bytes. */
   framed?(from: PeerId, message: Message, bytes: number): void
   reported?(peer: PeerId, event: ProtocolEvent): void
   /** A peer asks its disk for something. */
@@ -107,13 +107,15 @@ export class Cluster {
   readonly strangers: SimulatedPeer[] = []
   /** Peers that have left for good. */
   readonly departed: Set<PeerId> = new Set()
-  /** Those of them that nobody has heard. */
+  /** Departed peers whose departure no member acknowledged. */
   readonly unheard: Set<PeerId> = new Set()
-  /** Those of them that went without a word. */
+  /** Departed peers that did not announce it. */
   readonly vanished: Set<PeerId> = new Set()
   /** Set it to lose messages of certain kinds. */
   withholds: (effect: Extract<Effect, { kind: 'send' }>) => boolean = () => false
-  /** A peer shows its callers their own writes from memory, which would hide a lost write from whoever checks. For those of `put` it does so only where this is set. */
+  /**
+   * Lets peers serve the writes of `put` from memory (read-your-writes). Off by default, because it would hide lost writes from the checks.
+   */
   showsOwnPuts = false
   readonly #hidden = new Set<RequestId>()
   readonly #options: ClusterOptions
@@ -134,7 +136,7 @@ export class Cluster {
     for (let index = 0; index < peers; index++) this.add()
   }
 
-  /** Waits for the peers to start with. */
+  /** Waits until the initial peers are up. */
   async comeUp(): Promise<void> {
     assert(await this.settle(), 'a simulated cluster did not come up')
   }
@@ -212,7 +214,7 @@ export class Cluster {
     return new SimulatedPeer(parts, entrances)
   }
 
-  /** The first two peers that have not left, but for `peer` itself. */
+  /** The first two peers that have not left, excluding `peer` itself. */
   #entrancesOf(peer: PeerId): readonly PeerId[] {
     const entrances: PeerId[] = []
     for (const other of this.#members.keys()) {
@@ -237,7 +239,7 @@ export class Cluster {
     await this.runUntil(() => this.peer(peer).ringPeer !== undefined)
   }
 
-  /** Stops a peer in good order, and waits until it has. */
+  /** Stops a peer gracefully, and waits until it has. */
   async stop(peer: PeerId): Promise<void> {
     let hasEnded = false
     void this.peer(peer)
@@ -429,7 +431,7 @@ export class Cluster {
     this.departed.add(peer)
     if (!isHeard) this.unheard.add(peer)
     this.time.after(0, () => {
-      // One that knows of nobody else may have been about to join by the one that left.
+      // A peer that knows no other member may have been joining through the one that left.
       for (const other of this.running())
         if (other.ringPeer?.view.present.length === 1) this.network.want(other.peer, this.#entrancesOf(other.peer))
     })
@@ -477,7 +479,7 @@ export class Cluster {
   }
 }
 
-/** A client that passes by is known to nobody: it alone keeps connections, and not to another such client. */
+/** A transient client is in no view, so only it maintains its connections, and never to another transient client. */
 function mustBeConnected(a: RingPeer, b: RingPeer): boolean {
   const passes = (peer: RingPeer): boolean => peer.member !== undefined && isPassing(peer.member)
   if (a === b || (passes(a) && passes(b))) return false

@@ -2,8 +2,8 @@
  * How gossip travels over connections, as gossipsub does it (Vyzovitis et al. 2020): each peer passes a new message on to a few of its
  * connections, its mesh, and tells some of the others every second which messages it has, so that whoever missed one can ask for it.
  *
- * Modelled is what matters to us: the degrees of the mesh, the flood of an author to all its connections, the memory of what was
- * seen, IHAVE and IWANT. Scores are left out: nobody in a simulation misbehaves.
+ * The model covers the degrees of the mesh, the flood of an author to all its connections, the memory of what was seen, IHAVE and IWANT.
+ * Scores are left out: nobody in a simulation misbehaves.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { gossipLazyMin, gossipLazyShare } from '../../core/limits.ts'
@@ -14,7 +14,7 @@ import type { VirtualTime } from './virtual-time.ts'
 const DEGREE = { wanted: 6, least: 4, most: 12 } as const
 const HEARTBEAT_MS = 1000
 const SEEN_MS = 120_000
-/** Heartbeats for which a message is told of, and kept for those who ask. */
+/** Heartbeats for which a message is announced (IHAVE), and kept for requests (IWANT). */
 const TOLD_HEARTBEATS = 3
 /** Bytes of a message's name, and of topic and framing. */
 const BYTES = { name: 34, envelope: 64 } as const
@@ -29,7 +29,6 @@ export interface GossipLinks {
   deliver(from: PeerId, to: PeerId, bytes: Uint8Array, accepted: () => void): void
 }
 
-/** What travelled. */
 export interface GossipStatistics {
   messages: number
   messageBytes: number
@@ -46,7 +45,7 @@ interface Message {
 
 interface Gossiper {
   readonly mesh: Set<PeerId>
-  /** In whole milliseconds: a thousand peers keep a million of these, and whole numbers take no room of their own. */
+  /** In whole milliseconds: a thousand peers keep a million of these, and whole numbers need no heap allocation. */
   readonly seenUntilMs: Map<number, number>
   /** Messages of the last heartbeats, the newest first. */
   recent: Message[][]
@@ -193,7 +192,7 @@ export class GossipMesh {
     this.statistics.controlBytes += BYTES.envelope + names * BYTES.name
   }
 
-  /** A message is named after its bytes, so that the same one told twice is one. */
+  /** A message's id derives from its bytes, so duplicates share it. */
   #nameOf(bytes: Uint8Array): number {
     const text = String.fromCharCode(...bytes)
     const name = this.#names.get(text) ?? this.#names.size

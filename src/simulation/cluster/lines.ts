@@ -1,15 +1,14 @@
 /**
- * The lines by which peers reach each other: how much they carry, and how far away they lead. A line carries one byte after the other, for all other peers
- * together, so that a large message is late, and so is what waits behind it.
+ * Bandwidth and latency of each peer's link. All of a peer's traffic shares its link, so a large message delays those queued behind it.
  *
- * A small message is not held up by large ones: the network sends these in pieces, and lets others in between.
+ * Small messages do not wait for large ones: the real network splits large messages and interleaves others.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 
 export interface Line {
-  /** What it carries in each direction; a line of 1 Mbit/s carries 125. */
+  /** Bandwidth in each direction; 125 is 1 Mbit/s. */
   readonly bytesPerMs: number
-  /** Time that each message takes from one end to the other, in each direction. */
+  /** One-way latency. */
   readonly distanceMs: number
 }
 
@@ -18,10 +17,10 @@ const smallBytes = 2048
 
 export class Lines {
   readonly #lines = new Map<PeerId, Line>()
-  /** When each direction of a line has carried what it was given, by size of the messages. */
+  /** When each direction of a link is free again, by message size class. */
   readonly #freeAtMs = new Map<string, number>()
 
-  /** Gives a peer a line; without one nothing holds its messages up. */
+  /** Sets a peer's link. Without one, its messages get no extra delay. */
   set(peer: PeerId, line: Line | undefined): void {
     if (line === undefined) this.#lines.delete(peer)
     else this.#lines.set(peer, line)
@@ -32,7 +31,7 @@ export class Lines {
     return this.#lines.size === 0 ? 0 : (this.#lines.get(from)?.distanceMs ?? 0) + (this.#lines.get(to)?.distanceMs ?? 0)
   }
 
-  /** Time until the lines of two peers have carried a message that is sent now. */
+  /** Time until the links of two peers have carried a message that is sent now. */
   carriedMs(nowMs: number, from: PeerId, to: PeerId, bytes: number): number {
     if (this.#lines.size === 0) return 0
     const [up, down] = [this.#lines.get(from), this.#lines.get(to)]

@@ -1,6 +1,6 @@
 /**
- * Rows of a simulated disk by their keys, and in order of them. The order is made when somebody looks, and holds until a key comes or goes: most
- * writes replace a row, and a thousand peers look through all of theirs again and again.
+ * The rows of a simulated disk, by key. They are sorted lazily, and the order is cached until a key is added or removed: most writes
+ * replace a row, and a thousand peers scan often.
  */
 
 /** The rows whose keys begin with the same character, which says what they are. */
@@ -57,7 +57,7 @@ export class OrderedRows<Row> {
   }
 }
 
-/** Where the first key is that does not come before `prefix` and comes after `after`. */
+/** Index of the first key that is at least `prefix` and greater than `after`. */
 function firstPlace(sorted: readonly string[], prefix: string, after: string | undefined): number {
   let [low, high] = [0, sorted.length]
   while (low < high) {

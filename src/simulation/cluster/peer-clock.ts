@@ -35,7 +35,7 @@ export class PeerClock implements Omit<Clock, 'schedule'> {
     return this.#shownMs + (Math.max(this.#time.nowMs - this.#trueMs, 0) * this.#ratePerMille) / 1000
   }
 
-  /** The machine sleeps for a while: on many of them monotonic time stands still. The wall time is right when it wakes up. */
+  /** Suspends the machine. As on many real ones, monotonic time stops and the wall clock is right afterwards. */
   sleep(forMs: number): void {
     this.#shownMs = this.monotonicMs()
     this.#trueMs = this.#time.nowMs + forMs
@@ -46,7 +46,7 @@ export class PeerClock implements Omit<Clock, 'schedule'> {
     return Math.floor(EPOCH_MS + this.monotonicMs() + this.wallSkewMs)
   }
 
-  /** True time until this clock shows `deadlineMs`, a moment more rather than less: a timer that fires too early would fire again at once. */
+  /** True time until this clock shows `deadlineMs`, rounded up: a timer that fires too early would fire again at once. */
   trueMsUntil(deadlineMs: number): number {
     if (this.#isTrue()) return deadlineMs - this.#time.nowMs
     return ((deadlineMs - this.monotonicMs()) * 1000) / this.#ratePerMille + 0.001

@@ -1,8 +1,8 @@
 /**
  * One run of a simulated peer, from its start to its end: the store's own peer, on a platform whose clock, disk and network are simulated.
  *
- * Everything that reaches the peer goes through {@link PeerLife.input}: at once, after a pause, or never, once the run has ended. Then nothing that its
- * code still does has any effect, as if the process were gone.
+ * Everything that reaches the peer goes through {@link PeerLife.input}: at once, after a pause, or never, once the run has ended. Then
+ * nothing that its code still does has any effect, as if the process were gone.
  */
 import { Writer } from '../../core/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -20,21 +20,20 @@ import { simulatedSigner } from './simulated-identity.ts'
 import type { Endpoint } from './simulated-network.ts'
 import type { SimulatedPeerParts } from './peer-parts.ts'
 
-/** The peer whose life it is: what can go wrong with it. */
+/** The simulated peer that a run belongs to, with its fault hooks. */
 export interface LifeHost extends Endpoint {
   readonly parts: SimulatedPeerParts
   readonly clock: Omit<Clock, 'schedule'>
   /** Peers to join by. */
   entrances(): readonly PeerId[]
-  /** True while the peer stands still. */
   readonly isPaused: boolean
-  /** Calls `act` when a timer of the peer fires that is to run for `delayMs` of its own time. Answers how to cancel it. */
+  /** Calls `act` after `delayMs` on the peer's own clock. Returns a function that cancels it. */
   startTimer(delayMs: number, act: () => void): () => void
-  /** An effect is about to happen; `false` when the peer has ended instead. */
+  /** Called before each effect; `false` if the peer crashed instead. */
   survives(): boolean
 }
 
-/** Outcomes of writes whose callers have not come for them. */
+/** Limit on write outcomes that callers have not collected. */
 const outcomesMax = 10_000
 
 export class PeerLife {
@@ -71,7 +70,7 @@ export class PeerLife {
     else act()
   }
 
-  /** What came during a pause, in order. */
+  /** Delivers the inputs deferred during a pause, in order. */
   catchUp(): void {
     for (const act of this.#deferred.splice(0)) if (!this.isOver) act()
   }
@@ -93,14 +92,14 @@ export class PeerLife {
           new Promise<Answer>((answer, failed) => {
             this.input(() => void ask(peer).then(answer, failed))
           }),
-        // It will try again, and the caller will have to.
+        // The start failed. The peer will restart, and the caller must retry.
         () => undefined
       )
       answered.then(resolve, reject).finally(() => this.#waiting.delete(ended))
     })
   }
 
-  /** How a write ended, as the protocol tells it; once. */
+  /** Removes and returns the protocol's outcome of a write. */
   outcomeOf(request: string): PutOutcome | undefined {
     const outcome = this.#outcomes.get(request)
     this.#outcomes.delete(request)
@@ -184,7 +183,7 @@ export class PeerLife {
     return !this.isOver
   }
 
-  /** The disk, as far as this run may use it: a process that has ended asks for nothing more. */
+  /** The disk, wrapped so that a run cannot use it after it has ended. */
   #storage(): Storage {
     const { storage } = this.#host.parts
     const unlessOver = <Answer>(ask: () => Promise<Answer>): Promise<Answer> => (this.isOver ? new Promise(() => undefined) : ask())

@@ -1,4 +1,4 @@
-/** What a simulated peer is made of, what it says about itself, and who watches it. */
+/** The dependencies, profile and observer of a simulated peer. */
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { Effect, ProtocolEvent } from '../../protocol/machine/effect.ts'
@@ -18,13 +18,12 @@ export interface PeerProfile {
   readonly zone?: string
   /** Error of its wall clock at the start. @default 0 */
   readonly wallSkewMs?: number
-  /** True when its storage may be an older state of itself. @default false */
+  /** True if its storage may be restored from an older snapshot. @default false */
   readonly mayRollBack?: boolean
   /** @default the protocol's default */
   readonly keysMax?: number
 }
 
-/** Who watches a peer. */
 export interface PeerObserver {
   sent(from: PeerId, to: PeerId, message: Message, lane: 'request' | 'bulk'): void
   framed(from: PeerId, message: Message, bytes: number): void
@@ -36,7 +35,7 @@ export interface PeerObserver {
 
 export interface SimulatedPeerParts {
   readonly peer: PeerId
-  /** Set it to start the peer otherwise the next time. */
+  /** Changes take effect at the next start. */
   profile: PeerProfile
   readonly configuration: ClusterConfiguration
   readonly time: VirtualTime

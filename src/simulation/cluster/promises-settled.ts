@@ -1,7 +1,4 @@
-/**
- * Waits until every promise that can settle by itself has settled, with all that follows from it. That is so in the next task of the event loop, as
- * nothing in a simulation waits for anything real.
- */
+/** Waits until the microtask queue is empty, that is, for the next task. Nothing in a simulation waits for real I/O. */
 
 /** Tasks that are queued at once: a turn of the event loop costs more than most events of a simulation, and they share it. */
 const tasksPerTurn = 64

@@ -1,6 +1,6 @@
 /**
- * Work that simulated peers share. A ring is a pure function of its members, a record one of its bytes, and a signature holds or does not: a thousand
- * simulated peers need each of these once, where real peers each do it for themselves.
+ * Caches shared by simulated peers. Computing a ring, decoding a record and verifying a signature are pure functions, so a thousand peers
+ * need each result only once.
  */
 import { equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -13,7 +13,7 @@ import { simulatedVerifier } from './simulated-identity.ts'
 export interface SharedWork {
   readonly ringOf: RingFunction
   readonly recordOf: (bytes: Uint8Array) => MemberRecord
-  /** The same record as all others have it. */
+  /** Returns the shared instance of a record. */
   readonly known: (record: MemberRecord) => MemberRecord
   readonly messageOf: (frame: Uint8Array) => Message
   readonly verifier: MemberVerifier
@@ -34,7 +34,7 @@ function messageWith(known: SharedWork['known'], message: Message): Message {
   return message.type === 'view-records' ? { ...message, records: message.records.map(known) } : message
 }
 
-/** One object for each record, which stands for all that are equal: a signature is of one content. */
+/** Interns records by signature, which identifies their content. */
 function records(): (record: MemberRecord) => MemberRecord {
   const byPeer = new Map<PeerId, MemberRecord[]>()
   return record => {
@@ -51,7 +51,7 @@ function isSame(a: MemberRecord, b: MemberRecord): boolean {
   return a.sequence === b.sequence && a.incarnation === b.incarnation && a.issuer === b.issuer && equalBytes(a.signature, b.signature)
 }
 
-/** Gossip hands the same bytes to all: the record that they are is read once. */
+/** Gossip gives all peers the same bytes, so they are decoded once. */
 function recordCache(known: (record: MemberRecord) => MemberRecord): (bytes: Uint8Array) => MemberRecord {
   const read = new WeakMap<Uint8Array, MemberRecord>()
   return bytes => {
@@ -61,7 +61,7 @@ function recordCache(known: (record: MemberRecord) => MemberRecord): (bytes: Uin
   }
 }
 
-/** Remembers good signatures by the array that holds them; a record that is altered is another one. */
+/** Caches valid signatures by array identity. An altered record misses the cache. */
 function verdictCache(): MemberVerifier {
   const verified = new WeakMap<Uint8Array, { readonly peer: PeerId; readonly bytes: Uint8Array }>()
   return {
@@ -84,9 +84,9 @@ interface KnownRing {
   readonly ring: Ring
 }
 
-/** A ring function that remembers. Most ask for the ring that somebody asked for last, about the very members that others hold: to see that takes a glance. */
+/** A memoised ring function. Most calls ask for the latest ring with identical member objects, which is cheap to check. */
 function ringCache(): RingFunction {
-  /** Those asked for last are at the end. */
+  /** Most recently used last. */
   const known: KnownRing[] = []
   const find = (members: readonly RingMember[], options: RingOptions): KnownRing | undefined => {
     const place = known.findLastIndex(each => isSameRing(each, members, options))

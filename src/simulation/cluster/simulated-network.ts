@@ -1,7 +1,8 @@
 /**
- * The network under virtual time. It keeps no more than the network port promises: messages may be lost, repeated, reordered and
- * late, never altered, and none outlives the run of the peer that it was sent to; connections open after a mutual hello, and their end is noticed some time after it happened. Peers that are wanted are dialled
- * again and again, others when something is sent to them; where there are too many, connections that nobody wants end.
+ * The network under virtual time. It guarantees no more than the network port: messages may be lost, duplicated, reordered and late, never
+ * altered, and none outlives the run of the peer that it was sent to; connections open after a mutual hello, and their end is noticed some
+ * time after it happened. Peers that are wanted are dialled again and again, others when something is sent to them; where there are too
+ * many, connections that nobody wants end.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { connectionsMaxNodejs, distantIdleMs, parcelsMax } from '../../core/limits.ts'
@@ -24,7 +25,7 @@ export interface Endpoint {
   partMoved(peer: PeerId): void
   /** Calls `accepted` when the message is to be passed on. */
   gossip(from: PeerId, bytes: Uint8Array, accepted: () => void): void
-  /** True for a member that is dialled only when something is for it. */
+  /** True for a member that is dialled on demand. */
   isDistant(peer: PeerId): boolean
   /** Such a member could not be dialled. */
   unreachable(peer: PeerId): void
@@ -43,7 +44,7 @@ export interface NetworkQuality {
   readonly detectionMs: number
   /** How gossip spreads: at once to all connections, which is the same where everybody is connected, or as gossipsub does it. */
   readonly gossip: 'flood' | 'mesh'
-  /** Gossip that does not reach a connected peer, beside what is lost anyway. It then learns the news when views are compared. */
+  /** Extra loss rate for gossip. A peer that misses a message catches up when views are compared. */
   readonly gossipLossPerMille: number
   readonly connectionsMax: number
 }
@@ -83,7 +84,7 @@ interface Run {
 
 const REDIAL_MS = 200
 const REFUSED_REDIAL_MS = 30_000
-/** How often the two ends of a line see that a large message moves. */
+/** Interval between progress reports for a large message. */
 const PART_MS = 250
 
 export class SimulatedNetwork {
@@ -98,7 +99,7 @@ export class SimulatedNetwork {
   readonly #mesh: GossipMesh | undefined
   readonly #gossipLosses: Prng
   readonly #faults = new LinkFaults()
-  /** What the peers are connected by; as fast and near as the {@link NetworkQuality} says, unless something else is set. */
+  /** The peers' links. By default only {@link NetworkQuality} limits them. */
   readonly lines: Lines = new Lines()
   readonly #dialling = new Set<string>()
   readonly statistics: NetworkStatistics = { sent: 0, sentBytes: 0, lost: 0, repeated: 0, late: 0, refused: 0, dials: 0, displaced: 0 }
@@ -117,7 +118,7 @@ export class SimulatedNetwork {
     return this.#mesh?.statistics
   }
 
-  /** A peer starts. What was left of its earlier life is gone. */
+  /** Starts a new run of a peer, without connections. */
   attach(endpoint: Endpoint): void {
     this.#runs.set(endpoint.peer, { endpoint, open: new Map() })
     this.#mesh?.attach(endpoint.peer)
@@ -165,7 +166,7 @@ export class SimulatedNetwork {
     else this.#deliver(from, to, frame.length, () => this.#take(from, to, frame))
     if (this.#random.below(1000) < duplicatePerMille) {
       this.statistics.repeated += 1
-      // Some repetitions come when everybody has long gone on.
+      // Some duplicates arrive very late.
       const laterMs = this.#random.below(4) === 0 ? this.#random.below(this.quality.tailMs + 1) : 0
       this.#deliver(from, to, frame.length, () => this.#take(from, to, frame), laterMs)
     }
@@ -386,7 +387,7 @@ export class SimulatedNetwork {
     })
   }
 
-  /** Makes room for one more connection, at the expense of the one that was used least recently of those that nobody wants. */
+  /** Makes room by closing the least recently used on-demand connection. */
   #hasRoom(peer: PeerId): boolean {
     const open = this.#runs.get(peer)?.open
     if (open === undefined || open.size < this.quality.connectionsMax) return true
@@ -404,7 +405,7 @@ export class SimulatedNetwork {
     this.#runs.get(peer)?.open.set(other, this.#time.nowMs)
   }
 
-  /** Peers that believe to be connected to one that does not know of it. */
+  /** Peers with a half-open connection to `peer`. */
   #halfOpenTo(peer: PeerId): readonly PeerId[] {
     return [...this.#runs].flatMap(([other, { open }]) => (open.has(peer) ? [other] : []))
   }

@@ -1,6 +1,6 @@
 /**
- * One peer of a simulated cluster: its storage, its clock, and one run of the store's peer after the other (`peer-life.ts`). It can end at any effect,
- * stand still, and its timers may fire late.
+ * One peer of a simulated cluster: its storage, its clock, and one run of the store's peer after the other (`peer-life.ts`). It can crash
+ * at any effect or pause, and its timers may fire late.
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -12,7 +12,7 @@ import { PeerLife, type LifeHost } from './peer-life.ts'
 import type { SimulatedPeerParts } from './peer-parts.ts'
 import type { SimulatedStorage, Unsynced } from './simulated-storage.ts'
 
-/** Time after which a peer that could not start, e.g. as its disk fails, is started again by whoever runs it. */
+/** Delay before restarting a peer that failed to start, for example on a disk error. */
 const startAgainMs = 1000
 
 /** A timer that has not fired yet. */
@@ -36,12 +36,12 @@ export class SimulatedPeer implements LifeHost {
   #effectsUntilCrash = Number.POSITIVE_INFINITY
   #crashedMidStep: () => void = () => undefined
   #pausedUntilMs = 0
-  /** Latest that a timer fires after its time. */
+  /** Maximum delay of a timer. */
   timerLatenessMs = 0
   /** Timers fire only at multiples of it, as in a hidden tab; 0 for any time. */
   timerGrainMs = 0
 
-  /** `entrances` answers the peers to join by. */
+  /** `entrances` returns the peers to join by. */
   constructor(parts: SimulatedPeerParts, entrances: () => readonly PeerId[]) {
     this.parts = parts
     this.peer = parts.peer
@@ -60,7 +60,7 @@ export class SimulatedPeer implements LifeHost {
     return this.#life?.isStarting === true
   }
 
-  /** True when its storage may be an older state of itself. */
+  /** True if its storage may be restored from an older snapshot. */
   get mayRollBack(): boolean {
     return this.parts.profile.mayRollBack === true
   }
@@ -92,7 +92,7 @@ export class SimulatedPeer implements LifeHost {
 
   #couldNotStart(life: PeerLife, error: unknown): void {
     if (this.#life !== life) return
-    // With options that it refuses it would never start.
+    // Invalid options would fail every restart.
     if (isStoreError(error) && error.name === 'InvalidArgumentError') return this.parts.observer.broke(this.peer, error)
     this.parts.observer.noted(this.peer, `cannot start: ${error instanceof Error ? error.message : 'unknown'}`)
     this.#end(false)
@@ -109,7 +109,7 @@ export class SimulatedPeer implements LifeHost {
     this.storage.crash(unsynced)
   }
 
-  /** Ends in good order, as soon as it can: what was written is kept, the others are told. Resolves when it has ended, in whichever way. */
+  /** Stops gracefully as soon as possible: writes are kept and other peers are told. Resolves when the peer has stopped or crashed. */
   async stop(): Promise<void> {
     const life = this.#life
     if (life === undefined || this.#isStopping) return
@@ -149,7 +149,7 @@ export class SimulatedPeer implements LifeHost {
     return false
   }
 
-  /** Does nothing for a while, then everything that came meanwhile. The machine of one that is `asleep` does not count the time. */
+  /** Pauses the peer, then delivers the inputs that arrived meanwhile. With `asleep`, its monotonic clock stops too. */
   pause(forMs: number, how: 'stopped' | 'asleep' = 'stopped'): void {
     const { time, observer } = this.parts
     if (how === 'asleep') this.clock.sleep(forMs)
@@ -195,7 +195,7 @@ export class SimulatedPeer implements LifeHost {
     return this.#life?.call(ask)
   }
 
-  /** How a write that was asked for here ended, as the protocol tells it; once. */
+  /** Removes and returns the protocol's outcome of a write made through this peer. */
   outcomeOf(request: string): PutOutcome | undefined {
     return this.#life?.outcomeOf(request)
   }
@@ -234,7 +234,7 @@ export class SimulatedPeer implements LifeHost {
       try {
         this.#life?.handlers?.frame(from, 'request', frame)
       } catch (error) {
-        // Another peer of ours wrote it: failing to read it is a mistake of the codec.
+        // A simulated peer encoded the frame, so a decoding error is a codec bug.
         this.parts.observer.broke(this.peer, error)
       }
     })

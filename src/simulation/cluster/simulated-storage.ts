@@ -2,11 +2,11 @@
  * A peer's disk under virtual time. It keeps the contract of the storage port, and its faults are those that the contract allows: slow,
  * failing once or for ever, full, and at a crash the writes that were not acknowledged are lost, or kept, from some point on.
  *
- * Three faults take what was acknowledged: rows that become unreadable ({@link SimulatedStorage.flip}, and the row of a write that a crash has
- * torn), all of it ({@link SimulatedStorage.wipe}), and what came after a moment ({@link SimulatedStorage.restore}). An unreadable row is never
- * answered: reads and scans fail with its key, as a storage does whose checksums found it, until it is written again.
+ * Three faults destroy acknowledged data: unreadable rows ({@link SimulatedStorage.flip}, or a torn write), total loss
+ * ({@link SimulatedStorage.wipe}), and rollback ({@link SimulatedStorage.restore}). Reads and scans of an unreadable row fail with its key,
+ * as after a checksum error, until it is rewritten.
  *
- * What was asked for before a crash is never answered.
+ * Operations pending at a crash never complete.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
@@ -50,15 +50,15 @@ export class SimulatedStorage implements Storage {
   underWay = 0
   #lastWriteAtMs = 0
   #isUnplugged = false
-  /** Stands for what has it open; nothing does from the moment on that it was unplugged until it is opened again. */
+  /** Token of the current opener; `undefined` from an unplug until the next open. */
   #opening: object | undefined = {}
   /** Factor on all delays. */
   slowness = 1
   /** Writes and reads that fail from now on; `Infinity` for all. */
   failuresLeft = 0
-  /** True while nothing that grows is accepted. */
+  /** While true, writes that grow the storage are refused. */
   isFull = false
-  /** Hands an answer to whoever asked: a peer that stands still gets it later. */
+  /** Delivers a result; a paused peer gets it later. */
   deliver: (answer: () => void) => void = answer => answer()
   /** Called when an operation is asked for, before it is decided whether it fails. */
   onAsked: (operation: AskedOperation) => void = () => undefined
@@ -78,7 +78,7 @@ export class SimulatedStorage implements Storage {
   }
 
   async close(): Promise<void> {
-    // Whoever closes it has waited for its writes.
+    // The caller has already waited for its writes.
   }
 
   status(): StorageStatus {
@@ -130,9 +130,8 @@ export class SimulatedStorage implements Storage {
   }
 
   /**
-   * What the machine's end leaves of the writes under way: nothing, all, or in order those before a random one. `torn` leaves those and, of the one
-   * after them, rows that cannot be read, whatever was there before; its other rows are all new or all as they were. No operation
-   * under way answers.
+   * Simulates a power loss. It keeps none, all, or a random prefix of the pending writes. `torn` keeps a prefix and makes some rows of the
+   * next write unreadable; that write's other rows are all new or all old. Pending operations never complete.
    */
   crash(unsynced: Unsynced = 'some'): void {
     const some = this.#random.below(this.#pending.length + (unsynced === 'torn' ? 0 : 1))
@@ -152,8 +151,8 @@ export class SimulatedStorage implements Storage {
   }
 
   /**
-   * Takes the disk away from under whoever has it open, who is told at the next call, and cannot open it again before {@link plugIn}. What was acknowledged is
-   * there then if `isKept`; else the disk is a new one.
+   * Removes the disk while it is open. The next call fails, and so does opening until {@link plugIn}. With `isKept` the acknowledged data
+   * survives; otherwise the disk comes back empty.
    */
   unplug(isKept: boolean): void {
     this.#isUnplugged = true
@@ -170,14 +169,14 @@ export class SimulatedStorage implements Storage {
     return new Map(this.#rows.entries())
   }
 
-  /** Puts an older state in the place of the current one. */
+  /** Puts an older state in place of the current one. */
   restore(snapshot: StorageSnapshot): void {
     this.crash('lost')
     this.#rows = new OrderedRows()
     for (const [mapKey, row] of snapshot) this.#rows.set(mapKey, row)
   }
 
-  /** A bit of a durable row turns: it cannot be read any more, until it is written again. False when there is no such row. */
+  /** Corrupts a durable row, which is unreadable until rewritten. False if there is no such row. */
   flip(key: Uint8Array): boolean {
     const mapKey = toMapKey(key)
     const row = this.#rows.get(mapKey)
@@ -197,23 +196,23 @@ export class SimulatedStorage implements Storage {
     return this.#rows.get(toMapKey(key))?.isDamaged === true
   }
 
-  /** A durable row, at once. */
+  /** Reads a durable row synchronously. */
   get(key: Uint8Array): Uint8Array | undefined {
     const row = this.#rows.get(toMapKey(key))
     return row?.isDamaged === true ? undefined : row?.value
   }
 
-  /** Durable rows that can be read, in order of keys, at once. */
+  /** Durable rows that can be read, in order of keys, synchronously. */
   rows(prefix: Uint8Array): readonly StorageRow[] {
     return this.#all(prefix).filter(({ isDamaged }) => !isDamaged)
   }
 
-  /** Keys of durable rows that cannot be read, in order, at once. */
+  /** Keys of durable rows that cannot be read, in order, synchronously. */
   damagedKeys(prefix: Uint8Array): readonly Uint8Array[] {
     return this.#all(prefix).flatMap(({ key, isDamaged }) => (isDamaged ? [key] : []))
   }
 
-  /** Writes behind the peer's back. */
+  /** Changes a row without the peer's knowledge. */
   tamper(operation: StorageOperation): void {
     this.#change(operation)
   }
@@ -257,7 +256,7 @@ export class SimulatedStorage implements Storage {
     })
   }
 
-  /** Of each row that the batch puts one in two, and one at least, is left unreadable. */
+  /** Corrupts about half of the rows that the batch puts, and at least one. */
   #tear(batch: readonly StorageOperation[]): void {
     const isNew = this.#random.below(2) === 0
     const sure = this.#random.below(Math.max(batch.length, 1))
@@ -284,7 +283,7 @@ export class SimulatedStorage implements Storage {
     return (ms * this.slowness * (50 + this.#random.below(100))) / 100
   }
 
-  /** Does it later, and answers what came of it; a crash before that is the end of it. */
+  /** Runs `act` after `delayMs` and returns its result. Never settles if a crash comes first. */
   #later<Answer>(delayMs: number, act: () => Answer): Promise<Answer> {
     const generation = this.#generation
     const opening = this.#opening

@@ -1,8 +1,8 @@
 /**
- * Time that passes only when somebody asks for it: a queue of events, and a clock that jumps from one to the next.
+ * Discrete-event time: a queue of events, and a clock that jumps from one to the next.
  *
- * Events of the same moment happen in the order in which they were scheduled, so a run is decided by its seed alone. An hour of
- * waiting costs nothing. The store waits by promises: after each event everything that it resolved runs to its end before the next one.
+ * Events of the same moment happen in the order in which they were scheduled, so a run is decided by its seed alone. An hour of waiting
+ * costs nothing. The store uses promises, so all microtasks run between two events.
  */
 import { assert } from '../../core/errors.ts'
 import { promisesSettled } from './promises-settled.ts'
@@ -35,7 +35,7 @@ export class VirtualTime {
     return this.#times.length
   }
 
-  /** Lets `act` happen after `delayMs`; after all else of this moment when that is 0. */
+  /** Schedules `act` after `delayMs`. With 0, it runs after the events already due. */
   after(delayMs: number, act: () => void): void {
     this.#push(this.#nowMs + Math.max(delayMs, 0), this.#scheduled, act)
     this.#scheduled += 1

@@ -47,7 +47,10 @@ export const diskLoss: FaultAction = scene =>
     return undoLater(scene, () => startAgain(scene.cluster, peer.peer))
   })
 
-/** The disk is taken away from under the running peer: site data is cleared, a folder deleted, or a disk unmounted, which comes back as it was. */
+/**
+ * The disk is taken away from under the running peer: site data is cleared, a folder deleted, or a disk unmounted, which comes back as it
+ * was.
+ */
 export const diskGone: FaultAction = scene =>
   onVictim(scene, ({ storage }) => {
     const isKept = scene.random.below(2) === 0
@@ -84,7 +87,7 @@ export const tornWrite: FaultAction = scene =>
     return undoLater(scene, () => startAgain(scene.cluster, peer.peer))
   })
 
-/** Single bits turn, as often in a kind of rows of which there are few as in one of which there are many. */
+/** Flips single bits. Each kind of row is equally likely, however few rows it has. */
 export const bitFlip: FaultAction = scene =>
   onVictim(scene, ({ storage }) => {
     const all = shuffled(scene.random, storage.rows(new Uint8Array(0)))

@@ -43,7 +43,7 @@ export const faultKinds = [
 
 export type FaultKind = (typeof faultKinds)[number]
 
-/** Kinds that harm connections, and what travels on them, alone. */
+/** Faults that affect only connections and messages. */
 export const linkFaultKinds: readonly FaultKind[] = [
   'partition-halves',
   'partition-one',
@@ -55,11 +55,13 @@ export const linkFaultKinds: readonly FaultKind[] = [
   'slow-line'
 ]
 
-/** Kinds that take what was acknowledged. All of them hit the same peer of a run, whose clients ask for two copies at least. */
+/** Faults that destroy acknowledged data. All of them hit the same peer of a run, whose clients ask for two copies at least. */
 export const damagingKinds: readonly FaultKind[] = ['disk-loss', 'disk-gone', 'disk-rollback', 'torn-write', 'bit-flip', 'vanish']
 
-/** What faults must have brought about in a run of many seeds: a member declared gone while it was absent, a stranger refused, a
- * deleted key forgotten, a copy discarded that others had forgotten meanwhile, short-lived peers that wrote one key. */
+/**
+ * Effects that must occur at least once over many seeds: a member declared gone while it was absent, a stranger refused, a deleted key
+ * forgotten, a copy discarded that others had forgotten meanwhile, short-lived peers that wrote one key.
+ */
 export const consequences = ['evicted', 'refused', 'reaped', 'discarded', 'visitors'] as const
 
 /** Faults that any message may meet, by rates that the seed draws; the schedule has no entries for them. */
@@ -75,7 +77,7 @@ export interface FaultProfile {
   /** Fewest members with a weight that must remain when peers leave. */
   readonly membersMin: number
   readonly membersMax: number
-  /** Shortest long absence: the age at which deletes are forgotten. */
+  /** Minimum length of a long absence: the tombstone grace period. */
   readonly longAbsenceMs: number
 }
 
@@ -83,15 +85,15 @@ export interface FaultProfile {
 export interface FaultScene {
   readonly cluster: Cluster
   readonly profile: FaultProfile
-  /** The draws of this one fault. */
+  /** This fault's own random generator. */
   readonly random: Prng
-  /** The peer whose disk takes damage: the first one drawn is it for the whole run. */
+  /** The peer whose disk is damaged. Drawn once per run. */
   victim(): SimulatedPeer | undefined
   /** True once no fault may do further harm. */
   isOver(): boolean
 }
 
-/** Lets a fault happen; answers what it did, or `undefined` when it cannot be at the moment. */
+/** Injects a fault. Returns a description, or `undefined` if the fault is not possible now. */
 export type FaultAction = (scene: FaultScene) => string | undefined
 
 /** How long a fault lasts. */
@@ -99,7 +101,7 @@ export function drawDuration({ random, profile }: FaultScene): number {
   return 20 + random.below(profile.longestMs)
 }
 
-/** Lets `undo` happen at the end of the fault's duration, and answers that duration for the trace. */
+/** Schedules `undo` for the end of the fault, and returns the duration for the trace. */
 export function undoLater(scene: FaultScene, undo: () => void): string {
   const durationMs = drawDuration(scene)
   scene.cluster.time.after(durationMs, undo)

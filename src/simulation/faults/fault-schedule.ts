@@ -11,7 +11,7 @@ export interface ScheduledFault {
   readonly kind: FaultKind
   /** Time since the entry before it. */
   readonly afterMs: number
-  /** Decides everything about it. */
+  /** Draws all parameters of this fault. */
   readonly random: Prng
 }
 

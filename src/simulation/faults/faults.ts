@@ -1,5 +1,5 @@
 /**
- * Lets the faults of a schedule happen to a cluster, one after the other. Every fault ends by itself, and all of them at {@link Faults.stop}.
+ * Injects the faults of a schedule into a cluster, one after the other. Every fault ends by itself, and all of them at {@link Faults.stop}.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { isGone } from '../../core/members/member-record.ts'
@@ -60,7 +60,7 @@ const actions: Readonly<Record<FaultKind, FaultAction>> = {
   'mixed-configuration': mixedConfiguration
 }
 
-/** Time after which an operator takes out who has left. */
+/** Time after which the operator evicts a peer whose departure went unnoticed. */
 const unheardMs = 60_000
 
 export class Faults {
@@ -111,11 +111,11 @@ export class Faults {
       startAgain(cluster, name)
     }
     cluster.time.after(unheardMs, () => takeOutUnheard(cluster, this.#forgetful()))
-    // A peer that sees nobody evicts nobody: it may be the one that is cut off. The next one to come lets it do without the one that vanished.
+    // A lone peer evicts nobody, because it may be the one cut off. Add a peer so that the vanished member can be evicted.
     if (cluster.vanished.size > 0 && cluster.running().length === 1) cluster.add()
   }
 
-  /** The peer whose disk lost what the peer had said of itself. */
+  /** The peer whose disk lost its own member record. */
   #forgetful(): PeerId | undefined {
     return (['disk-loss', 'disk-gone', 'disk-rollback'] as const).some(kind => this.#counts[kind] !== undefined) ? this.victim : undefined
   }
@@ -156,9 +156,9 @@ export class Faults {
 }
 
 /**
- * A peer that leaves goes unheard where nobody answers for long. Whoever waits for it in order to join waits for ever, unless its operator says that it is gone.
- * The last words of one whose disk was lost or rolled back may be heard, and yet be outranked by what it said before, where it never
- * met again the one who had heard that: then it seems to be up, but away, until its operator says so.
+ * Evicts departed peers as an operator would. A departure goes unnoticed if no member answers for long, and joining peers then wait for
+ * ever. Also, after a disk loss or rollback, a peer's older record may outrank its `left` record if it never met the holder of that older
+ * record again. It then looks up but unreachable.
  */
 function takeOutUnheard(cluster: Cluster, forgetful: PeerId | undefined): void {
   for (const peer of cluster.running()) {

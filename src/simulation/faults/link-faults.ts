@@ -3,7 +3,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 
 export class LinkFaults {
   readonly #blocked = new Set<string>()
-  /** How often each peer is cut off from all others. */
+  /** Number of active isolations of each peer. */
   readonly #isolated = new Map<PeerId, number>()
   readonly #cloggedUntilMs = new Map<string, number>()
 
@@ -40,7 +40,7 @@ export class LinkFaults {
     return this.#blocked.size > 0 && this.#blocked.has(link(from, to))
   }
 
-  /** True when nothing goes at least one way. */
+  /** True if at least one direction is blocked. */
   isCut(a: PeerId, b: PeerId): boolean {
     return this.isBlocked(a, b) || this.isBlocked(b, a)
   }

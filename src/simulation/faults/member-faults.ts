@@ -5,11 +5,11 @@ import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import { drawDuration, drawRunning, shuffled, startAgain, undoLater, type FaultAction, type FaultScene } from './fault-kinds.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 
-/** Time in which a leaving peer that is cut off loses its heir, and would go if it could. */
+/** Long enough for an isolated leaving peer to lose its successor and try to finish leaving. */
 const desertedAtLeastMs = 5000
 /** Longer than it takes the others to look for absent members. */
 const evictionMarginMs = 60_000
-/** Peers vanish only where that is found out within the time that a run has to come to rest. */
+/** Peers vanish only if they would be evicted within the time that a run has to settle. */
 const vanishWithinMs = 100_000
 
 export const join: FaultAction = ({ cluster, profile }) => (cluster.peers.length >= profile.membersMax ? undefined : cluster.add())
@@ -34,13 +34,16 @@ export const leave: FaultAction = scene => {
   return peer?.peer
 }
 
-/** A peer is cut off as it begins to leave, and its operator takes all others for gone for good: it must not go before its heirs are back. */
+/**
+ * A peer is cut off as it begins to leave, and its operator evicts all other members. It must not finish leaving before its successors are
+ * back.
+ */
 export const leaveDeserted: FaultAction = scene => {
   const { cluster, random } = scene
   const keepers = cluster.running().filter(({ ringPeer }) => ringPeer?.status === 'up' && (ringPeer.member?.weight ?? 0) > 0)
   const [peer] = shuffled(random, keepers)
   if (peer === undefined || peer.isPaused) return undefined
-  // One that holds nothing, or gives to nobody that stays, rightly goes; its heir would have to be told by its operator.
+  // A peer with no data or no remaining successor may leave at once; the operator would have to tell the others.
   if (peer.storage.rows(prefixes.row).length === 0) return undefined
   if (!givesToOneThatStays(peer, keepers)) return undefined
   const durationMs = desertedAtLeastMs + drawDuration(scene)
@@ -57,20 +60,20 @@ function drawLeaver({ cluster, random, profile }: FaultScene): SimulatedPeer | u
   const up = cluster.running().filter(({ ringPeer }) => ringPeer?.status === 'up' && (ringPeer.member?.weight ?? 0) > 0)
   const peer = up[random.below(Math.max(up.length, 1))]
   if (peer === undefined || up.length <= profile.membersMin || peer.isPaused) return undefined
-  // Where its own view has nobody else that stays, though some do, it rightly goes with all it has.
+  // A peer whose view has no remaining member may leave with its data, even if that view is stale.
   return up.length === 1 || givesToOneThatStays(peer, up) ? peer : undefined
 }
 
-/** True where the ring of a peer, which may be another than that of the cluster, has one of `staying` that could get its copies. */
+/** True if the peer's own ring, which may be stale, has a member of `staying` to hand off to. */
 function givesToOneThatStays({ peer, ringPeer }: SimulatedPeer, staying: readonly SimulatedPeer[]): boolean {
   return ringPeer?.ring().members.some(({ peerId }) => peerId !== peer && staying.some(other => other.peer === peerId)) === true
 }
 
-/** A peer that is not durable goes without a word, as a closed tab does, and comes back after the others have taken it out of the ring. */
+/** A non-durable peer disappears silently, like a closed tab, and returns after it was evicted. */
 export const absence: FaultAction = ({ cluster, random, isOver }) => {
   const tabs = cluster.running().filter(({ ringPeer }) => ringPeer?.status === 'up' && !(ringPeer.member?.durable ?? true))
   const tab = tabs[random.below(Math.max(tabs.length, 1))]
-  // Nobody misses one that is alone, and its clients would wait for it most of the time.
+  // Skip a lone peer: no member would evict it, and clients would mostly wait.
   if (tab === undefined || tab.isPaused || cluster.running().length === 1) return undefined
   const durationMs = cluster.evictAfterMs + evictionMarginMs + random.below(60_000)
   const isCutOff = random.below(2) === 0
@@ -82,7 +85,10 @@ export const absence: FaultAction = ({ cluster, random, isOver }) => {
   return `${tab.peer} for ${durationMs} ms${isCutOff ? ', cut off' : ''}`
 }
 
-/** Any peer is off, frozen or cut off for longer than deletes are remembered. A frozen one may find the same connections when it wakes up. */
+/**
+ * Any peer is off, frozen or cut off for longer than the tombstone grace period. A frozen one may find the same connections when it wakes
+ * up.
+ */
 export const longAbsence: FaultAction = scene => {
   const { cluster, random, profile } = scene
   const peer = drawRunning(scene)
@@ -99,7 +105,7 @@ export const longAbsence: FaultAction = scene => {
   return `${peer.peer} ${how} for ${durationMs} ms`
 }
 
-/** It runs on, alone: nobody told it that it was taken out of the ring. */
+/** The peer keeps running in isolation, unaware of its eviction. */
 function cutOff({ network, time }: Cluster, peer: PeerId, forMs: number): void {
   network.isolate(peer)
   time.after(forMs, () => network.reconnect(peer))

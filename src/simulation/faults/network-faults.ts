@@ -40,7 +40,7 @@ export const flapping: FaultAction = scene =>
     return `${times} times`
   })
 
-/** A connection that is closed under both, who dial again. */
+/** A connection is reset, and both peers redial. */
 export const reset: FaultAction = scene =>
   onLink(scene, (from, to) => {
     scene.cluster.network.reset(from, to)
@@ -55,7 +55,7 @@ export const clog: FaultAction = scene =>
     return `for ${durationMs} ms`
   })
 
-/** A peer whose line carries little, or leads far away, for a while. Values are small in most runs, so the line carries less than any real one. */
+/** Gives a peer low bandwidth or high latency for a while. Most runs use small values, so the link is slower than any real one. */
 export const slowLine: FaultAction = scene => {
   const peer = drawRunning(scene)?.peer
   if (peer === undefined) return undefined

@@ -1,4 +1,4 @@
-/** What goes wrong within a peer: it ends at any moment, stands still, and its clock and timers are not what they seem. */
+/** Faults within a peer: crashes, pauses, wrong clocks and late timers. */
 import { drawRunning, startAgain, undoLater, type FaultAction, type FaultScene } from './fault-kinds.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
@@ -30,7 +30,7 @@ export const crashLoop: FaultAction = scene =>
     return `${times} times`
   })
 
-/** Does nothing for a while, then everything that came meanwhile, timers included. As many short pauses as long ones. */
+/** Pauses a peer, including its timers. Short and long pauses are equally likely. */
 export const pause: FaultAction = scene =>
   onPeer(scene, peer => {
     const { cluster, random, profile } = scene
@@ -41,7 +41,7 @@ export const pause: FaultAction = scene =>
     return `for ${durationMs} ms, ${how}`
   })
 
-/** The wall clock is set wrong, or put right. Nothing may come of it but a wrong date. */
+/** Sets the wall clock wrong, or corrects it. Only timestamps may be affected. */
 export const clockJump: FaultAction = scene =>
   onPeer(scene, peer => {
     const skewMs = scene.random.below(3) === 0 ? 0 : drawSkew(scene.random)
@@ -78,7 +78,7 @@ export const throttledTimers: FaultAction = scene =>
     return `to one in ${peer.timerGrainMs} ms ${duration}`
   })
 
-/** Ends every fault of a peer, those that wait for their moment included. */
+/** Ends all faults of a peer, including pending ones. */
 export function mendPeer(peer: SimulatedPeer): void {
   peer.clock.ratePerMille = 1000
   peer.mendTimers()

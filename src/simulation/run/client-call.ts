@@ -1,4 +1,4 @@
-/** Calls of simulated clients: the public calls of a peer, and what came of them. */
+/** Calls of simulated clients: the public calls of a peer, and their outcomes. */
 import { decodeUtf8 } from '../../core/codec.ts'
 import { assert, isStoreError, type ErrorCode } from '../../core/errors.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
@@ -36,7 +36,7 @@ export interface PutInput extends CallOptions {
   readonly request?: RequestId
 }
 
-/** What a client has read. The events are there by themselves, too: scripts look at their vector. */
+/** What a client has read. It also exposes the context's fields directly, because scripts inspect the vector. */
 export interface ReadContext extends Seen, CausalContext {}
 
 export interface GetAnswer {
@@ -44,7 +44,7 @@ export interface GetAnswer {
   /** Values as callers see them, sorted; deletes are left out. */
   readonly values: readonly string[]
   readonly context: ReadContext
-  /** `kept`: what the peer knows by itself, as the owners did not answer. */
+  /** `kept`: the peer's local copy, because the owners did not answer. */
   readonly from: 'owners' | 'kept'
   readonly replied: readonly PeerId[]
   readonly r: number
@@ -76,7 +76,7 @@ export interface Shown {
 
 const nothing: GetAnswer = { status: 'crashed', values: [], context: readContext(nothingSeen), from: 'owners', replied: [], r: 0, n: 0 }
 
-/** How a caller reads a list: pages of so many items, from the first on or from the last. */
+/** How a caller reads a list: pages of this many items, from the first on or from the last. */
 export interface ListCall extends CallOptions {
   readonly limit: number
   readonly reverse: boolean
@@ -85,7 +85,7 @@ export interface ListCall extends CallOptions {
 /** What a whole list showed, read page by page. */
 export interface ListAnswer {
   readonly status: GetOutcome['status'] | 'crashed'
-  /** Of each item that has a value, its key and what is known of it, in the order in which they were shown. */
+  /** The key and record of each item that has a value, in the order returned. */
   readonly items: readonly { readonly key: string; readonly record: WholeRecord }[]
   /** Peers that answered for all of it; none where a page came from what the peer itself kept. */
   readonly replied: readonly PeerId[]

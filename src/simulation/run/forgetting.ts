@@ -1,9 +1,9 @@
 /**
- * Whether deletes are forgotten in a run, and what follows from that for its faults and its clients.
+ * Decides whether a run reaps tombstones, and adapts its faults and clients.
  *
- * The usual grace of a day is longer than any run. Where deletes are to be forgotten it is a minute or two, and all else must keep its proportion
- * to it: in `reaping` runs no fault lasts nearly as long, so nothing may ever come back; in `outliving` runs peers are away for longer than
- * it lasts, and come back with what was deleted meanwhile.
+ * The default grace period of a day outlasts any run, so these runs use a minute or two. In `reaping` runs all faults are much shorter than
+ * that, so no deleted value may reappear. In `outliving` runs peers are away for longer, and return with values that were deleted
+ * meanwhile.
  */
 import { tombstoneGraceMsDefault } from '../../core/limits.ts'
 import type { Prng } from '../../core/prng.ts'
@@ -12,14 +12,14 @@ import type { WorkloadProfile } from './workload.ts'
 
 export type Forgetting = 'never' | 'reaping' | 'outliving'
 
-/** Grace of `reaping` runs, and the longest pause of their clients, so that they last longer than that. */
+/** Grace period of `reaping` runs, and the longest client pause, chosen so that a run outlasts the grace period. */
 const reapingGraceMs = 90_000
 const reapingThinkMs = 4000
-/** In `outliving` runs the calls of clients are spread over so many graces: time to be away, to come back and to be away again. */
+/** In `outliving` runs the calls of clients are spread over this many grace periods: time to be away, to come back and to be away again. */
 const outlivedGraces = 4
 const outlivingDeletesPerCent = 30
 
-/** Faults that end long before the grace does, and clocks that jump: more is not promised. */
+/** Faults much shorter than the grace period, and clock jumps. The guarantee covers no others. */
 const shorterThanGrace: ReadonlySet<FaultKind> = new Set<FaultKind>([
   ...linkFaultKinds,
   'crash',
@@ -33,26 +33,26 @@ const shorterThanGrace: ReadonlySet<FaultKind> = new Set<FaultKind>([
   'mixed-configuration'
 ])
 
-/** Draws what a run does that repairs by all ways; other runs forget nothing. */
+/** Draws the mode for a run with all repair mechanisms on. Other runs reap nothing. */
 export function drawForgetting(random: Prng): Forgetting {
   if (random.fork('reaping').below(6) === 0) return 'reaping'
   return random.fork('outlives').below(8) === 0 ? 'outliving' : 'never'
 }
 
-/** Orders to forget of a thousand that are lost beside all others: where many are, one owner has forgotten long before the next. */
+/** Extra loss of reap orders, per thousand. At a high rate, one owner reaps long before the next. */
 export function drawOrderLoss(random: Prng, forgetting: Forgetting): number {
   return forgetting === 'never' || random.below(2) === 0 ? 0 : random.below(700)
 }
 
-/** Age at which deletes are forgotten. */
+/** Draws the tombstone grace period. */
 export function drawGrace(random: Prng, forgetting: Forgetting): number {
   if (forgetting === 'never') return tombstoneGraceMsDefault
   return forgetting === 'reaping' ? reapingGraceMs : 60_000 + random.below(40_000)
 }
 
 /**
- * True for a fault that may happen. Where peers outlive the grace, the promise holds as far as their monotonic clocks run alike and timers are on
- * time; wall clocks may say anything. And what a damaged disk has lost others may have discarded.
+ * True for a fault that this mode allows. With absences beyond the grace period, the guarantee needs equal monotonic clock rates and
+ * punctual timers; wall clocks may be wrong. Disk damage is excluded, because other peers may have discarded the lost data.
  */
 export function isBearable(forgetting: Forgetting, kind: FaultKind): boolean {
   if (forgetting === 'reaping') return shorterThanGrace.has(kind)
@@ -70,7 +70,7 @@ export function forgettingWorkload(workload: WorkloadProfile, forgetting: Forget
   return { ...workload, keys: keys * 3, deletesPerCent: outlivingDeletesPerCent, thinkMs }
 }
 
-/** Mean pause between two faults, usually `drawnMs`: where peers are away for long, a new absence begins about once in a grace. */
+/** Mean pause between two faults, usually `drawnMs`: where peers are away for long, a new absence begins about once per grace period. */
 export function faultPause(drawnMs: number, forgetting: Forgetting, graceMs: number, kinds: readonly FaultKind[]): number {
   return forgetting === 'outliving' ? Math.max(drawnMs * 6, Math.ceil(graceMs / Math.max(kinds.length, 1))) : drawnMs
 }

@@ -13,10 +13,10 @@ import type { DiskDelays } from '../cluster/simulated-storage.ts'
 import type { SharedSetProfile } from './shared-sets.ts'
 import type { WorkloadProfile } from './workload.ts'
 
-/** Of a failing run's faults, those that are let happen again: entries of the schedule by number, faults of messages by name. */
+/** The faults to replay: entries of the schedule by number, faults of messages by name. */
 export type FaultSelection = readonly (number | MessageFault)[]
 
-/** What names a run. */
+/** The inputs that determine a run. */
 export interface RunInput {
   readonly seed: number | string
   /** Peers at the start. @default drawn from the seed, 1..7 */
@@ -35,14 +35,14 @@ export interface RunProfile {
   readonly evictAfterMs: number
   /** Short in some runs: then deletes must be reaped (`forgetting.ts`). */
   readonly tombstoneGraceMs: number
-  /** Orders to forget a delete, of a thousand, that are lost on purpose. */
+  /** Reap orders dropped on purpose, per thousand. */
   readonly orderLossPerMille: number
   /** Members that a peer keeps connections to; `undefined` for all. */
   readonly neighboursMax: number | undefined
   readonly network: Partial<NetworkQuality>
   readonly disks: Partial<DiskDelays>
   readonly workload: WorkloadProfile
-  /** A set that callers update and watch, in half of the runs (`shared-sets.ts`). */
+  /** A set that callers update and watch, in about half of the runs (`shared-sets.ts`). */
   readonly set: SharedSetProfile
   readonly kinds: readonly FaultKind[]
   readonly healing: Healing
@@ -55,7 +55,7 @@ export interface RunProfile {
   readonly messageFaults: readonly MessageFault[]
   /** Bytes of values in one part of a record, and the largest value; `undefined` where all records are small. */
   readonly partBytesMax: number | undefined
-  /** Lines of the first peers, in some calm runs: large values then take as long as their callers are willing to wait. */
+  /** Slow links of the first peers, in some calm runs: large values then take as long as their callers are willing to wait. */
   readonly lines: readonly Line[]
   /** What the peer with this number says about itself. */
   peer(index: number): PeerProfile
@@ -64,10 +64,10 @@ export interface RunProfile {
 /** About the time that a visitor stays. */
 const visitMs = 1000
 
-/** From so many peers on, each may be connected to a few of them only. */
+/** From this many peers on, each may be connected to a few of them only. */
 const manyPeers = 6
 
-/** Draws a run; what `input` names is not drawn. */
+/** Draws a run; values given in `input` are kept. */
 export function drawRun(random: Prng, input: RunInput): RunProfile {
   const profile = drawUsual(random, input)
   if (!profile.isCalm || input.faults !== undefined) return profile
@@ -79,15 +79,15 @@ export function drawRun(random: Prng, input: RunInput): RunProfile {
   return onlyMoves ? withMoves(profile, random.fork('moves')) : profile
 }
 
-/** In a third of the calm runs some peers are at home, on the road or far away. */
+/** In a third of the calm runs some peers have home, mobile or long-distance links. */
 function drawLines(random: Prng, peers: number): readonly Line[] {
   if (random.below(3) > 0) return []
   return Array.from({ length: 1 + random.below(peers) }, () => ({ bytesPerMs: 10 + random.below(40), distanceMs: random.below(400) }))
 }
 
 /**
- * Many read what was written a moment ago, and some peers are farther away than others: what a change of the ring breaks shows for as long as a message is on
- * its way. Records are small: a large one that all write over slow lines changes faster than its parts can be read.
+ * Frequent reads of fresh writes, with uneven latencies: a bug in a ring change shows only while a message is in flight. Records are small,
+ * because over slow links a large, busy record changes faster than its parts can be read.
  */
 function withMoves(profile: RunProfile, random: Prng): RunProfile {
   const busy = random.fork('workload')
@@ -105,7 +105,7 @@ function withMoves(profile: RunProfile, random: Prng): RunProfile {
   }
 }
 
-/** Nothing else happens then. Values are as large for these lines as a megabyte is for real ones. */
+/** A run with slow links and no faults. Values are scaled to match a megabyte on a real link. */
 function withLines(profile: RunProfile, lines: readonly Line[]): RunProfile {
   const { workload, set } = profile
   return {
@@ -118,14 +118,14 @@ function withLines(profile: RunProfile, lines: readonly Line[]): RunProfile {
   }
 }
 
-/** In a few of the calm runs more peers come and go than the context of a key remembers, also where every second lets another one write for it. */
+/** A few calm runs have more visitors than a context remembers, even if half of them write through another coordinator. */
 function drawVisitors(random: Prng): number {
   return random.below(12) === 0 ? 2 * contextActorsMax + random.below(contextActorsMax) : 0
 }
 
 /**
- * Nothing else happens then, the clients that stay act as long as there are visitors, and no durable peer writes for all others. With many keys a client comes
- * back to one after the key has forgotten it.
+ * A run with visitors and no faults. Permanent clients stay active throughout, and no durable peer coordinates all writes. With many keys,
+ * a client returns to a key after its actor was truncated from the context.
  */
 function withVisitors(profile: RunProfile, visitors: number, keys: number): RunProfile {
   const { workload, peer } = profile
@@ -153,7 +153,7 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
   const drawn = input.faults ?? (isMoving ? movingKinds : kindsDrawn())
   const tombstoneGraceMs = drawGrace(random.fork('grace'), forgetting)
   const kinds = usableKinds(curable(healing, drawn), replicas, peers).filter(kind => isBearable(forgetting, kind))
-  // Where a disk takes damage, every write is on two, and every peer stores.
+  // With disk damage, every write needs two copies and every peer stores data.
   const takesDamage = kinds.some(kind => damagingKinds.includes(kind))
   const partBytesMax = drawPartBytes(random.fork('parts'))
   const workload = {
@@ -165,7 +165,7 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
   const rates = random.fork('rates')
   const members = random.fork('members')
   const evictAfterMs = drawEviction(members, forgetting)
-  // Absent members are found out after a minute or two: clients that act slowly are still there then.
+  // Eviction takes a minute or two, so slow clients are needed to keep the run going until then.
   const isPatient = evictAfterMs < 600_000 && members.below(3) === 0 && kinds.some(kind => kind === 'absence' || kind === 'vanish')
   const neighboursMax = drawNeighbours(random.fork('neighbours'), peers)
   const network = isCalm ? calmNetwork(random.fork('network')) : withOnly(drawNetwork(random.fork('network')), input.only)
@@ -189,7 +189,7 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
     faultsEveryMs: faultPause(200 + rates.below(3000), forgetting, tombstoneGraceMs, kinds),
     faults: {
       longestMs: 200 + rates.below(10_000),
-      // With few kinds there are many pauses: were they long, the peers would do nothing else.
+      // With few fault kinds pauses are frequent, so long ones would take up the whole run.
       pauseMsMax: rates.below(8) === 0 && healing !== 'hints' ? 900_000 : 1000 + rates.below(20_000),
       membersMin: replicas,
       membersMax: peers + 3,
@@ -224,7 +224,7 @@ function drawKinds(random: Prng, all: readonly FaultKind[], forgetting: Forgetti
   return all.filter(kind => kind === sure || (random.fork(kind).below(2) === 0 && (takesDamage || !damagingKinds.includes(kind))))
 }
 
-/** Absence after which members that are not durable are evicted: soon where peers outlive the grace, or nothing would be forgotten without them. */
+/** Absence after which members that are not durable are evicted. Short in `outliving` runs, or absent owners would block reaping. */
 function drawEviction(random: Prng, forgetting: Forgetting): number {
   const isLong = random.below(2) === 0
   return forgetting === 'reaping' || (isLong && forgetting === 'never') ? 600_000 : 20_000 + random.below(60_000)
@@ -257,7 +257,7 @@ function drawNetwork(random: Prng): Partial<NetworkQuality> {
 /** In half of the calm runs the ring changes, and nothing else happens. */
 const movingKinds: readonly FaultKind[] = ['join', 'leave']
 
-/** Some things can only be said of runs in which nobody crashes. */
+/** Some checks hold only in runs without crashes. */
 function drawCalmKinds(random: Prng): readonly FaultKind[] {
   return random.below(2) === 0 ? calmKinds : calmKinds.filter(kind => kind !== 'crash')
 }
@@ -287,12 +287,12 @@ function drawProfile(
   return {
     ...(isMixed ? { weight: isClient ? 0 : weight, durable } : {}),
     ...(hasSkew ? { wallSkewMs: drawSkew(random) } : {}),
-    // Folders may be set back, databases of a browser may not; where disks take damage, this is about folders.
+    // Folders can be rolled back, browser databases cannot. Runs with disk damage model folders.
     mayRollBack: random.below(2) === 0 || takesDamage
   }
 }
 
-/** None where values may have a few hundred bytes only: the set outgrows them. */
+/** No set if values are limited to a few hundred bytes: it would outgrow them. */
 function drawSet(random: Prng, { operations, thinkMs, wMin }: WorkloadProfile, partBytesMax: number | undefined): SharedSetProfile {
   const isThere = partBytesMax === undefined && random.below(4) > 0
   return { updates: isThere ? Math.ceil(operations / 8) : 0, thinkMs, copiesMin: wMin }
@@ -321,7 +321,7 @@ function drawList(random: Prng): number {
   return random.below(4) === 0 ? 2 + random.below(8) : 0
 }
 
-/** Rarely, as it takes as long as five other runs; more often where there is one peer: it has to refuse what others would take over. */
+/** Rare, because it costs as much as five runs. More frequent with a single peer, which must refuse the excess writes itself. */
 function drawCrowd(random: Prng, peers: number): number {
   return random.below(peers === 1 ? 16 : 60) === 0 ? requestsInFlightMax * 1.25 : 0
 }

@@ -1,7 +1,7 @@
 /**
- * A set that callers add to by `collection.update`, several of them at once through one peer, and that others watch: the calls that most applications
- * are made of. Whatever happens, the set ends with every element whose update was acknowledged and with none whose update was refused, and whoever
- * watches it never loses sight of an element.
+ * A set that callers add to by `collection.update`, several of them at once through one peer, and that others watch: the calls that most
+ * applications are made of. Whatever happens, the set ends with every element whose update was acknowledged and with none whose update was
+ * refused, and no watcher sees an element disappear.
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -36,7 +36,7 @@ export class SharedSet {
   #begun = 0
   #open = 0
 
-  /** `found` hears of each problem. */
+  /** `found` is called with each problem. */
   constructor(cluster: Cluster, random: Prng, profile: SharedSetProfile, found: (problem: string) => void) {
     this.#cluster = cluster
     this.#random = random
@@ -112,7 +112,7 @@ export class SharedSet {
       await this.#cluster.peer(peer).call(async asked => {
         let shown: Pick<Item<Elements>, 'value' | 'from'> = { value: [], from: 'owners' }
         for await (const { value = [], from } of setOf(asked).watch(id)) {
-          // What the device alone knew gives way to what owners say.
+          // The owners' answer replaces a kept copy.
           const before = shown.from === 'kept' && from === 'owners' ? [] : shown.value
           const missing = before?.filter(element => !value.includes(element)) ?? []
           if (missing.length > 0) this.#found(`who watches ${name}:${id} at ${peer} lost sight of ${missing.join()}`)

@@ -1,6 +1,6 @@
 /**
  * Makes a failing run small: fewer operations, fewer peers, fewer kinds of faults, and then single faults taken out one by one, for as long
- * as the run still fails. What is left is the shortest story that this way of looking finds, not the shortest there is.
+ * as the run still fails. The result is a local minimum.
  *
  * Taking out halves first, then quarters, and so on, is delta debugging (Zeller and Hildebrandt, 2002).
  */
@@ -53,7 +53,7 @@ class Shrinker {
     return { options: this.#options, result: this.#result, runs: this.#runs }
   }
 
-  /** Peers count most: every one of them makes the story harder to follow. */
+  /** Peers count most: every one of them makes the trace harder to follow. */
   #size(): number {
     return this.#operations() + this.#result.peers * 100 + this.#selection().length * 10
   }
@@ -94,14 +94,14 @@ class Shrinker {
     }
   }
 
-  /** Takes the change over if the run still fails with it. */
+  /** Keeps the change if the run still fails with it. */
   async #try(change: Partial<SimulationOptions>): Promise<boolean> {
     if (this.#runs >= this.#runsMax) return false
     this.#runs += 1
     const options = { ...this.#options, ...change }
     const result = await this.#run(options)
     if (result.ok) return false
-    // A fault that did not happen is no part of the story.
+    // Leave out faults that never fired.
     const only = this.#selectionOf(options, result)
     this.#options = { ...options, only }
     this.#result = result

@@ -1,9 +1,9 @@
 /**
- * One run: a cluster, clients, faults and checkers, all drawn from one seed. Safety is checked all along; then faults stop, and the
- * cluster must converge within a bound of virtual time.
+ * One run: a cluster, clients, faults and checkers, all drawn from one seed. Safety is checked all along; then faults stop, and the cluster
+ * must converge within a bound of virtual time.
  *
- * The same options give the same run, event by event. Once faults have stopped nobody reads or writes: hints and anti-entropy alone must make
- * all owners equal; in some runs hints alone, or hints and reads (`healing.ts`).
+ * The same options give the same run, event by event. Once faults have stopped nobody reads or writes: hints and anti-entropy alone must
+ * make all owners equal; in some runs hints alone, or hints and reads (`healing.ts`).
  */
 import { prng } from '../../core/prng.ts'
 import { emptyRecord } from '../../core/versions/record.ts'
@@ -59,7 +59,7 @@ export interface SimulationResult {
   readonly operations: number
   /** The faults of the schedule that happened, in order. */
   readonly schedule: readonly FiredFault[]
-  /** The same with the faults of messages: as `only`, it gives the same run. */
+  /** The scheduled and message faults. Passing this as `only` replays the run. */
   readonly selection: FaultSelection
   /** Lines of what happened; empty unless asked for. */
   readonly trace: readonly string[]
@@ -72,14 +72,14 @@ export interface SimulationResult {
 
 /** Virtual time within which everything must have come to rest. */
 const restWithinMs = 300_000
-/** Virtual time within which hints and anti-entropy alone must have made all owners equal, and how often that is looked at. */
+/** Virtual time within which hints and anti-entropy alone must have made all owners equal, and how often that is checked. */
 const equalWithinMs = 300_000
 const lookEveryMs = 1000
-/** Graces within which deletes must be reaped. */
-const reapingPatience = 4
+/** Grace periods within which deletes must be reaped. */
+const reapingGracesMax = 4
 const problemsMax = 20
 
-/** Runs one simulation. Never throws: what breaks is a problem of the result. */
+/** Runs one simulation. Never throws: failures are listed in the result. */
 export function simulate(options: SimulationOptions): Promise<SimulationResult> {
   return new Simulation(options).run()
 }
@@ -96,13 +96,13 @@ class Simulation {
   )
   readonly #conduct: ConductChecks
   readonly #parting: PartingChecks
-  /** Where nothing happens but changes of the ring. */
+  /** Only in runs whose only faults are ring changes. */
   readonly #movedReads: MovedReadChecks | undefined
-  /** Where disks work. */
+  /** Only in runs without disk faults. */
   readonly #shown: ShownChecks | undefined
-  /** Where disks work. */
+  /** Only in runs without disk faults. */
   readonly #lastWrites: LastWriteChecks | undefined
-  /** Where deletes are forgotten. */
+  /** Only in runs that reap tombstones. */
   readonly #deletes: DeleteChecks | undefined
   readonly #workload: Workload
   readonly #set: SharedSet
@@ -178,12 +178,12 @@ class Simulation {
     }
   }
 
-  /** Where the grace is short, nothing of a deleted key must be left some time after it. */
+  /** With a short grace period, all tombstones must be reaped soon after it ends. */
   async #awaitReaping(): Promise<void> {
     const deletes = this.#deletes
     if (deletes === undefined) return
     const { time } = this.#cluster
-    const untilMs = time.nowMs + this.#profile.tombstoneGraceMs * reapingPatience
+    const untilMs = time.nowMs + this.#profile.tombstoneGraceMs * reapingGracesMax
     while (time.nowMs < untilMs && deletes.left().length > 0) await this.#cluster.run(lookEveryMs)
     this.#problems.push(...deletes.left())
   }

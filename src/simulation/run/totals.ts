@@ -14,7 +14,6 @@ export interface SimulationTotals {
   readonly outcomes: Readonly<Record<string, number>>
 }
 
-/** Sums of no run. */
 export const noTotals: SimulationTotals = {
   seeds: 0,
   events: 0,

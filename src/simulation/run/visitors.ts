@@ -1,11 +1,12 @@
 /**
- * Short-lived peers that write one key, one after the other: each joins, reads the key, writes it with what it has read, and leaves. Before and after them the
- * peers that stay do the same. So the key is written by more peers than its context remembers, also by some that were forgotten meanwhile.
+ * Short-lived peers that write one key, one after the other: each joins, reads the key, writes it with what it has read, and leaves. Before
+ * and after them the peers that stay do the same. So the key is written by more peers than its context remembers, also by some that were
+ * forgotten meanwhile.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 
-/** How often it is looked at whether a visitor has joined, or has left. */
+/** Polling interval for a visitor's join or departure. */
 const lookEveryMs = 100
 
 /** Reads and writes the key through a peer; `done` when that was answered. */

@@ -1,6 +1,6 @@
 /**
  * Clients that read and write a few keys through whatever peer runs, one call at a time each, with unique values: reads, updates of what
- * was read, chains of writes, blind writes, deletes, and retries with the same request id after an answer that left doubt.
+ * was read, chains of writes, blind writes, deletes, and retries with the same request id after an indeterminate outcome.
  */
 import { encodeUtf8 } from '../../core/codec.ts'
 import { requestOf, type PeerId, type RequestId } from '../../core/identifiers.ts'
@@ -25,17 +25,16 @@ export interface WorkloadProfile {
   readonly replicas: number
   /** Longest pause between two calls of a client. */
   readonly thinkMs: number
-  /** Calls of a hundred that delete. */
+  /** Percentage of calls that delete. */
   readonly deletesPerCent: number
   /** Calls of a thousand that ask for a strict quorum. */
   readonly strictPerMille: number
   /** Short-lived peers that write a key of their own, one after the other (`visitors.ts`). */
   readonly visitors: number
-  /** Values have up to so many bytes; 0 for as few as tell them apart. */
+  /** Maximum value size; 0 for just enough bytes to be unique. */
   readonly valueBytesMax: number
-  /** Time that the callers have for each call. */
   readonly timeoutMs: number
-  /** Writes of one key that somebody asks one peer for at the same moment: more than it takes. */
+  /** Size of a burst of writes to one key through one peer, above that peer's limit. */
   readonly crowd: number
 }
 
@@ -51,7 +50,7 @@ interface Knowledge {
 
 const NOTHING: Knowledge = { context: nothingSeen, seen: new Set() }
 const RETRIES_MAX = 3
-/** Of so many acknowledged writes one is repeated through any peer. */
+/** One in this many acknowledged writes is retried through a random peer. */
 const repeatedOneIn = 20
 const visitedKey = 'visited'
 /** The list that clients read. */
@@ -90,8 +89,8 @@ export class Workload {
   }
 
   /**
-   * All at once, of a key that is not in memory yet: some are written, the others must be refused and leave nothing. The peer that coordinates them is asked:
-   * over the network they would not arrive at once.
+   * Sends a burst of writes to an uncached key. Some succeed; the rest must be refused without effect. It calls the coordinator directly,
+   * because the network would spread the burst out.
    */
   #crowd(): void {
     const anyone = this.peer(undefined)
@@ -135,7 +134,7 @@ export class Workload {
     return this.#profile
   }
 
-  /** Lets a client act after a pause; false when all operations were made. */
+  /** Lets a client act after a pause. */
   later(delayMs: number, act: () => void): void {
     this.#cluster.time.after(delayMs, act)
   }
@@ -176,7 +175,7 @@ export class Workload {
     })
   }
 
-  /** Reads all items of the list, and hears what each of them shows. */
+  /** Reads all items of the list, and checks each. */
   getList(peer: PeerId, call: ListCall, done: () => void): void {
     const begunAtMs = this.#cluster.time.nowMs
     this.#busy += 1
@@ -319,7 +318,7 @@ class Client {
     this.#workload.later(this.#random.below(3000), () => this.#retry(write, known, retries + 1))
   }
 
-  /** As if the answer had been lost: by then the write may have been superseded, and it must not come back. */
+  /** Retries as if the answer had been lost: by then the write may have been superseded, and it must not come back. */
   #repeatLater(write: TrueWrite, known: Knowledge): void {
     this.#workload.later(this.#random.below(5000), () => {
       const peer = this.#workload.peer(undefined)
@@ -333,7 +332,7 @@ class Client {
     this.#workload.attempt(peer, write, known, this.#drawW(), answer => this.#written(write, known, answer, retries))
   }
 
-  /** Each attempt draws its own. */
+  /** Each attempt draws its own W. */
   #drawW(): number {
     const { wMin, replicas } = this.#workload.profile
     return wMin + this.#random.below(replicas - wMin + 1)

@@ -1,4 +1,4 @@
-/** How long news about a member takes to reach everybody: from the peer that tells it to the last of those that run. */
+/** Measures how long a membership update takes to reach all running peers. */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MemberRecord } from '../../core/members/member-record.ts'
 
@@ -11,17 +11,17 @@ interface News {
 
 export class NewsWatch {
   readonly #open = new Map<PeerId, News>()
-  /** Time that each of the news took, in milliseconds. */
+  /** Propagation time of each update, in milliseconds. */
   readonly spreadMs: number[] = []
-  /** News that were overtaken by newer ones of the same member before all had heard them. */
+  /** Updates that were superseded before they reached all peers. */
   overtaken = 0
 
-  /** News that not everybody has heard. */
+  /** Updates that have not reached all peers. */
   get waiting(): number {
     return this.#open.size
   }
 
-  /** A member says something new about itself, or somebody else does. */
+  /** A new record of a member was published. */
   told(nowMs: number, record: MemberRecord, running: Iterable<PeerId>): void {
     if (this.#open.has(record.peerId)) this.overtaken += 1
     this.#open.set(record.peerId, { record, sinceMs: nowMs, lacking: new Set(running) })

@@ -1,8 +1,8 @@
 /**
  * A large cluster under virtual time: what it costs each peer to know the others while some come, go and crash.
  *
- * All peers start from storages that know everybody, as after a power cut, within a minute. Then the cluster rests, then it churns. It holds no data: what
- * is measured is membership, not transfers.
+ * All peers start from storages that know everybody, as after a power cut, within a minute. Then the cluster rests, then it churns. It
+ * holds no data: what is measured is membership, not transfers.
  */
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
 import { encodeMember, signMember, type MemberRecord } from '../../core/members/member-record.ts'
@@ -40,7 +40,7 @@ export interface ScalePhase {
   readonly changes: number
   /** Times until all had heard of a change, ascending. */
   readonly spreadMs: readonly number[]
-  /** Changes of which somebody has not heard within a minute after the last. */
+  /** Changes that had not reached all peers a minute after the last change. */
   readonly unheard: number
 }
 

@@ -1,7 +1,7 @@
 /**
- * Who takes whom for gone that is there, while tabs are frozen, throttled and at the end of slow lines: under virtual time, with reads through all peers.
+ * Measures false suspicions while tabs are frozen, throttled or on slow links. Runs under virtual time, with reads through all peers.
  *
- * Counted are replies that were overdue, each of which would make a suspect if nobody looked again, and the suspicions that were left after a ping.
+ * It counts overdue replies, each of which would be a suspicion without a second check, and the suspicions that remain after a ping.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { prng } from '../../core/prng.ts'
@@ -39,7 +39,7 @@ export async function countSuspicions({ seed, peers, minutes }: SuspicionOptions
       else if (event.type === 'reachability' && !event.reachable) count(event.peer, 'suspected')
     }
   }
-  // A quarter of the peers are tabs in the background, and another quarter at home.
+  // A quarter of the peers are tabs in the background, and another quarter on home links.
   for (const [index, peer] of cluster.peers.entries()) {
     if (index % 4 === 1) cluster.peer(peer).timerGrainMs = index % 8 === 1 ? 1000 : 60_000
     if (index % 4 === 2) cluster.network.lines.set(peer, { bytesPerMs: 125, distanceMs: 50 + random.below(700) })

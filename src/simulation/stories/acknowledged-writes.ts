@@ -1,6 +1,6 @@
 /**
- * What callers were promised, beside the cluster: which writes were acknowledged, and which of them a read must show. It knows no rings, clocks or
- * copies: a write is there until somebody who had seen it wrote the key again.
+ * A reference model of the guarantees to callers: which writes were acknowledged, and which of them a read must show. It knows no rings,
+ * clocks or copies: a write is there until somebody who had seen it wrote the key again.
  */
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import { seenWritesMax } from '../../core/limits.ts'
@@ -58,7 +58,7 @@ export class AcknowledgedWrites {
     this.#calmSinceMs = undefined
   }
 
-  /** One disk is gone. Until the next rest no other may go: two acknowledgements are promised to survive one loss. */
+  /** Records a disk loss. No other may follow until the cluster has settled: two acknowledgements only survive one loss. */
   lostDisk(): void {
     this.disturbed()
     for (const write of this.#all) if (!this.#isAtRest(write)) this.#exposed.add(write.request)
@@ -71,8 +71,8 @@ export class AcknowledgedWrites {
   }
 
   /**
-   * A caller was shown this. In calm times every read meets every write, as R + W is larger than N. At other times it may miss the newest, but "not there"
-   * is never said of what all owners hold; `isEvicted` where owners may have been evicted, with whom their keys go.
+   * Checks a read. Without faults it must see every acknowledged write, because R + W > N. Otherwise it may be stale, but must not report a
+   * key that all owners hold as absent. `isEvicted` means that owners may have been evicted along with their keys.
    */
   read(key: string, by: PeerId, { from, r, replied, values }: GetAnswer, begunAtMs: number, isEvicted: boolean): void {
     if (from !== 'owners' || r < 2) return
@@ -99,17 +99,17 @@ export class AcknowledgedWrites {
   #checkReplaced(write: TrueWrite, nowMs: number): void {
     const writes = this.#history.of(write.key)
     const isRepeated = this.#repeated.has(write.request)
-    // A repeated request may come back when more writes followed than a context names.
+    // A retried request may come back when more writes followed than a context names.
     if (isRepeated && writes.length - writes.indexOf(write) > seenWritesMax) return
     const replacing = writes.filter(({ state, seen }) => state === 'acknowledged' && seen.has(write.request))
-    // What a peer alone acknowledged, or kept for an owner, may come back when it was away for longer than a delete is remembered.
+    // A write that one peer acknowledged alone, or held as a hint, may reappear after an absence beyond the grace period.
     const isForgotten = replacing.some(later => later.value === undefined && acknowledgedAtMs(later) + this.#graceMs < nowMs)
     if (isForgotten && (isRepeated || this.#hinted.has(write.request))) return
     const later = replacing.find(each => !this.#mayBeLost(each))
     if (later !== undefined) this.problems.push(`RETURNED: ${write.key} ends with ${nameOf(write)}, which was replaced by ${nameOf(later)}`)
   }
 
-  /** Acknowledged values that should be among these and are not. One that a write of unknown outcome had seen may be gone. */
+  /** Acknowledged values missing from `values`. A value seen by a write of unknown outcome may be missing. */
   #missingIn(key: string, values: readonly string[]): readonly TrueWrite[] {
     const writes = this.#history.of(key)
     return writes.filter(

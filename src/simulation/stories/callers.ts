@@ -39,7 +39,7 @@ export class Callers {
     for (let caller = 0; caller < callersAtOnce; caller++) this.#actLater()
   }
 
-  /** Nobody calls any more. What was asked for may still be under way: see {@link isDone}. */
+  /** Starts no further calls. Some may still be in flight: see {@link isDone}. */
   stop(): void {
     this.#isOver = true
   }
@@ -87,7 +87,7 @@ export class Callers {
     })
   }
 
-  /** True where a peer takes somebody for evicted. */
+  /** True if the peer's view has an evicted member. */
   #isAnyoneEvicted(peer: PeerId): boolean {
     const view = this.#cluster.peer(peer).ringPeer?.view
     return this.#cluster.peers.some(other => view?.get(other)?.status === 'evicted')
@@ -99,7 +99,7 @@ export class Callers {
     const write = this.#writes.begin(request, key, value, before.seen)
     const quorum = this.#random.below(5) === 0 ? 3 : 2
     this.#send(peer, write, before, quorum, known, isOk => {
-      // The caller has not heard the answer, or does not like it.
+      // Retry, as after a lost reply or an error.
       if (this.#random.below(isOk ? 12 : 3) === 0) this.#repeatLater(write, before, quorum, known)
     })
   }

@@ -7,7 +7,7 @@ import type { AcknowledgedWrites } from './acknowledged-writes.ts'
 import type { Setting } from './setting.ts'
 
 const shortOutageMsMax = 30_000
-/** Outages are drawn in proportion to the grace, so that some outlive it; but for a grace that no story could outlive. */
+/** Outages scale with the grace period so that some exceed it, but only for grace periods up to this length. */
 const outlivedGraceMsMax = 300_000
 const restWithinMs = 900_000
 /** Time in which peers that were away compare what they hold with others. */
@@ -43,7 +43,7 @@ export class Scene {
     return this.#drawOf(this.members()) ?? this.join()
   }
 
-  /** A running peer that is up, but for `other`. */
+  /** A running peer that is up, excluding `other`. */
   anyoneBut(other: PeerId): PeerId | undefined {
     return this.#drawOf(this.#up().filter(peer => peer !== other))
   }
@@ -63,7 +63,7 @@ export class Scene {
     return Math.round(graceMs * (0.5 + 2.5 * this.random.fraction()))
   }
 
-  /** Peers that were away meet the others: for seconds, or for too short a time to tell all that they took alone. */
+  /** Reconnects absent peers for a few seconds, or too briefly to hand off all their offline writes. */
   async meetBriefly(): Promise<void> {
     await this.runUpTo(this.isOneIn(2) ? 100 : 3000)
   }
@@ -110,8 +110,8 @@ export class Scene {
   }
 
   /**
-   * A peer crashes, and its disk is empty when it comes back `afterMs` later. One disk may go between two rests: more than W - 1 are not promised to be
-   * survived.
+   * A peer crashes, and its disk is empty when it comes back `afterMs` later. Only one disk may be lost before the cluster settles: writes
+   * survive at most W - 1 losses.
    */
   loseDisk(afterMs = this.isOneIn(3) ? this.drawOutageMs() : this.random.below(5000)): PeerId | undefined {
     if (this.#hasLostDisk) return undefined

@@ -9,11 +9,11 @@ export interface Setting extends ClusterOptions {
   readonly replicas: number
   readonly tombstoneGraceMs: number
   profile(index: number): PeerProfile
-  /** What a peer says about itself after its operator has changed that. */
+  /** A peer's profile after its operator has reconfigured it. */
   changedProfile(random: Prng): PeerProfile
 }
 
-/** Graces short enough to be outlived, and the usual one, which no outage of a story reaches. */
+/** Grace periods that outages can exceed, and the default, which none reaches. */
 const gracesMs = [120_000, 120_000, 300_000, tombstoneGraceMsDefault]
 
 export function drawSetting(random: Prng): Setting {

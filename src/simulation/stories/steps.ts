@@ -1,6 +1,6 @@
 /**
- * The steps of a story. Each lets something go wrong in the middle of something else, and lets some time pass, often too little for the cluster to get
- * over it: the next step meets what this one left.
+ * The steps of a story. Each overlaps a fault with another event, then waits, often too briefly for the cluster to recover before the next
+ * step.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Scene } from './scene.ts'
@@ -33,7 +33,9 @@ const lostDiskInAChange: Step = async scene => {
   await scene.runUpTo(30_000)
 }
 
-/** Three groups that cannot reach each other: two meet first, the third later. Some are away again before they have told what they took alone. */
+/**
+ * Three groups that cannot reach each other: two meet first, the third later. Some are away again before they have handed off their writes.
+ */
 const partition: Step = async scene => {
   const { cluster } = scene
   const groups: readonly [PeerId[], PeerId[], PeerId[]] = [[], [], []]
@@ -63,7 +65,7 @@ const partition: Step = async scene => {
   await scene.runUpTo(20_000)
 }
 
-/** A peer that knows nothing reaches nobody, and takes writes alone. It meets the others for a moment, and is away again. */
+/** A new peer starts isolated and accepts writes. It meets the others briefly, then is away again. */
 const loneNewcomer: Step = async scene => {
   const peer = scene.isOneIn(2) ? scene.join() : (scene.loseDisk(0) ?? scene.join())
   const aloneMs = scene.drawOutageMs()
@@ -87,7 +89,7 @@ const change: Step = async scene => {
   await scene.runUpTo(60_000)
 }
 
-/** An operator gives a peer another weight or zone, or makes a tab of a server. */
+/** An operator gives a peer another weight or zone, or makes a durable peer non-durable. */
 const otherProfile: Step = async scene => {
   const { cluster, setting, random } = scene
   const peer = scene.anyMember()
@@ -101,7 +103,7 @@ const otherProfile: Step = async scene => {
   await scene.runUpTo(20_000)
 }
 
-/** Somebody is evicted who is away for a while only. */
+/** Evicts a peer that is only temporarily away. */
 const eviction: Step = async scene => {
   const { cluster } = scene
   const peer = scene.members().find(member => !cluster.peer(member).isRunning) ?? scene.anyMember()

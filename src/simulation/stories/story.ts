@@ -1,7 +1,7 @@
 /**
- * Stories: outages, partitions, lost disks and changes of the ring, each in the middle of the last, while callers read and write. At the end everything
- * that was acknowledged must be there. `simulate` has more kinds of faults and checks more, but nearly all of its faults are short. Here peers are away
- * for longer than deletes are remembered, several at a time, while the ring changes.
+ * Stories: outages, partitions, lost disks and changes of the ring, overlapping each other, while callers read and write. At the end
+ * everything that was acknowledged must be there. `simulate` has more kinds of faults and checks more, but nearly all of its faults are
+ * short. Here peers are away for longer than the tombstone grace period, several at a time, while the ring changes.
  */
 import { prng, type Prng } from '../../core/prng.ts'
 import { divergences } from '../checks/convergence.ts'
@@ -21,7 +21,7 @@ export interface StoryOptions {
 }
 
 export interface StoryResult {
-  /** What must not be; none when all is well. */
+  /** Violations found; empty if the story passed. */
   readonly problems: readonly string[]
   /** What happened, and when. */
   readonly steps: readonly string[]
