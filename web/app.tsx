@@ -1,6 +1,4 @@
-/**
- * The page as a whole: starting, failed, stopped, or a running peer on the bench.
- */
+/** The page as a whole: starting, failed, stopped, or running. */
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import type { ErrorWords } from './model/error-words.ts'
 import { errorWords } from './model/error-words.ts'

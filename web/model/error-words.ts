@@ -6,7 +6,7 @@ import type { WriteOutcome } from 'dynamesh'
 export interface ErrorWords {
   readonly code: string
   readonly message: string
-  /** What is known about the write, or `undefined` when the call was none. */
+  /** What is known about the write, or `undefined` when the call was not a write. */
   readonly outcome: string | undefined
   readonly advice: string | undefined
 }

@@ -1,9 +1,10 @@
 /**
- * Where this tab is to join: from the server's `dynamesh.json`, or from an invite in the address, `#cluster=NAME&join=ADDRESS&secret=SECRET`.
+ * Where this tab is to join: from the server's `dynamesh.json`, or from an invite in the address,
+ * `#cluster=NAME&join=ADDRESS&secret=SECRET`.
  *
- * An invite is checked whole before a peer is started, so that a cut link joins nothing. It is taken out of the address at once: a secret must not stay in
- * the history, or on a screen that is shared. Anybody can send a link, so one that leads elsewhere than the page's own server says is followed only
- * after the person agreed; then this tab remembers it, for when the page is loaded again.
+ * An invite is checked whole before a peer is started, so that a truncated link joins nothing. It is taken out of the address at once: a
+ * secret must not stay in the history, or on a screen that is shared. Anybody can send a link, so an invite that differs from the server's
+ * configuration needs the user's consent. The tab then remembers it across reloads.
  */
 
 /** Why an invite was not followed, in words for the person who opened it. */
@@ -29,7 +30,7 @@ export interface Invitation {
 const joinMax = 16
 const peersMax = 256
 
-/** Reads the invite of an address fragment; `undefined` when the fragment is none. */
+/** Reads the invite of an address fragment; `undefined` if it has none. */
 export function parseInvite(fragment: string): Invitation | undefined {
   const fields = new URLSearchParams(fragment.replace(/^#/, ''))
   if (!fields.has('cluster') && !fields.has('join')) return undefined
@@ -52,7 +53,7 @@ export function inviteLink(page: string, invitation: Invitation): string {
   return `${page.split('#')[0] ?? page}#${fields.toString()}`
 }
 
-/** Reads `dynamesh.json`; a file of another shape is no invitation. */
+/** Reads `dynamesh.json`; a file of another shape gives `undefined`. */
 export function parseServed(json: unknown): Invitation | undefined {
   if (typeof json !== 'object' || json === null) return undefined
   const { cluster, join, peers, secret } = json as { cluster?: unknown; join?: unknown; peers?: unknown; secret?: unknown }
@@ -95,7 +96,7 @@ export async function findInvitation(agrees: Agrees): Promise<Invitation> {
   )
 }
 
-/** Forgets an invite that this tab agreed to; the next start is by what the server says. */
+/** Forgets an invite that this tab agreed to; the next start uses the server's configuration. */
 export function forgetInvite(): void {
   sessionStorage.removeItem(rememberedKey)
 }

@@ -3,7 +3,7 @@ import type { KeyInput } from 'dynamesh'
 
 export interface KeyName {
   readonly input: KeyInput
-  /** Tells keys apart: the text itself, or hexadecimal for bytes that are no text. */
+  /** Tells keys apart: the text itself, or hexadecimal for a binary key. */
   readonly id: string
   readonly text: string
 }

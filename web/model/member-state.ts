@@ -1,4 +1,4 @@
-/** A member's state as one word for people and one tone for the eye. */
+/** A member's state as a label and a colour tone. */
 import type { ConnectionInfo, MemberInfo } from 'dynamesh'
 
 export interface MemberState {

@@ -1,15 +1,16 @@
 /**
- * Keys and values are bytes from strangers. Here they become pieces of text in which nothing is hidden: control characters,
- * zero-width characters and direction overrides are named instead of obeyed, and long texts are cut with their length told.
+ * Makes untrusted keys and values safe to show. Control characters, zero-width characters and direction overrides are replaced by their
+ * names. Long texts are truncated, with their length shown.
  */
 
 export interface TextPiece {
   readonly text: string
-  /** True for a name that stands for a character which cannot be seen. */
+  /** True if the piece is the name of an invisible character. */
   readonly control: boolean
 }
 
-// Everything that has no visible form of its own: C0, DEL, C1, soft hyphen, zero-width and direction characters, BOM, tags, lone surrogates.
+// Everything that has no visible form of its own: C0, DEL, C1, soft hyphen, zero-width and direction characters, BOM, tags, lone
+// surrogates.
 const hidden =
   /[\u0000-\u001f\u007f-\u009f\u00ad\u061c\u180e\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb\u{e0000}-\u{e007f}]|\p{Surrogate}/gu
 
@@ -27,7 +28,7 @@ export function textPieces(text: string, lines: boolean): readonly TextPiece[] {
   return pieces
 }
 
-/** The first `lengthMax` characters, never half of a pair. */
+/** The first `lengthMax` characters, never half of a surrogate pair. */
 export function cutText(text: string, lengthMax: number): string {
   if (text.length <= lengthMax) return text
   const last = text.charCodeAt(lengthMax - 1)

@@ -2,9 +2,9 @@
  * The ring's drawing: angles, and one path per owner and band.
  *
  * The outermost band shows each partition's first owner, the next its second, and so on. All arcs of an owner in a band are one path, so a
- * ring of 1024 partitions is a few dozen elements. One of 1024 partitions is less than a pixel wide and would drown in its neighbours'
- * colours: so each stretch of 1/64 of the ring is drawn with its partitions sorted by owner. Shares are exact; the place of an arc
- * is, within that stretch, not. The open key's own partition is drawn apart, larger and exact.
+ * ring of 1024 partitions is a few dozen elements. One of 1024 partitions is less than a pixel wide and would blend into its neighbours'
+ * colours: so each stretch of 1/64 of the ring is drawn with its partitions sorted by owner. Shares are exact; positions within a stretch
+ * are not. The open key's own partition is drawn apart, larger and exact.
  */
 
 export interface Point {

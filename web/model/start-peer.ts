@@ -1,6 +1,4 @@
-/**
- * From an opened page to a running peer: is the page allowed to, where to join, start.
- */
+/** Starts the page's peer: checks for a secure context, finds the cluster, and joins it. */
 import type { Peer } from 'dynamesh'
 import { createPeer } from 'dynamesh'
 import type { Agrees, Invitation } from './invitation.ts'

@@ -12,7 +12,7 @@ export function cutAllTabs(peer: Peer, isCut: boolean): void {
   peer.cutNetwork(isCut)
 }
 
-/** Obeys other tabs of the same cluster. */
+/** Applies the network cuts requested by other tabs of the same cluster. */
 export function useTabChannel(peer: Peer): void {
   useEffect(() => {
     const channel = new BroadcastChannel(channelName)

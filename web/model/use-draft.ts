@@ -25,7 +25,7 @@ export interface Draft {
   readonly reset: () => void
   /** Keeps the text but takes over the newest context: saving then replaces everything that is shown. */
   readonly catchUp: () => void
-  /** `text` was stored. What was typed since then stays, on top of it. */
+  /** Call when `text` was stored. Later edits are kept, and are now based on that write. */
   readonly saved: (text: string, result: PutResult) => void
 }
 

@@ -1,8 +1,9 @@
 /**
  * The open key: what was last read of it, and the requests a person makes on it.
  *
- * `watch` brings what is known of it and every change. Where nothing is known yet it says nothing, so the page also reads once, when a key is
- * opened and when the network is cut or back, to say why. A reading always replaces the former one as a whole: siblings and their context belong together.
+ * `watch` delivers its state and every change, but is silent while the key is unknown. To show the reason, the page also reads once when a
+ * key is opened and when the network is cut or restored. A reading always replaces the former one as a whole: siblings and their context
+ * belong together.
  */
 import type { GetResult, Peer, PutResult, ValueInput } from 'dynamesh'
 import { useCallback, useEffect, useState } from 'preact/hooks'
@@ -18,7 +19,7 @@ export interface Quorum {
   readonly sloppy: boolean
 }
 
-/** What came of the last request, for the result line. */
+/** The outcome of the last request, for the result line. */
 export type Outcome =
   | { readonly kind: 'get'; readonly tookMs: number; readonly result: GetResult }
   | { readonly kind: 'put'; readonly tookMs: number; readonly result: PutResult }
@@ -48,7 +49,7 @@ export function useKey(peer: Peer, key: KeyName, quorum: Quorum, isCut: boolean)
   const [ended, setEnded] = useState<OfKey<{ readonly outcome: Outcome }>>()
   const [pending, setPending] = useState<RequestVerb>()
 
-  /** Performs a request and shows what came of it; answers its result, or `undefined` for an error. */
+  /** Performs a request and shows its outcome; returns its result, or `undefined` for an error. */
   const request = async <Result>(verb: RequestVerb, perform: () => Promise<Result>, told: (result: Result, tookMs: number) => Outcome) => {
     const startedMs = performance.now()
     const tookMs = (): number => performance.now() - startedMs

@@ -51,7 +51,7 @@ const changes = [
   'connection:closed'
 ] as const satisfies readonly (keyof PeerEvents)[]
 
-/** Numbers without an event of their own (bytes stored, connections that became direct) are looked at this often. */
+/** Numbers without an event of their own (bytes stored, connections that became direct) are polled this often. */
 const lookEveryMs = 2000
 /** Bursts of events become one new snapshot. */
 const settleMs = 60

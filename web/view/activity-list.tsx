@@ -1,4 +1,4 @@
-/** What this peer reported lately, newest first. Not announced by screen readers: it never stops talking. */
+/** What this peer reported lately, newest first. Not announced by screen readers: it changes constantly. */
 import type { Activity, ActivityPart } from '../model/activity.ts'
 import { keyOfBytes } from '../model/key-name.ts'
 import { useActivities, usePeerView } from '../model/use-peer.ts'

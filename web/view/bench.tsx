@@ -1,6 +1,4 @@
-/**
- * The page of a running peer. It holds what several panels share: the open key, the member that is looked at, R and W.
- */
+/** The page of a running peer. It holds what several panels share: the open key, the highlighted member, R and W. */
 import type { KeyPlacement } from 'dynamesh'
 import { useEffect, useState } from 'preact/hooks'
 import type { ActivityPart, Report } from '../model/activity.ts'

@@ -1,4 +1,4 @@
-/** Which member is looked at: its arcs alone are shown, and whoever points at a member changes that. */
+/** Props for the highlighted member. Pointing at a member highlights it and shows only its arcs. */
 export interface LookProps {
   /** The member whose arcs are shown alone. */
   readonly lookedAt: string | undefined

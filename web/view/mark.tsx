@@ -1,4 +1,4 @@
-/** The sign of dynamesh: a ring with three owners. */
+/** The logo of dynamesh: a ring with three owners. */
 export function Mark() {
   return (
     <svg class='mark' viewBox='0 0 32 32' aria-hidden='true'>

@@ -66,7 +66,7 @@ function Hints() {
   )
 }
 
-/** Whether the browser promised to keep the data. It is asked on a press, which browsers prefer. */
+/** Whether the browser promised to keep the data. Persistence is requested on a click, which browsers prefer. */
 function StorageKept({ isGranted, isMemory }: { readonly isGranted: boolean; readonly isMemory: boolean }) {
   const [answer, setAnswer] = useState<'unasked' | 'granted' | 'refused'>('unasked')
   useEffect(() => {

@@ -1,6 +1,4 @@
-/**
- * Text from strangers, as text: text nodes only, what cannot be seen is named, direction stays inside, long texts are cut.
- */
+/** Renders untrusted text safely: text nodes only, invisible characters named, text direction isolated, long texts truncated. */
 import { useState } from 'preact/hooks'
 import { byteCount, cutText, hexPreview, textPieces } from '../model/plain-text.ts'
 
@@ -27,7 +25,7 @@ const previewLength = 1200
 const wholeLengthMax = 64 * 1024
 const hexBytesMax = 256
 
-/** A stored value: its lines, or its bytes when it is no text. `common` lines are in every sibling; the others are marked. */
+/** A stored value: its lines, or its bytes when it is binary. `common` lines are in every sibling; the others are marked. */
 export function ValueText({
   value,
   text,

@@ -1,4 +1,4 @@
-/** What became of the last request: who answered, who keeps only a hint, how long it took; or the error, with what is known. */
+/** The outcome of the last request: who answered, who keeps only a hint, how long it took; or the error, with what is known. */
 import type { ErrorWords } from '../model/error-words.ts'
 import type { Outcome } from '../model/use-key.ts'
 import { MemberNames } from './member-badge.tsx'

@@ -14,7 +14,7 @@ export interface MemberPlace {
   readonly point: Point
 }
 
-/** From this number on names are shown only for the member that is looked at. */
+/** With this many members or more, only the highlighted member's name is shown. */
 const namesMax = 16
 
 /** Places of the members that are part of the ring or on their way in or out, edge peers first. */

@@ -20,7 +20,7 @@ interface InvitedProps {
   readonly onAnswer: (agrees: boolean) => void
 }
 
-/** Anybody can send a link: what following it means is said before anything is joined. */
+/** Anybody can send a link, so explain the consequences before joining. */
 export function Invited({ invite, difference, onAnswer }: InvitedProps) {
   return (
     <main class='plain-screen'>

@@ -1,4 +1,4 @@
-/** The head of the page: which cluster, how this peer fares, and the switch that cuts its network. */
+/** The page header: the cluster, this peer's state, and the switch that cuts its network. */
 import { lookOf } from '../model/member-looks.ts'
 import type { PeerView } from '../model/use-peer.ts'
 import { usePeerView } from '../model/use-peer.ts'

@@ -1,6 +1,4 @@
-/**
- * Writes the open key: a first value, a new value, or what siblings become. The write carries the context that the draft began with.
- */
+/** Writes the open key: a first value, a new value, or a merge of siblings. The write carries the context that the draft began with. */
 import type { KeyName } from '../model/key-name.ts'
 import { byteCount } from '../model/plain-text.ts'
 import { unionOfLines } from '../model/merge-lines.ts'
@@ -19,7 +17,7 @@ interface ValueEditorProps {
 export function ValueEditor({ keyName, open, draft }: ValueEditorProps) {
   const siblings = open.reading?.siblings ?? []
   const isMerge = draft.replaces > 1
-  // Nobody can mean to replace what they could not see yet.
+  // The user cannot intend to replace a value that has not loaded yet.
   const isReading = open.reading === undefined && open.unreadable === undefined
   const isBusy = open.pending !== undefined || isReading
   const left = siblings.filter(({ text, value }) => value !== undefined && (text === undefined || value.length > editableBytesMax)).length
@@ -51,7 +49,7 @@ export function ValueEditor({ keyName, open, draft }: ValueEditorProps) {
       />
       {left > 0 && (
         <p class='fine'>
-          {left === 1 ? 'One value is' : `${left} values are`} not in the editor: no text, or over {byteCount(editableBytesMax)}. Saving
+          {left === 1 ? 'One value is' : `${left} values are`} not in the editor: binary, or over {byteCount(editableBytesMax)}. Saving
           replaces {left === 1 ? 'it' : 'them'}.
         </p>
       )}
