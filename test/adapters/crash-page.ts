@@ -1,6 +1,6 @@
 /**
- * What runs in the page that indexeddb-crash.test.ts kills and reloads: writes pairs of rows as fast as it can and tells what was
- * acknowledged, and looks afterwards at what is there.
+ * The page that indexeddb-crash.test.ts kills and reloads. It writes pairs of rows as fast as it can, reports each acknowledgement, and
+ * later reads back the stored rows.
  */
 import { indexedDbStorage } from '../../src/adapters/indexeddb/indexeddb-storage.ts'
 import type { StorageOperation } from '../../src/ports/storage.ts'
@@ -11,11 +11,11 @@ import { bytesOf, textOf } from '../../src/conformance/storage-tools.ts'
 export interface CrashPage {
   /** Writes for as long as the page lives, eight at a time, and calls `acknowledged` with each number that is durable. */
   writeForever(first: number): Promise<void>
-  /** Numbers whose two rows are there as they were written; throws for rows of any other kind. */
+  /** The numbers whose two rows are intact. Throws if it finds any other row. */
   writtenNumbers(): Promise<{ readonly numbers: readonly number[]; readonly isAccounted: boolean }>
-  /** Writes large rows until one is refused: with which error, and how many were acknowledged. */
+  /** Writes large rows until one is refused. Returns the error and the number of acknowledged rows. */
   writeUntilRefused(): Promise<{ readonly code: string; readonly outcome: string; readonly rows: number }>
-  /** Deletes one large row, reads all others, writes a further one, and answers how many there are after the storage was opened again. */
+  /** Deletes one large row, reads all others and writes one more. Returns the row count after reopening the storage. */
   deleteAndGoOn(rows: number, mayWrite: boolean): Promise<number>
 }
 

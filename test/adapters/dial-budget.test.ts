@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { DialBudget } from '../../src/adapters/libp2p/dial-budget.ts'
 import { dialsOfHostPerMinuteMax, dialsPerMinuteMax } from '../../src/core/limits.ts'
 
-test('a port is dialled a few times a minute, a host some dozens of times, and others all the same', () => {
+test('dials are limited to a few a minute per port and a few dozen per host, and other targets are unaffected', () => {
   const budget = new DialBudget()
   const taken = (count: number, port: (dial: number) => string, nowMs: number): number =>
     Array.from({ length: count }, (_, dial) => budget.take(nowMs, '10.0.0.7', port(dial))).filter(Boolean).length
@@ -12,7 +12,7 @@ test('a port is dialled a few times a minute, a host some dozens of times, and o
   expect(taken(100, () => '4001', 60_000)).toBe(dialsPerMinuteMax)
 })
 
-test('dials to closed tabs behind an edge peer leave those to the edge peer itself', () => {
+test('relayed dials to closed tabs do not use up the budget for dialling the edge peer itself', () => {
   const budget = new DialBudget()
   const taken = (isRelayed: boolean): number =>
     Array.from({ length: 100 }, () => budget.take(0, '10.0.0.7', '4001', isRelayed)).filter(Boolean).length

@@ -16,7 +16,7 @@ describe('an Ed25519 identity', () => {
     expect(ed25519Identity(seed).peerId).toBe(peerIdFromPrivateKey(key).toString())
   })
 
-  test('signs as libp2p does, the same bytes the same way each time', async () => {
+  test('signs deterministically, as libp2p does', async () => {
     const key = await generateKeyPairFromSeed('Ed25519', seed)
     const identity = ed25519Identity(seed)
     expect(identity.sign(bytes)).toEqual(identity.sign(bytes))
@@ -54,13 +54,13 @@ describe.each([
   })
 
   test.each(['', 'x', '12D3KooW', 'QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N', `${peerId}1`, ` ${peerId}`, 'z'.repeat(100_000)])(
-    'answers false for the peer id %.20j and does not throw',
+    'returns false for the peer id %.20j and does not throw',
     text => {
       expect(verifier.verify(text as PeerId, bytes, sign(bytes))).toBe(false)
     }
   )
 
-  test.each([0, 63, 65, 1000])('answers false for a signature of %i bytes', length => {
+  test.each([0, 63, 65, 1000])('returns false for a signature of %i bytes', length => {
     expect(verifier.verify(peerId, bytes, new Uint8Array(length))).toBe(false)
   })
 
@@ -72,7 +72,7 @@ describe.each([
     expect(verifier.verify(weak, bytes, signature)).toBe(false)
   })
 
-  test('accepts a signature that is right but for a point of small order, as all peers must or none', () => {
+  test('accepts a signature that is off by a point of small order, because all peers must agree on it', () => {
     const torsion = ed25519.Point.fromHex('c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac037a')
     const secret = seed
     const { scalar, prefix, pointBytes } = ed25519.utils.getExtendedPublicKey(secret)

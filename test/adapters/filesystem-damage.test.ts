@@ -1,4 +1,4 @@
-/** Bytes that change within the files of a folder: no row is lost or rolled back in silence, and a repair saves what is sound. */
+/** Corrupt bytes in the files of a folder: no row is silently lost or rolled back, and a repair saves the intact rows. */
 import { cp, link, mkdtemp, readFile, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -54,7 +54,7 @@ async function contents(folder: string): Promise<string[]> {
   return Promise.all(names.map(async name => name + (await readFile(join(folder, 'rows', name), 'latin1'))))
 }
 
-/** Counts the rows that are not as they were written, and those that say that they are damaged; then closes. */
+/** Counts the wrong rows and the rows reported as damaged, then closes the storage. */
 async function losses(storage: Storage): Promise<{ wrong: number; damaged: number }> {
   const found = { wrong: 0, damaged: 0 }
   await storage.reclaim?.(undefined, 1000)
@@ -67,7 +67,7 @@ async function losses(storage: Storage): Promise<{ wrong: number; damaged: numbe
   return found
 }
 
-/** Starts on a folder, after a repair if it is refused. */
+/** Opens a folder, and repairs it first if it is refused. */
 async function outcome(folder: string): Promise<{ isRefused: boolean; wrong: number; damaged: number }> {
   const before = await contents(folder)
   const storage = filesystemStorage(folder)
@@ -113,7 +113,7 @@ test.each([5, -2])('a flipped bit at byte %i of a value in a table costs that ro
 })
 
 test.each([TABLE, LOG, /^MANIFEST/, /^CURRENT/, /^CLOSED/])(
-  'damage anywhere in %s loses no row in silence',
+  'damage anywhere in %s loses no row silently',
   async file => {
     const harms: ((bytes: Buffer, at: number) => Buffer)[] = [
       flipped,

@@ -54,13 +54,13 @@ describe('a folder that cannot be a storage is refused and left as it was', () =
     expect([...(await contents(folder)).values()]).toEqual(['three years of work'])
   })
 
-  test.runIf(process.platform === 'linux')('a folder where the system takes none is refused, without trying for ever', async () => {
+  test.runIf(process.platform === 'linux')('a folder that the system cannot create is refused without endless retries', async () => {
     await symlink(join(place, 'nowhere'), join(place, 'link'))
     expect(await errorOf(opened(join(place, 'link', 'storage')))).toMatchObject({ code: 'ERR_IO', errno: 'ENOENT' })
     expect(await errorOf(opened('/proc/dynamesh/storage'))).toMatchObject({ code: 'ERR_IO', errno: 'ENOENT' })
   })
 
-  test('a folder in folders that are not there yet is made with them, also by two at once', async () => {
+  test('missing parent folders are created, even by two openers at once', async () => {
     const deep = join(place, 'one', 'two', 'storage')
     const both = await Promise.allSettled([opened(deep), opened(deep)])
     expect(both.map(({ status }) => status).toSorted()).toEqual(['fulfilled', 'rejected'])
@@ -114,7 +114,7 @@ describe('a folder has one opener', () => {
     await storage.close()
   })
 
-  test('of openers that race for a new folder exactly one gets it, and it is whole afterwards', async () => {
+  test('exactly one of several racing openers gets a new folder, and the folder is intact afterwards', async () => {
     for (let round = 0; round < 20; round++) {
       const raced = join(place, `race-${round}`)
       const openers = Array.from({ length: 8 }, () => filesystemStorage(raced))
@@ -130,14 +130,14 @@ describe('a folder has one opener', () => {
     }
   })
 
-  test('of processes that race for a new folder exactly one gets it', async () => {
+  test('exactly one of several racing processes gets a new folder', async () => {
     const openers = Array.from({ length: 4 }, () => openerProcess(folder))
     const answers = await Promise.all(openers.map(opener => opener.answer))
     expect(answers.toSorted()).toEqual(['ERR_STORE_LOCKED', 'ERR_STORE_LOCKED', 'ERR_STORE_LOCKED', 'opened'])
     await Promise.all(openers.map(opener => opener.end()))
   })
 
-  test('an opener that was turned away does not open the folder to other processes', async () => {
+  test('a refused opener does not unlock the folder for other processes', async () => {
     const storage = await opened()
     expect(await errorOf(opened())).toMatchObject({ code: 'ERR_STORE_LOCKED' })
     const other = openerProcess(folder)
@@ -175,7 +175,7 @@ describe('a disk without room', () => {
 
   test('when a shared commit hits the end of the disk, only the write that does not fit fails, and the others are durable', async () => {
     const script = fileURLToPath(new URL('full-disk-writer.ts', import.meta.url))
-    // The limit is on the size of any one file, which the engine meets as it meets a full disk: in the middle of a flush.
+    // The limit is on file size. The engine hits it as it would a full disk: in the middle of a flush.
     const { stdout } = await promisify(execFile)('sh', ['-c', 'ulimit -f 1024; exec "$0" "$1" "$2"', process.execPath, script, folder])
     const result = JSON.parse(stdout) as { shared: unknown[]; later: unknown; rows: string[]; bytes: number }
     expect(result.shared[7]).toEqual({ code: 'ERR_QUOTA', outcome: 'indeterminate', errno: 'EFBIG' })
@@ -191,7 +191,7 @@ describe('a disk without room', () => {
 })
 
 describe('a process without file descriptors', () => {
-  test('B086: opening and writing fail with EMFILE, and go on as if nothing had been once there are some', async () => {
+  test('B086: opening and writing fail with EMFILE, and recover once descriptors are free', async () => {
     const script = fileURLToPath(new URL('no-files-left-writer.ts', import.meta.url))
     const { stdout } = await promisify(execFile)('sh', ['-c', 'ulimit -n 100; exec "$0" "$1" "$2"', process.execPath, script, folder])
     const result = JSON.parse(stdout) as Record<string, unknown>
@@ -202,7 +202,7 @@ describe('a process without file descriptors', () => {
 })
 
 describe('damage on the disk', () => {
-  test('a log that a crash cut at any byte opens as it was after some whole write', async () => {
+  test('a log truncated at any byte by a crash opens in the state after a complete write', async () => {
     const storage = await opened()
     const states = ['']
     for (let index = 0; index < 30; index++) {
@@ -334,7 +334,7 @@ describe('a folder that goes away while it is open', () => {
     ]
   ]
 
-  test.each(goings)('%s: no write is acknowledged any more, also those under way, and reads fail within a second', async (_what, take) => {
+  test.each(goings)('%s: no more writes are acknowledged, even those in flight, and reads fail within a second', async (_what, take) => {
     const storage = await opened()
     await storage.write([put('a', '1')])
     await take()
@@ -360,7 +360,7 @@ describe('a folder that goes away while it is open', () => {
     await storage.close()
   })
 
-  test('tables that are deleted are missed a second later, and those that are merged are not', async () => {
+  test('deleted tables are detected a second later, and compacted tables raise no error', async () => {
     let nowMs = performance.now()
     vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 1000))
     const storage = await opened()
@@ -373,7 +373,7 @@ describe('a folder that goes away while it is open', () => {
     await storage.close()
   })
 
-  test.runIf(process.platform === 'linux')('nothing is made in its place when its disk is not there', async () => {
+  test.runIf(process.platform === 'linux')('it is not created again while its disk is unmounted', async () => {
     const disk = await mkdtemp('/dev/shm/dynamesh-disk-')
     const mounted = join(place, 'mounted')
     await symlink(disk, mounted)

@@ -42,12 +42,12 @@ async function each(change: (row: number) => Promise<void> | undefined): Promise
   await Promise.all(writes)
 }
 
-/** Answers in how many stretches. */
+/** Returns the number of ranges compacted. */
 async function reclaimAll(): Promise<number> {
   let stretches = 0
   let after: Uint8Array | undefined
   do {
-    // Whoever writes meanwhile is not kept from it.
+    // Concurrent writes are not blocked.
     const [next] = await Promise.all([storage.reclaim?.(after, reclaimRows), storage.write([{ type: 'put', key: keyOf(1), value }])])
     after = next
     stretches += 1
@@ -55,7 +55,7 @@ async function reclaimAll(): Promise<number> {
   return stretches
 }
 
-test('a folder of which a third of the rows was dropped is a third smaller after it, rewritten in bounded stretches', async () => {
+test('dropping a third of the rows shrinks the folder by a third, compacted in bounded ranges', async () => {
   await each(row => storage.write([{ type: 'put', key: keyOf(row), value }]))
   await reclaimAll()
   const full = await folderBytes()

@@ -1,4 +1,4 @@
-/** Folders that are damaged, incomplete or somebody else's: repaired where nothing is lost by it, else refused and left as they are. */
+/** Damaged, incomplete or foreign folders are repaired if that loses nothing. Otherwise they are refused and left unchanged. */
 import { copyFile, cp, mkdir, mkdtemp, readFile, readdir, rename, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -20,7 +20,7 @@ beforeAll(async () => {
   for (const key of KEYS) await storage.write([put(key, key.repeat(20_000))])
   await storage.close()
   const again = await opened(join(place, 'whole'))
-  // A compaction that is cut short leaves tables with the rows of others, by which a damaged one may be made whole.
+  // An interrupted compaction leaves tables with duplicate rows, which could make up for a damaged table.
   await again.reclaim?.(undefined, 1000)
   await again.write([put('last', 'in the log')])
   await again.close()
@@ -64,7 +64,7 @@ const MANIFEST = /^MANIFEST/
 interface Harm {
   readonly what: string
   harm(folder: string): Promise<unknown>
-  /** What is said about it. */
+  /** The expected message. */
   readonly problem: RegExp | undefined
 }
 
@@ -152,7 +152,7 @@ const harmful: readonly Harm[] = [
   { what: 'FORMAT is empty', harm: folder => writeFile(join(folder, 'FORMAT'), ''), problem: /FORMAT is damaged/ }
 ]
 
-/** Turns the bit of a byte, counted from the end where `at` is negative. */
+/** Flips a bit of one byte. A negative `at` counts from the end. */
 async function flip(file: string, at: number): Promise<void> {
   const bytes = await readFile(file)
   const offset = at < 0 ? bytes.length + at : at
@@ -197,7 +197,7 @@ describe('a folder from which rows are missing is refused, and not changed by a 
     }
   })
 
-  test('what was missing is put back: all is as it was', async () => {
+  test('restoring the missing file restores all rows', async () => {
     const folder = await copyOf('whole')
     const table = await oneOf(folder, TABLE)
     await rename(table, `${table}.away`)

@@ -24,7 +24,7 @@ async function createPlace(options: { readonly bytesMax?: number }): Promise<Sto
   }
 }
 
-/** Behind the storage's back: the row's last byte as the engine has it. */
+/** Bypasses the storage and flips a bit in the row's last byte in the engine. */
 async function flipStoredBit(folder: string, key: Uint8Array): Promise<void> {
   const level = new ClassicLevel<Uint8Array, Uint8Array>(join(folder, 'rows'), { keyEncoding: 'view', valueEncoding: 'view' })
   const storedKey = Uint8Array.of(1, ...key)

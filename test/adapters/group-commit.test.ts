@@ -6,7 +6,7 @@ import { commitBatchesMax, commitBytesMax, commitQueueBytesMax, commitRetryFailu
 
 const turn = (): Promise<void> => new Promise(resolve => setImmediate(resolve))
 
-/** A disk that takes a turn for each commit and writes down what each carried. */
+/** A disk that takes one turn per commit and records the contents of each. */
 function disk(fails: (keys: readonly string[]) => boolean = () => false): { commits: string[][]; group: GroupCommit } {
   const commits: string[][] = []
   const commit = async (batches: readonly Batch[]): Promise<readonly (StoreError | undefined)[]> => {
@@ -29,7 +29,7 @@ const settled = (writes: readonly Promise<void>[]): Promise<string[]> =>
     )
   )
 
-test('writes of one moment share a commit, and what arrives during it shares the next', async () => {
+test('simultaneous writes share a commit, and writes that arrive during it share the next', async () => {
   const { commits, group } = disk()
   const first = ['a', 'b', 'c'].map(key => group.write([put(key, '')]))
   await turn()
@@ -41,7 +41,7 @@ test('writes of one moment share a commit, and what arrives during it shares the
   ])
 })
 
-test('writers that write again as soon as they are answered stay together', async () => {
+test('writers that write again as soon as they are answered keep sharing commits', async () => {
   const { commits, group } = disk()
   await Promise.all(
     Array.from({ length: 10 }, async (_, writer) => {
@@ -51,20 +51,20 @@ test('writers that write again as soon as they are answered stay together', asyn
   expect(commits.map(keys => keys.length)).toEqual([10, 10, 10, 10, 10])
 })
 
-test('a failed shared commit is repeated write by write, so that only the culprit fails', async () => {
+test('a failed shared commit is retried write by write, so that only the culprit fails', async () => {
   const { commits, group } = disk(keys => keys.includes('bad'))
   const results = await settled(['a', 'bad', 'b'].map(key => group.write([put(key, '')])))
   expect(results).toEqual(['written', 'ERR_IO', 'written'])
   expect(commits).toEqual([['a', 'bad', 'b'], ['a'], ['bad'], ['b']])
 })
 
-test('a write that failed alone is not repeated', async () => {
+test('a write that failed alone is not retried', async () => {
   const { commits, group } = disk(() => true)
   expect(await settled([group.write([put('a', '')])])).toEqual(['ERR_IO'])
   expect(commits).toEqual([['a']])
 })
 
-test('a disk that fails every write is given up for this commit after a few of them', async () => {
+test('a commit is abandoned after a few retries if the disk fails every write', async () => {
   const { commits, group } = disk(() => true)
   const results = await settled(Array.from({ length: 100 }, (_, index) => group.write([put(`${index}`, '')])))
   expect(new Set(results)).toEqual(new Set(['ERR_IO']))
@@ -101,7 +101,7 @@ test('a disk that falls behind refuses more instead of letting the queue grow', 
   expect(results[0]).toBe('written')
 })
 
-test('drained waits for all that was asked for', async () => {
+test('drained waits for all queued writes', async () => {
   const { group } = disk()
   let written = 0
   for (let index = 0; index < 5; index++) void group.write([put('a', '')]).then(() => written++)

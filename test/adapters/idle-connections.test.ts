@@ -5,8 +5,8 @@ import { distantIdleMs } from '../../src/core/limits.ts'
 
 const [ada, ben, cyd] = ['ada', 'ben', 'cyd'] as [PeerId, PeerId, PeerId]
 
-describe('connections that nobody keeps', () => {
-  test('end once nothing passed for the whole idle time', () => {
+describe('idle connections', () => {
+  test('are closed after the idle timeout passes without traffic', () => {
     const idle = new IdleConnections()
     expect(idle.toClose(0, [ada, ben], 0)).toEqual([])
     idle.used(ben)
@@ -15,7 +15,7 @@ describe('connections that nobody keeps', () => {
     expect(idle.toClose(2 * distantIdleMs - 1, [ben], 0)).toEqual([ben])
   })
 
-  test('end earlier where room is needed, the least recently used first', () => {
+  test('are closed early when room is needed, least recently used first', () => {
     const idle = new IdleConnections()
     for (const [atMs, peer] of [
       [1, ben],
@@ -29,7 +29,7 @@ describe('connections that nobody keeps', () => {
     expect(idle.toClose(4, [ada, ben, cyd], -5)).toEqual([])
   })
 
-  test('are counted anew when a peer was wanted meanwhile', () => {
+  test('restart their idle timer if the peer was wanted in between', () => {
     const idle = new IdleConnections()
     idle.toClose(0, [ada], 0)
     idle.toClose(10, [], 0)

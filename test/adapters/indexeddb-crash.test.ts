@@ -113,7 +113,7 @@ async function expectAllThere(page: Page, acknowledged: ReadonlySet<number>): Pr
   expect(isAccounted).toBe(true)
 }
 
-/** Ends the browser in good order, so that all it knows of its profile is on the disk. */
+/** Shuts the browser down cleanly, so that its profile is flushed to disk. */
 async function quit({ process: child, browser }: RunningBrowser): Promise<void> {
   const ended = new Promise(resolve => child.once('exit', resolve))
   const session = await browser.newBrowserCDPSession()
@@ -121,7 +121,7 @@ async function quit({ process: child, browser }: RunningBrowser): Promise<void> 
   await ended
 }
 
-/** A profile that knows its origins. */
+/** A profile that already has its origins recorded on disk. */
 async function settledProfile(name: string): Promise<string> {
   const profile = join(place, name)
   const first = await start(profile)
@@ -150,7 +150,7 @@ test(
   30_000 + ROUNDS * 20_000
 )
 
-test("half a record at the end of the browser's log, as a kill may leave it, costs nothing at the second start either", async () => {
+test("a torn record at the end of the browser's log loses nothing more at the second start", async () => {
   const profile = await settledProfile('torn')
   const acknowledged = new Set<number>()
   const writing = await start(profile)
@@ -169,7 +169,7 @@ test("half a record at the end of the browser's log, as a kill may leave it, cos
   await kill(second)
 }, 60_000)
 
-/** Cuts some bytes off the newest log of the origin's databases; answers its path. */
+/** Cuts some bytes off the newest log of the origin's databases; returns its path. */
 async function tearLog(profile: string): Promise<string> {
   const databases = join(profile, 'Default', 'IndexedDB')
   const folder = (await readdir(databases)).find(name => name.endsWith('.leveldb')) ?? ''
@@ -195,7 +195,7 @@ test('a page that is reloaded while it writes opens its storage again and finds 
   await kill(reloading)
 }, 60_000)
 
-test('B085: a quota that is used up refuses a write with nothing written; reads and deletes go on, and writes once there is room', async () => {
+test('B085: an exhausted quota refuses a write entirely; reads and deletes continue, and writes resume once there is room', async () => {
   const started = await start(join(place, 'quota'))
   const { page } = started
   const session = await page.context().newCDPSession(page)

@@ -12,7 +12,7 @@ if (self === undefined || relay === undefined || tab === undefined) throw new Er
 
 const viaRelay = `/ip4/9.9.9.9/tcp/443/wss/p2p/${relay}/p2p-circuit`
 
-describe('an address to join by', () => {
+describe('a join address', () => {
   test.each([
     `/ip4/127.0.0.1/tcp/4001`,
     `/ip4/127.0.0.1/tcp/4001/ws/p2p/${relay}`,
@@ -41,7 +41,7 @@ describe('an address to join by', () => {
     expect(checkAddress(text)).toContain(reason)
   })
 
-  test('says which peer is at its end and which relay is on the way', () => {
+  test('names its target peer and its relay', () => {
     expect(parseAddress(`${viaRelay}/webrtc/p2p/${tab}`)).toMatchObject({ peer: tab, relay, transport: 'webrtc', relayed: false })
     expect(parseAddress(`${viaRelay}/p2p/${tab}`)).toMatchObject({ peer: tab, relay, transport: 'websocket', relayed: true })
     expect(parseAddress(`/ip4/127.0.0.1/tcp/1/p2p/${tab}`)).toMatchObject({ peer: tab, relay: undefined, transport: 'tcp', relayed: false })
@@ -69,14 +69,14 @@ describe('the plan of a dial', () => {
     ['relayed', ['websocket', 'webrtc']],
     ['webrtc', ['websocket']],
     ['direct', []]
-  ] as const)('of a peer that is reached %s already leaves out what would be no progress', (present, transports) => {
+  ] as const)('to a peer already connected as %s omits addresses that are no better', (present, transports) => {
     const addresses = [`${viaRelay}/p2p/${tab}`, `${viaRelay}/webrtc/p2p/${tab}`, `/ip4/9.9.9.9/tcp/2/ws/p2p/${tab}`]
     const plan = dialPlan(tab, addresses, present, context)
     expect([...new Set(plan.map(({ address }) => address.transport))]).toEqual(transports)
     expect(plan.some(({ address }) => address.relayed)).toBe(false)
   })
 
-  test('never dials itself, through itself, or another peer than the one meant', () => {
+  test('never dials itself, through itself, or the wrong peer', () => {
     const through = `/ip4/9.9.9.9/tcp/1/p2p/${self}/p2p-circuit/p2p/${tab}`
     expect(dialPlan(tab, [through, `/ip4/9.9.9.9/tcp/1/p2p/${self}`, `/ip4/9.9.9.9/tcp/1/p2p/${relay}`], 'not', context)).toEqual([])
   })
@@ -128,7 +128,7 @@ describe('the addresses that a peer publishes', () => {
   })
 })
 
-describe('waits between attempts', () => {
+describe('backoff delays', () => {
   test('double up to a bound and jitter around it', () => {
     const middle = [1, 2, 3, 4, 50].map(failures => backoffMs(redialBackoff, failures, 0.5))
     expect(middle).toEqual([400, 800, 1600, 3200, redialBackoff.mostMs])
@@ -137,14 +137,14 @@ describe('waits between attempts', () => {
   })
 })
 
-describe('a name that begins like an address', () => {
+describe('a host name that starts like an IP address', () => {
   test.each([
     ['127.0.0.1', true],
     ['localhost', true],
     ['127.0.0.1.example.com', false],
     ['10.example.com', false],
     ['fcshop.example.com', false]
-  ])('%s is of this machine: %s', (host, isOwn) => {
+  ])('%s is local: %s', (host, isOwn) => {
     const kind = /^[\d.]+$/.test(host) ? 'ip4' : 'dns4'
     const address = `/${kind}/${host}/tcp/443/ws`
     expect([isLoopbackOrigin(`http://${host}:8080`), isLocal(address), isPrivateText(address)]).toEqual([isOwn, isOwn, isOwn])

@@ -1,4 +1,4 @@
-/** Connections that carry nothing any more though nobody closed them: after a change of network, or behind a router that forgot them. */
+/** Connections that died without being closed: after a network change, or behind a router that dropped their state. */
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -10,7 +10,7 @@ import { testClock, testNetwork } from './network-peers.ts'
 
 const patient = { timeout: 25_000 }
 
-/** Twenty times as fast as real time. Its first timer of 10 s never fires: that of the slow rounds in which unused connections are looked at. */
+/** Twenty times as fast as real time. Its first 10 s timer, which drives the periodic check of idle connections, never fires. */
 function fastClock(): Clock {
   let hasRounds = false
   return {
@@ -37,7 +37,7 @@ async function start(options: Partial<Libp2pNetworkOptions>): Promise<End> {
   return { network, seen }
 }
 
-/** A way to `port` on which `die` silences all connections that there are. */
+/** A proxy to `port`. `die` silences all its current connections. */
 async function wayTo(port: number): Promise<{ readonly address: string; die(): void }> {
   const pairs: (readonly [Socket, Socket])[] = []
   const server = createServer(client => {
@@ -68,7 +68,7 @@ const portOf = ({ network }: End): number => Number(/tcp\/(\d+)/.exec(network.ad
 const say = (from: End, to: End): boolean => from.network.send(to.network.peerId, 'request', out => out.raw(new Uint8Array([7])))
 
 describe('a dead connection', () => {
-  test('is replaced soon when one end uses it, whoever dialled it', async () => {
+  test('is replaced soon when one end uses it, whichever end dialled it', async () => {
     const [one, two] = [await start({}), await start({})]
     const ways = [await wayTo(portOf(one)), await wayTo(portOf(two))] as const
     one.network.want([{ peer: two.network.peerId, addresses: [ways[1].address] }])
@@ -89,7 +89,7 @@ describe('a dead connection', () => {
     }
   })
 
-  test('is replaced soon after the device woke up or has another network, though nobody uses it', async () => {
+  test('is replaced soon after the device wakes or changes network, even if unused', async () => {
     let resume: () => void = () => undefined
     const onResume = (run: () => void): (() => void) => {
       resume = run
@@ -105,7 +105,7 @@ describe('a dead connection', () => {
     await vi.waitUntil(() => say(server, device) && device.seen.of('frame').length > 0, patient)
   })
 
-  test('is not seen in one that lives', async () => {
+  test('is not falsely detected on a live connection', async () => {
     let resume: () => void = () => undefined
     const onResume = (run: () => void): (() => void) => {
       resume = run

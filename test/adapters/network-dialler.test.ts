@@ -98,14 +98,14 @@ function unknownName(): string {
   return '/dns4/edge.invalid/tcp/4301'
 }
 
-describe('an address to join by', () => {
+describe('a join address', () => {
   test.each([
     ['where nothing listens', () => at(1), 'nothing listens'],
     ['of a web server', webServer, 'is no peer'],
     ['with /ws at a TCP port', async () => `${placeOf(await started())}/ws`, 'No WebSocket'],
     ['without /ws at a WebSocket port', async () => placeOf(await started({ listen: [`${at(0)}/ws`] })).replace('/ws', ''), 'is no peer'],
     ['whose name does not resolve', unknownName, 'name does not resolve']
-  ])('B106: %s is warned of once, with the reason and what to do', async (_what, place, reason) => {
+  ])('B106: %s causes one warning, with the reason and what to do', async (_what, place, reason) => {
     const address = `${await place()}/p2p/${somebody}`
     const { clock, warnings } = await failing(() => [address])
     await clock.advance(5000)
@@ -114,7 +114,7 @@ describe('an address to join by', () => {
     expect(warnings).toEqual([expect.stringMatching(`${address}.*${reason}.*Check`)])
   })
 
-  test('is not warned of when its peer is reached by another', async () => {
+  test('causes no warning when its peer is reached at another address', async () => {
     const host = await started()
     const { network, clock, warnings } = await failing(() => [`${at(1)}/p2p/${host.peerId}`, ...host.addresses()])
     await vi.waitUntil(() => network.connections().length === 1, { timeout: 20_000 })
@@ -122,20 +122,20 @@ describe('an address to join by', () => {
     expect(warnings).toEqual([])
   })
 
-  test("is not warned of when it is the peer's own", async () => {
+  test("causes no warning when it is the peer's own", async () => {
     const { clock, warnings } = await failing(own => [own])
     await clock.advance(15_000)
     expect(warnings).toEqual([])
   })
 
-  test('is not warned of after the end', async () => {
+  test('causes no warning after the network has stopped', async () => {
     const { network, clock, warnings } = await failing(() => [at(1)])
     await network.stop()
     await clock.advance(15_000)
     expect(warnings).toEqual([])
   })
 
-  test('where another peer answers is told as that alone', async () => {
+  test('at which a different peer answers causes only that warning', async () => {
     const host = await started()
     const { network, clock, warnings } = await failing(() => [`${placeOf(host)}/p2p/${somebody}`])
     await vi.waitUntil(() => network.connections().length === 1, { timeout: 20_000 })

@@ -67,7 +67,7 @@ function dial(stranger: Libp2p, target: Target, protocol = '/dynamesh/request/1'
   return stranger.dialProtocol(multiaddr(target.network.addresses()[0] ?? ''), protocol)
 }
 
-/** A clock whose timers of ten seconds, such as the wait for a hello, end when the test says so. */
+/** A clock whose ten-second timers, such as the hello timeout, fire when the test says so. */
 function clockOfHellos(): { readonly clock: Clock; expire(): void } {
   let waiting: (() => void)[] = []
   const schedule = (delayMs: number, wake: () => void): (() => void) => {
@@ -153,7 +153,7 @@ describe('a stranger', () => {
     await closed
   })
 
-  test('that opens streams without end is disconnected', async () => {
+  test('that keeps opening streams is disconnected', async () => {
     const [target, stranger] = [await openTarget(), await openStranger()]
     const connection = await stranger.dial(multiaddr(target.network.addresses()[0] ?? ''))
     const closed = new Promise(resolve => connection.addEventListener('close', resolve))
@@ -209,7 +209,7 @@ describe('a stranger', () => {
     '/libp2p/circuit/relay/0.2.0/hop',
     '/libp2p/circuit/relay/0.2.0/stop',
     '/webrtc-signaling/0.0.1'
-  ])('gets not one byte by %s', async protocol => {
+  ])('receives no bytes through %s', async protocol => {
     const { clock, expire } = clockOfHellos()
     const [target, stranger] = [await openTarget({ clock, relay: true }), await openStranger()]
     const stream = await dial(stranger, target, protocol)
@@ -240,7 +240,7 @@ describe('a stranger', () => {
     ['is not masked', '820161'],
     ['closes with a code that there is not', '888200000000d3cc'],
     ['claims 90 MiB', '82ff0000000005a0000000000000']
-  ])('whose WebSocket frame %s loses its socket, and ends nothing else', async (_name, frame) => {
+  ])('whose WebSocket frame %s loses its socket, and nothing else is affected', async (_name, frame) => {
     const target = await openTarget({ listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
     const socket = await openSocket(Number(/tcp\/(\d+)/.exec(target.network.addresses()[0] ?? '')?.[1]))
     const key = 'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=='
@@ -294,7 +294,7 @@ describe('two runs of one identity', () => {
   const seed = new Uint8Array(32).fill(42)
   const at = (wallMs: number): Partial<Libp2pNetworkOptions> => ({ seed, listen: [], clock: { ...testClock, wallMs: () => wallMs } })
 
-  test('the younger takes over the connection of the elder', async () => {
+  test('the newer run takes over the connection of the older', async () => {
     const target = await openTarget()
     const elder = await openTarget({ ...at(1_000), join: target.network.addresses() })
     await target.seen.seen('connected')
@@ -307,7 +307,7 @@ describe('two runs of one identity', () => {
     await younger.seen.seen('frame')
   })
 
-  test('B077: the elder is told that its identity is in use when it comes second', async () => {
+  test('B077: the older run is told that its identity is in use when it connects second', async () => {
     const target = await openTarget()
     const younger = await openTarget({ ...at(2_000), join: target.network.addresses() })
     await younger.seen.seen('connected')
@@ -325,8 +325,8 @@ describe('two runs of one identity', () => {
   })
 })
 
-describe('an address to join by', () => {
-  test.each(['', '/ws'])('leads to whoever answers there, and the log says that it is another peer (tcp%s)', async transport => {
+describe('a join address', () => {
+  test.each(['', '/ws'])('connects to the peer that answers there, and logs that it is not the expected one (tcp%s)', async transport => {
     const before = await openTarget({ listen: [`/ip4/127.0.0.1/tcp/0${transport}`] })
     const address = before.network.addresses()[0] ?? ''
     await before.network.stop()
@@ -360,7 +360,7 @@ describe('starting', () => {
     }
   )
 
-  test('succeeds while nobody it is to join can be reached, and reaches one that comes up later', async () => {
+  test('succeeds while no join address is reachable, and connects to a peer that comes up later', async () => {
     const early = await openTarget()
     const address = early.network.addresses()[0] ?? ''
     await early.network.stop()

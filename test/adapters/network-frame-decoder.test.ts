@@ -65,7 +65,7 @@ describe('the frame decoder', () => {
     expect(decoder.pendingBytes).toBe(0)
   })
 
-  test('does not allocate what a frame merely claims', () => {
+  test('does not allocate memory based on the declared frame length', () => {
     const claimed = framed(new Uint8Array(frameBytesMax)).subarray(0, 7)
     const before = process.memoryUsage().arrayBuffers
     const decoders = Array.from({ length: 200 }, () => new FrameDecoder(() => {}))

@@ -42,7 +42,7 @@ test.each(['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws', ...(hasIPv6 ? ['/i
   }
 )
 
-test('packets that ask for a connection over WebRTC make a bounded number of them, and room again when these end', async () => {
+test('WebRTC connection requests start a bounded number of handshakes, and finished ones free their slots', async () => {
   const made: (() => void)[] = []
   const listener = { connections: new Map(), incomingConnection: () => new Promise<void>(resolve => made.push(resolve)) }
   const factory = (() => ({ createListener: () => listener as unknown as Listener })) as unknown as TransportFactory

@@ -6,7 +6,7 @@ import { settled } from './virtual-clock.ts'
 
 type Listener = (event: { readonly data: StreamData }) => void
 
-/** One end of a stream within the test; what it sends goes to its other end, or waits while that is held. */
+/** One end of an in-memory stream. Sent bytes go to the other end, or queue up while delivery is held. */
 class TestStream implements LaneStream {
   writableNeedsDrain = false
   readonly writes: number[] = []
@@ -113,7 +113,7 @@ describe('a lane', () => {
     expect(a.lane.queuedBytes).toBe(0)
   })
 
-  test('stops at the credit while the other end takes nothing, and goes on when it does', async () => {
+  test('stops when its credit runs out, and resumes when the other end reads', async () => {
     const { a, b } = lanes()
     a.stream.isHeld = true
     for (let count = 0; count < 40; count++) {
@@ -142,7 +142,7 @@ describe('a lane', () => {
     expect(b.got).toEqual([10])
   })
 
-  test('refuses messages when its queue is full, and takes as few as possible beyond the bound', () => {
+  test('refuses messages when its queue is full, and exceeds the bound by at most one', () => {
     const { a } = lanes()
     a.stream.writableNeedsDrain = true
     const size = 1_000_000
@@ -185,7 +185,7 @@ describe('a lane', () => {
     expect(b.lane.send(out => out.raw(new Uint8Array(1)))).toBe(false)
   })
 
-  test('delivers nothing of a chunk behind the frame that ended it', () => {
+  test('drops the rest of a chunk after the frame that ended the lane', () => {
     const { b } = lanes()
     b.stream.emit('message', raw([0, 0, 0, 2, 0, 1, 0, 0, 0, 2, 5, 9, 0, 0, 0, 2, 0, 1]))
     expect(b.got).toEqual([1])

@@ -5,7 +5,7 @@ import { encodeUtf8 } from '../../src/core/codec.ts'
 import type { Network } from '../../src/ports/network.ts'
 import { testNetwork } from './network-peers.ts'
 
-/** Networks on loopback; one that is made again under the same name listens where the first did. */
+/** Networks on loopback. A network created again under the same name reuses its address. */
 function place(listen: string): NetworkPlace {
   const first = new Map<string, Network>()
   return {

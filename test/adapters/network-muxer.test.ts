@@ -1,4 +1,4 @@
-/** A connection that closes under its muxer: nothing may be thrown where nobody can catch it, for that ends a Node.js process. */
+/** A connection that closes under its muxer must cause no uncaught exception, which would end a Node.js process. */
 import { StreamStateError, type Logger, type MessageStream } from '@libp2p/interface'
 import { yamux } from '@libp2p/yamux'
 import { describe, expect, test } from 'vitest'
@@ -7,7 +7,7 @@ import { sturdyYamux } from '../../src/adapters/libp2p/muxer.ts'
 function silent(): void {}
 const log: Logger = Object.assign(silent, { trace: silent, error: silent, enabled: false, newScope: () => log })
 
-/** A connection of which the other end is gone, while bytes of it are still to be read. */
+/** A connection whose other end is gone while unread bytes remain. */
 class DyingConnection {
   readonly log = log
   readonly direction = 'inbound'
@@ -51,7 +51,7 @@ describe('the muxer', () => {
     expect(connection.sent).toBe(1)
   })
 
-  test('opens the window of a stream again once a quarter of it was used, by all of that', () => {
+  test('refills the window of a stream once a quarter of it is used', () => {
     const connection = muxed(sturdyYamux)
     const data = (flag: number, bytes: number): Uint8Array => {
       const frame = new Uint8Array(12 + bytes)
@@ -68,7 +68,7 @@ describe('the muxer', () => {
     expect(updates.reduce((sum, bytes) => sum + bytes, 0)).toBeGreaterThan(200_000 - 64 * 1024)
   })
 
-  test("throws nothing when it is asked for an answer that cannot be sent any more, as libp2p's does", () => {
+  test("does not throw when a reply can no longer be sent, unlike libp2p's muxer", () => {
     const [sturdy, plain] = [muxed(sturdyYamux), muxed(yamux)]
     for (const connection of [sturdy, plain]) connection.isClosed = true
     expect(() => plain.receive(ping)).toThrow('Cannot write to a stream that is closed')

@@ -21,7 +21,7 @@ describe('the native primitives of Noise', () => {
     expect(toHex(bytes(nodejsNoiseCrypto.chaCha20Poly1305Decrypt(portable, nonce, additional, key)))).toBe(toHex(text))
   })
 
-  test('refuse what was altered anywhere, and another nonce, key or context', () => {
+  test('refuse any altered message, and a wrong nonce, key or context', () => {
     const key = testRandom.bytes(32)
     const sealed = bytes(nodejsNoiseCrypto.chaCha20Poly1305Encrypt(new Uint8Array(20), nonce, additional, key)).slice()
     const open = (text: Uint8Array, with_: Uint8Array, context: Uint8Array, by: Uint8Array): Sealed =>
@@ -36,7 +36,7 @@ describe('the native primitives of Noise', () => {
     expect(() => open(sealed, nonce, additional, testRandom.bytes(32))).toThrow('authenticate')
   })
 
-  test('use the bytes of a key, also when its buffer was overwritten since', () => {
+  test('use the current bytes of a key whose buffer was overwritten', () => {
     const key = new Uint8Array(32).fill(1)
     const before = nodejsNoiseCrypto.chaCha20Poly1305Encrypt(new Uint8Array(5), nonce, additional, key)
     key.fill(2)

@@ -41,7 +41,7 @@ class Remote {
   }
 }
 
-/** Makes a process one on whose platform the native module of WebRTC is not built. */
+/** Simulates a platform without the native WebRTC module. */
 const withoutWebRtc = `data:text/javascript,${encodeURIComponent(`
   import { registerHooks } from 'node:module'
   const resolve = (name, context, next) => {

@@ -8,7 +8,7 @@ import { testNetwork, testRandom } from './network-peers.ts'
 interface Running {
   readonly network: Libp2pNetwork
   readonly seen: NetworkRecorder
-  /** Resolves with the addresses as soon as there are so many kinds of them. */
+  /** Resolves with the addresses once they satisfy `holds`. */
   addresses(holds: (texts: readonly string[]) => boolean): Promise<readonly string[]>
 }
 
@@ -39,7 +39,7 @@ function hidden(relay: Running): Promise<Running> {
 }
 
 describe('a peer that cannot be dialled', () => {
-  test('B076: is reached through a relay that cuts nothing short, for requests and for bulk transfer', async () => {
+  test('B076: is reached through a relay without limits, for requests and for bulk transfer', async () => {
     const relay = await run({ relay: true })
     const a = await hidden(relay)
     const b = await run({ listen: [], join: relay.network.addresses() })

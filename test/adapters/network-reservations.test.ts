@@ -1,4 +1,4 @@
-/** Whom a peer asks to relay for it, and when. */
+/** Which relays a peer asks for a reservation, and when. */
 import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2'
 import { describe, expect, test } from 'vitest'
 import { ed25519Identity } from '../../src/adapters/identity/ed25519-identity.ts'
@@ -56,7 +56,7 @@ describe('reservations at relays', () => {
     expect(world.asked.at(-1)).toBe(relays[relayReservationsMax])
   })
 
-  test('are asked for again, later and later, where they were refused', async () => {
+  test('are retried with backoff after a refusal', async () => {
     const world = new World()
     world.refuses = true
     world.meet(relay)

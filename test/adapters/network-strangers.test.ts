@@ -5,7 +5,7 @@ import { handshakesAtOnceMax, handshakesPerSecondMax, strangerBytesMax, stranger
 import { testClock } from './network-peers.ts'
 import { virtualClock, type VirtualClock } from './virtual-clock.ts'
 
-/** Strangers whose end is noted by name. */
+/** Records the name of each stranger that is disconnected. */
 function entrance(): {
   readonly strangers: Strangers
   readonly ended: string[]
@@ -15,14 +15,14 @@ function entrance(): {
   return { strangers, ended, come: (host, port) => strangers.came(host, port, () => ended.push(`${host} ${port}`)) }
 }
 
-describe('places for strangers', () => {
-  test('of one address are bounded: its oldest goes', () => {
+describe('connection slots for strangers', () => {
+  test('are bounded per address, and the oldest is dropped', () => {
     const { ended, come } = entrance()
     for (let port = 0; port <= strangersOfHostMax; port++) come('a', port)
     expect(ended).toEqual(['a 0'])
   })
 
-  test('are bounded in total: the oldest goes of the address that has the most', () => {
+  test('are bounded in total, and the address with the most loses its oldest', () => {
     const { strangers, ended, come } = entrance()
     for (let port = 0; port < 10; port++) come('busy', port)
     for (let host = 0; host <= strangersMax - 10; host++) come(`host ${host}`, 1)
@@ -30,21 +30,21 @@ describe('places for strangers', () => {
     expect(strangers.count).toBe(strangersMax)
   })
 
-  test('are those of a whole network where its addresses are cheap', () => {
+  test('are counted per subnet for IPv6, where addresses are cheap', () => {
     const { ended, come } = entrance()
     for (let host = 0; host <= strangersOfHostMax; host++) come(`2001:db8::${(host + 1).toString(16)}`, 1)
     for (let host = 0; host < 100; host++) come(`::ffff:a00:${host}`, 1)
     expect(ended).toEqual(['2001:db8::1 1'])
   })
 
-  test('are counted for each socket, also where several come from one port', () => {
+  test('are counted for each socket, even when several come from one port', () => {
     const { strangers, come } = entrance()
     come('a', 1)
     come('a', 1).left()
     expect(strangers.count).toBe(1)
   })
 
-  test('are free again once the peer is admitted, and its bytes count no more', () => {
+  test('are free again once the peer is admitted, and its bytes no longer count', () => {
     const { strangers, ended, come } = entrance()
     const member = come('a', 1)
     strangers.admitted('a', 1)
@@ -53,7 +53,7 @@ describe('places for strangers', () => {
     expect([strangers.count, ended]).toEqual([0, []])
   })
 
-  test('are lost by who sends more than a hello', () => {
+  test('are taken from a stranger that sends more than a hello', () => {
     const { ended, come } = entrance()
     come('quiet', 1).sent(strangerBytesMax)
     const loud = come('loud', 1)
@@ -65,7 +65,7 @@ describe('places for strangers', () => {
 })
 
 describe('a newcomer', () => {
-  test.each(['have had their turn', 'come from addresses of members'])('keeps its place among strangers that all %s', async how => {
+  test.each(['have had their turn', 'come from addresses of members'])('keeps its slot among strangers that all %s', async how => {
     const clock = virtualClock()
     const [strangers, ended] = [new Strangers(clock), [] as string[]]
     const come = (host: string): Stranger => strangers.came(host, 1, () => ended.push(host))
@@ -79,21 +79,21 @@ describe('a newcomer', () => {
     expect(ended).toEqual(['host 0', 'host 1'])
   })
 
-  test('with two tabs keeps both places among strangers with one each', () => {
+  test('with two tabs keeps both slots among strangers with one each', () => {
     const { ended, come } = entrance()
     for (let host = 0; host < strangersMax; host++) come(`host ${host}`, 1)
     for (const port of [1, 2]) come('newcomer', port)
     expect(ended).toEqual(['host 0 1', 'host 1 1'])
   })
 
-  test('that has had its turn outlasts any number of silent sockets', () => {
+  test('that has begun its handshake outlasts any number of silent sockets', () => {
     const { ended, come } = entrance()
     come('newcomer', 1).speaks(() => {})
     for (let host = 0; host < 2 * strangersMax; host++) come(`host ${host}`, 1)
     expect(ended).not.toContain('newcomer 1')
   })
 
-  test('has longer for its handshake only while it goes on, and not for ever', async () => {
+  test('gets more time for its handshake only while it makes progress, up to a limit', async () => {
     const clock = virtualClock()
     const [strangers, ended] = [new Strangers(clock), [] as string[]]
     const come = (host: string): Stranger => strangers.came(host, 1, () => ended.push(host))
@@ -112,7 +112,7 @@ describe('a newcomer', () => {
 describe('handshakes with strangers', () => {
   const everyMs = 1000 / handshakesPerSecondMax
 
-  /** Turns after a flood that took all that may begin at once, and who began since. */
+  /** The handshake queue after a flood has used up its burst, and the handshakes begun since. */
   function busyTurns(): { readonly clock: VirtualClock; readonly begun: string[]; wait(host: string, name: string): () => void } {
     const clock = virtualClock()
     const [turns, begun] = [new HandshakeTurns(clock), [] as string[]]
@@ -121,7 +121,7 @@ describe('handshakes with strangers', () => {
     return { clock, begun, wait: (host, name) => turns.wait(host, () => begun.push(name)) }
   }
 
-  test('begin at once while there are few, and then so many each second', async () => {
+  test('begin at once while there are few, and are then rate-limited', async () => {
     const { clock, begun, wait } = busyTurns()
     for (let count = 0; count < 1000; count++) wait('a', 'later')
     expect(begun).toEqual([])
@@ -129,7 +129,7 @@ describe('handshakes with strangers', () => {
     expect(begun).toHaveLength(handshakesPerSecondMax)
   })
 
-  test('are made with one address after the other, the latest first', async () => {
+  test('take turns by address, newest first', async () => {
     const { clock, begun, wait } = busyTurns()
     for (const name of ['a1', 'a2', 'a3']) wait('a', name)
     wait('b', 'b1')
@@ -137,7 +137,7 @@ describe('handshakes with strangers', () => {
     expect(begun).toEqual(['b1', 'a3', 'a2', 'a1'])
   })
 
-  test('are made first with who waited in vain and comes again, once', async () => {
+  test('give priority, once, to an address that gave up waiting and came back', async () => {
     const { clock, begun, wait } = busyTurns()
     wait('newcomer', 'in vain')()
     for (const host of ['one', 'newcomer', 'newcomer', 'two']) wait(host, host)
@@ -145,7 +145,7 @@ describe('handshakes with strangers', () => {
     expect(begun).toEqual(['newcomer', 'two', 'one', 'newcomer'])
   })
 
-  test('are not made with who has gone', async () => {
+  test('skip strangers that have disconnected', async () => {
     const { clock, begun, wait } = busyTurns()
     const leave = wait('a', 'gone')
     wait('a', 'here')
@@ -155,7 +155,7 @@ describe('handshakes with strangers', () => {
     expect(clock.pending).toBe(0)
   })
 
-  test('are made first with addresses that members came from', async () => {
+  test('give priority to addresses that members have used', async () => {
     const clock = virtualClock()
     const [turns, begun] = [new HandshakeTurns(clock, host => host === 'home'), [] as string[]]
     for (let count = 0; count < handshakesAtOnceMax; count++) turns.wait('flood', () => {})

@@ -82,7 +82,7 @@ function started(): World {
 }
 
 describe('the connection supervisor', () => {
-  test('redials a wanted peer for ever, with waits that grow to a bound', async () => {
+  test('redials a wanted peer forever, with bounded backoff', async () => {
     const world = started()
     world.want(other)
     await world.clock.advance(3_600_000)
@@ -114,7 +114,7 @@ describe('the connection supervisor', () => {
     expect(world.dials.length).toBeLessThan(25)
   })
 
-  test('ends its dial when the peer connects by itself meanwhile, and when it cannot do better', async () => {
+  test('cancels its dial when the peer connects first and the dial cannot give a better connection', async () => {
     const world = started()
     world.outcome = () => new Promise(() => {})
     world.want(other)
@@ -154,7 +154,7 @@ describe('the connection supervisor', () => {
     expect(world.dials).toHaveLength(count)
   })
 
-  test('turns WebRTC into a stream in the background, where the peer has an address for one', async () => {
+  test('upgrades WebRTC to a stream in the background, where the peer has an address for one', async () => {
     const world = started()
     world.connect(other, 'webrtc')
     world.outcome = () => Promise.resolve(world.connect(other, 'direct'))
@@ -163,7 +163,7 @@ describe('the connection supervisor', () => {
     expect(world.dials.map(({ peer, present }) => [peer, present])).toEqual([[other, 'webrtc']])
   })
 
-  test('leaves WebRTC to a peer without an address for a stream as it is', async () => {
+  test('keeps WebRTC if the peer has no address for a stream', async () => {
     const world = started()
     world.connect(other, 'webrtc')
     world.supervisor.want([{ peer: other, addresses: [`/ip4/127.0.0.1/tcp/1/p2p/${others[1]}/p2p-circuit/webrtc/p2p/${other}`] }])
@@ -171,7 +171,7 @@ describe('the connection supervisor', () => {
     expect(world.dials).toEqual([])
   })
 
-  test('leaves a peer that refuses alone for longer', async () => {
+  test('backs off longer from a peer that refuses it', async () => {
     const world = started()
     world.outcome = () => Promise.reject(new StoreError('ERR_NOT_ADMITTED', 'no'))
     world.want(other)
@@ -180,7 +180,7 @@ describe('the connection supervisor', () => {
     expect(world.dials.length).toBeLessThan(5)
   })
 
-  test('a punished peer is not redialled early because its connection ends', async () => {
+  test('does not redial a penalized peer early when its connection ends', async () => {
     const world = started()
     world.outcome = () => world.connect(other, 'direct')
     world.want(other)
@@ -193,7 +193,7 @@ describe('the connection supervisor', () => {
     expect(world.dials).toHaveLength(2)
   })
 
-  test('tries a peer soon that has a new address, and gives up dials to addresses that it has no more', async () => {
+  test('dials a new address of a peer soon, and cancels dials to its old addresses', async () => {
     const world = started()
     const at = (...ports: readonly number[]): void =>
       world.supervisor.want([{ peer: other, addresses: ports.map(port => `/ip4/127.0.0.1/tcp/${port}/p2p/${other}`) }])
@@ -216,7 +216,7 @@ describe('the connection supervisor', () => {
     expect([world.dials.length, world.running]).toEqual([hanging + 1, 1])
   })
 
-  test('does not let a peer that is being punished out by a new address', async () => {
+  test('does not lift a penalty because the peer has a new address', async () => {
     const world = started()
     world.want(other)
     world.supervisor.punish(other)
@@ -278,7 +278,7 @@ describe('the connection supervisor', () => {
     expect(world.dials).toEqual([])
   })
 
-  test('hurries when the device is back online, but not to peers that refused', async () => {
+  test('redials early when the device is back online, except peers that refused', async () => {
     const world = started()
     world.want(other)
     await world.clock.advance(100_000)
@@ -306,7 +306,7 @@ describe('the connection supervisor', () => {
     expect(world.dials).toHaveLength(count + 1)
   })
 
-  test('dials no entrance that is a distant member while others are connected', async () => {
+  test('does not dial the join address of a distant member while other peers are connected', async () => {
     const world = new World()
     world.outcome = peer => world.connect(peer ?? other, 'direct')
     world.distant.add(other)

@@ -1,6 +1,6 @@
 /**
- * The process that filesystem-failure.test.ts runs with few file descriptors: uses them all up, opens and writes a storage meanwhile, gives them
- * back, goes on, and prints how each step ended and what can be read.
+ * The process that filesystem-failure.test.ts runs with few file descriptors: uses them all up, opens and writes a storage meanwhile, gives
+ * them back, goes on, and prints how each step ended and what can be read.
  *
  * Argument: folder.
  */

@@ -36,7 +36,7 @@ test('a flipped bit, a cut row and a row of another key are noticed', () => {
   )
 })
 
-test('texts of keys are equal and sort as the keys do, and give them back', () => {
+test('keys encoded as strings keep their equality and order, and round-trip', () => {
   fc.assert(
     fc.property(bytes, bytes, (a, b) => {
       const order = keyText(a) < keyText(b) ? -1 : keyText(a) > keyText(b) ? 1 : 0
@@ -46,7 +46,7 @@ test('texts of keys are equal and sort as the keys do, and give them back', () =
   )
 })
 
-test('the end of a prefix lies behind all keys that start with it, and before all others that follow', () => {
+test('the end of a prefix sorts after all keys with that prefix, and before all later keys', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 4, min: 250 }), fc.uint8Array({ maxLength: 4, min: 250 }), (prefix, key) => {
       const end = prefixEnd(prefix)

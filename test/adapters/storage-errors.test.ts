@@ -1,9 +1,9 @@
-/** What operating systems and browsers throw, and the typed errors that it becomes. */
+/** How errors of operating systems and browsers map to typed errors. */
 import { describe, expect, test } from 'vitest'
 import { filesystemError } from '../../src/adapters/filesystem/filesystem-error.ts'
 import { indexedDbError, isConnectionLost, unavailableError } from '../../src/adapters/indexeddb/indexeddb-error.ts'
 
-/** What LevelDB rejects with: the system's own words behind its own, and its code on the outside. */
+/** A LevelDB error: its own message followed by the system's, with its code on the outer error. */
 function engineError(words: string): Error {
   return Object.assign(new Error('Database failed'), {
     code: 'LEVEL_DATABASE_NOT_OPEN',
@@ -20,7 +20,7 @@ describe('B085 and B086: the file system', () => {
     ['Permission denied', 'ERR_IO', 'EACCES'],
     ['Read-only file system', 'ERR_IO', 'EROFS'],
     ['Too many open files', 'ERR_IO', 'EMFILE']
-  ])('the engine saying "%s" is %s with %s', (words, code, errno) => {
+  ])('the engine error "%s" maps to %s with %s', (words, code, errno) => {
     const error = filesystemError(engineError(words), 'write', '/data', 'indeterminate')
     expect(error).toMatchObject({ code, outcome: 'indeterminate', details: { errno, action: 'write', folder: '/data' } })
     expect(error.message).toContain(errno)
@@ -34,14 +34,14 @@ describe('B085 and B086: the file system', () => {
 })
 
 describe('B085 and B088 to B091: IndexedDB', () => {
-  test('a full quota is one, and nothing was written', () => {
+  test('a full quota is reported as such, with nothing written', () => {
     const full = new DOMException('', 'QuotaExceededError')
     expect(indexedDbError(full, 'write', 'dynamesh:x', 'indeterminate')).toMatchObject({ code: 'ERR_QUOTA', outcome: 'none' })
     expect(unavailableError('dynamesh:x', full)).toMatchObject({ code: 'ERR_QUOTA' })
   })
 
   test.each(['InvalidStateError', 'AbortError', 'UnknownError', 'TransactionInactiveError'])(
-    '%s is a lost connection: tried again on a new one, and told as one when that does not help',
+    '%s is a lost connection: it is retried on a new one, and reported if that fails',
     name => {
       const lost = new DOMException('Connection to Indexed Database server lost', name)
       expect(isConnectionLost(lost)).toBe(true)
@@ -52,13 +52,13 @@ describe('B085 and B088 to B091: IndexedDB', () => {
     }
   )
 
-  test.each(['SecurityError', 'InvalidStateError', 'UnknownError'])('an opening that ends with %s asks for memory by name', name => {
+  test.each(['SecurityError', 'InvalidStateError', 'UnknownError'])('an open that fails with %s suggests memory storage', name => {
     const error = unavailableError('dynamesh:x', new DOMException('', name))
     expect(error).toMatchObject({ code: 'ERR_IDB_UNAVAILABLE', details: { name } })
     expect(error.message).toContain("storage: 'memory'")
   })
 
-  test('an error that nobody has seen yet is an I/O error', () => {
+  test('an unknown error is an I/O error', () => {
     const strange = new DOMException('', 'ConstraintError')
     expect(isConnectionLost(strange)).toBe(false)
     expect(indexedDbError(strange, 'read', 'dynamesh:x')).toMatchObject({ code: 'ERR_IO', outcome: 'none' })

@@ -43,7 +43,7 @@ test('monotonic time never goes back, and wall time is that of the machine', () 
   expect(Math.abs(clock.wallMs() - Date.now())).toBeLessThan(60_000)
 })
 
-test('random bytes come in any number and differ each time', () => {
+test('random bytes come in any length and differ each time', () => {
   const random = systemRandom()
   expect(random.bytes(0)).toHaveLength(0)
   expect(random.bytes(16)).not.toEqual(random.bytes(16))

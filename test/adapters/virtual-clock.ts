@@ -2,7 +2,7 @@
 import type { Clock } from '../../src/ports/clock.ts'
 
 export interface VirtualClock extends Clock {
-  /** Moves on, waking what is due on the way in order, and lets promises settle after each. */
+  /** Advances time, fires due timers in order, and lets promises settle after each. */
   advance(ms: number): Promise<void>
   /** Timers that are set. */
   readonly pending: number
@@ -38,7 +38,7 @@ export function virtualClock(startMs = 1_000_000): VirtualClock {
   }
 }
 
-/** Lets everything that waits for promises alone go on. */
+/** Lets pending promise callbacks run. */
 export function settled(): Promise<void> {
   return new Promise(resolve => void setImmediate(resolve))
 }

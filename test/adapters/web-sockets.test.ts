@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { NetworkRecorder } from '../../src/conformance/network-recorder.ts'
 import { testNetwork } from './network-peers.ts'
 
-test('a dial that is given up closes its socket', async () => {
+test('an aborted dial closes its socket', async () => {
   const sockets: Socket[] = []
   const server = createServer(socket => void sockets.push(socket.resume()))
   server.listen(0, '127.0.0.1')

@@ -32,7 +32,7 @@ function removeDatabase(name: string): Promise<void> {
   })
 }
 
-/** Behind the storage's back: the row's last byte as the database has it. */
+/** Bypasses the storage and flips a bit in the row's last byte in the database. */
 async function flipStoredBit(name: string, key: Uint8Array): Promise<void> {
   const database = await openDB(`dynamesh:${name}`)
   const row = (await database.get('rows', key as Uint8Array<ArrayBuffer>)) as Uint8Array
@@ -66,7 +66,7 @@ describe('what happens to a database in a browser', () => {
     expect(storage.status().bytes).toBe(18)
   })
 
-  test('reads that run into a closed connection are repeated on a new one', async () => {
+  test('reads that run into a closed connection are retried on a new one', async () => {
     await storage.write([put('a', '1')])
     await storage.close()
     const connections = await connectionsOf(async () => storage.open())
@@ -84,7 +84,7 @@ describe('what happens to a database in a browser', () => {
     await thief.close()
   })
 
-  test('an opener waits for a page that is just letting go', async () => {
+  test('an opener waits for a page that is about to release the lock', async () => {
     const second = indexedDbStorage(name)
     await Promise.all([second.open(), storage.write([put('a', '1')]).then(() => storage.close())])
     expect(await readOne(second, 'a')).toBe('1')
@@ -99,7 +99,7 @@ describe('what happens to a database in a browser', () => {
 })
 
 describe('a database that cannot be a storage is refused', () => {
-  test('one of something else, which stays as it is', async () => {
+  test('a database of another application, which is left unchanged', async () => {
     const name = crypto.randomUUID()
     const foreign = await openDB(`dynamesh:${name}`, 1, { upgrade: database => void database.createObjectStore('thesis') })
     await foreign.put('thesis', 'three years of work', 1)
@@ -111,7 +111,7 @@ describe('a database that cannot be a storage is refused', () => {
     await removeDatabase(name)
   })
 
-  test('a newer one, with the release to install', async () => {
+  test('a database of a newer format, naming the release to install', async () => {
     const name = crypto.randomUUID()
     const storage = indexedDbStorage(name)
     await storage.open()

@@ -27,7 +27,7 @@ interface Tab {
   readonly reachable: Promise<readonly string[]>
 }
 
-/** A peer as a page has it: it cannot be dialled but through the relay. */
+/** A peer in a page. It can be dialled only through the relay. */
 async function openTab(): Promise<Tab> {
   const network = libp2pNetwork({
     seed: random.bytes(32),

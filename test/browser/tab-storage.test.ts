@@ -1,6 +1,6 @@
 /**
- * A storage for every tab. Web Locks are granted request by request, so several storages of one page meet as those of several tabs do; what
- * tells tabs apart is the memory, and each tab of these tests has its own. Tabs with the browser's sessionStorage are in `test/e2e/tabs.test.ts`.
+ * A storage for every tab. Web Locks are granted per request, so storages in one page contend like those in separate tabs. Only the session
+ * tells tabs apart, and each tab here has its own. Tests with the real sessionStorage are in `test/e2e/tabs.test.ts`.
  */
 import { openDB } from 'idb'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
@@ -13,7 +13,7 @@ import type { StoreError } from '../../src/core/errors.ts'
 import { browserTabsMax } from '../../src/core/limits.ts'
 import type { Storage } from '../../src/ports/storage.ts'
 
-/** Longer than any machine is busy, for numbers that will be given back; `impatient` is for those that will not. */
+/** A timeout long enough for a busy machine, for locks that will be released. `impatient` is for locks that will not. */
 const patience = 50_000
 const impatient = { ownWaitMs: 1 }
 
@@ -112,12 +112,12 @@ describe('tabs of one origin', () => {
     for (const tab of tabs) expect(await collect(tab, { prefix: new Uint8Array() })).toEqual([`who=${numberOf(tab)}`])
   })
 
-  test('that open at the same moment have different ones, the lowest there are', async () => {
+  test('that open at the same moment get different databases, with the lowest free numbers', async () => {
     const tabs = await Promise.all(Array.from({ length: 8 }, () => new TabPage().open()))
     expect(tabs.map(numberOf).toSorted()).toEqual(['', '~2', '~3', '~4', '~5', '~6', '~7', '~8'])
   })
 
-  test('take up the databases of closed tabs, the lowest first, so that no new ones are made', async () => {
+  test('reuse the databases of closed tabs, the lowest first, so that no new ones are made', async () => {
     const tabs = [await new TabPage().open(), await new TabPage().open(), await new TabPage().open()]
     await tabs[1]?.write([put('left', 'behind')])
     await tabs[1]?.close()
@@ -130,7 +130,7 @@ describe('tabs of one origin', () => {
     expect((await indexedDB.databases()).filter(({ name: each }) => each?.startsWith(`dynamesh:${name}`))).toHaveLength(3)
   })
 
-  test('are refused past the most there may be, saying how many that is', async () => {
+  test('are refused beyond the limit, and the error states it', async () => {
     const tabs = [await new TabPage().open({ tabsMax: 2 }), await new TabPage().open({ tabsMax: 2 })]
     const error = (await new TabPage().open({ tabsMax: 2 }).catch((reason: unknown) => reason)) as StoreError
     expect(error).toMatchObject({ code: 'ERR_STORE_LOCKED', outcome: 'none', details: { location: `dynamesh:${name}`, tabsMax: 2 } })
@@ -138,7 +138,7 @@ describe('tabs of one origin', () => {
     await tabs[0]?.write([put('still', 'works')])
   })
 
-  test('of other names do not count', async () => {
+  test('with a different storage name do not count', async () => {
     const other = tabStorage(crypto.randomUUID())
     await other.open()
     expect(numberOf(await new TabPage().open())).toBe('')
@@ -147,7 +147,7 @@ describe('tabs of one origin', () => {
     await removeDatabase(location)
   })
 
-  test('give way to whoever asked for one database and no other', async () => {
+  test('skip a database that was opened by its exact name', async () => {
     const exclusive = indexedDbStorage(name)
     await exclusive.open()
     const tab = await new TabPage().open()
@@ -157,7 +157,7 @@ describe('tabs of one origin', () => {
   })
 })
 
-/** A lock that was given back is free once the browser says so, and all who ask later find it free. */
+/** Resolves once the browser reports the lock as released, so that later requests find it free. */
 function lockIsFree(lock: string): Promise<void> {
   return navigator.locks.request(lock, () => undefined)
 }
@@ -173,7 +173,7 @@ describe('a tab that is reloaded', () => {
     expect(await readOne(after, 'a')).toBe('1')
   })
 
-  test('waits for the page before it, which lets go a moment later', async () => {
+  test('waits for the previous page, which releases the lock a moment later', async () => {
     const page = new TabPage()
     const before = await page.open()
     const opening = page.reloaded().open()
@@ -218,7 +218,7 @@ async function someoneWaitsFor(lock: string): Promise<void> {
 }
 
 describe('a tab that was duplicated', () => {
-  test('finds its number taken, has the next free one, and keeps that', async () => {
+  test('finds its number taken, gets the next free one, and keeps it', async () => {
     const page = new TabPage()
     await page.open()
     const copy = page.duplicated()
@@ -230,7 +230,7 @@ describe('a tab that was duplicated', () => {
 })
 
 describe('two storages of one name in one page', () => {
-  test('are as two tabs, and the page remembers the first', async () => {
+  test('behave like two tabs, and the page remembers the first', async () => {
     const page = new TabPage()
     const [first, second] = [await page.open(), await page.open(impatient)]
     expect([first, second].map(numberOf)).toEqual(['', '~2'])
@@ -239,8 +239,8 @@ describe('two storages of one name in one page', () => {
   })
 })
 
-describe('an object that has settled on a database', () => {
-  test('stays with it: it opens again with the same data', async () => {
+describe('a storage object that has chosen a database', () => {
+  test('reopens the same database with the same data', async () => {
     const page = new TabPage()
     const [low, storage] = [await new TabPage().open(), await page.open()]
     await storage.write([put('a', '1')])
@@ -251,7 +251,7 @@ describe('an object that has settled on a database', () => {
     expect(await readOne(storage, 'a')).toBe('1')
   })
 
-  test('and is refused when another tab has taken that meanwhile', async () => {
+  test('is refused when another tab has taken the database meanwhile', async () => {
     const storage = await new TabPage().open(impatient)
     await storage.close()
     await lockIsFree(`dynamesh:${name}`)
@@ -270,12 +270,12 @@ describe('an object that has settled on a database', () => {
   })
 })
 
-describe('what a tab remembers', () => {
+describe('the session state of a tab', () => {
   const denied = (): never => {
     throw new DOMException('Access is denied for this document.', 'SecurityError')
   }
 
-  test('is not needed: where sessionStorage is denied, tabs have databases all the same', async () => {
+  test('is not needed: where sessionStorage is denied, tabs have databases anyway', async () => {
     const tab = { memory: new TabMemory(denied), tabsMax: browserTabsMax, ownWaitMs: patience }
     const storages = [new TabStorage(name, {}, tab), new TabStorage(name, {}, tab)]
     for (const storage of storages) {
@@ -318,7 +318,7 @@ describe('what a tab remembers', () => {
 })
 
 describe('a database that cannot be a storage', () => {
-  test('is an error, and no reason to take the next one', async () => {
+  test('is an error, and the next database is not tried', async () => {
     const foreign = await openDB(`dynamesh:${name}`, 1, { upgrade: database => void database.createObjectStore('thesis') })
     foreign.close()
     await expect(new TabPage().open()).rejects.toMatchObject({ code: 'ERR_CONFIG' })

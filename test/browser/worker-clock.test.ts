@@ -42,7 +42,7 @@ test('closing cancels all timers', async () => {
 test.each([
   ['a content security policy', `worker-src 'none'`],
   ['Trusted Types', `require-trusted-types-for 'script'`]
-])('a page whose workers are forbidden by %s has timers all the same', async (_reason, policy) => {
+])('a page whose workers are forbidden by %s has timers anyway', async (_reason, policy) => {
   const frame = document.createElement('iframe')
   const answer = new Promise<unknown>(resolve => {
     addEventListener('message', event => event.source === frame.contentWindow && resolve(event.data))
@@ -65,7 +65,7 @@ test.each([
   frame.remove()
 })
 
-test('random bytes come in any number', () => {
+test('random bytes come in any length', () => {
   const random = systemRandom()
   expect(random.bytes(0)).toHaveLength(0)
   const many = random.bytes(200_000)
