@@ -29,7 +29,7 @@ const dots: fc.Arbitrary<readonly Dot[]> = fc.array(
 )
 const everyDot: readonly Dot[] = actors.flatMap(actor => Array.from({ length: 9 }, (_, index) => dot(actor, index + 1)))
 
-/** What a context covers, as a dumb set. */
+/** What a context covers, as a plain set. */
 const covered = (context: CausalContext): readonly string[] => everyDot.filter(each => covers(context, each)).map(formatDot)
 const union = (...sets: readonly (readonly Dot[])[]): readonly string[] =>
   everyDot.filter(each => sets.flat().some(held => compareDots(held, each) === 0)).map(formatDot)
@@ -67,7 +67,7 @@ describe('a causal context', () => {
     )
   })
 
-  test('has one form: loose dots lie behind a gap, all is sorted', () => {
+  test('has a canonical form: it is sorted, and loose dots come after a gap', () => {
     fc.assert(
       fc.property(dots, held => {
         const { vector, loose } = withDots(emptyContext, held)
@@ -96,7 +96,7 @@ describe('a causal context', () => {
 describe('the next dot of an actor', () => {
   const held = withDots(emptyContext, [dot(a, 1), dot(a, 2), dot(b, 8)])
 
-  test('follows what the copy has written and says of itself', () => {
+  test("must follow the actor's entry in the copy's own context", () => {
     expect(mayFollow(dot(a, 3), held, emptyContext)).toBe(true)
     expect(mayFollow(dot(a, 1), emptyContext, held)).toBe(false)
   })
@@ -106,18 +106,18 @@ describe('the next dot of an actor', () => {
     ['the entry is forged', withDot(held, dot(a, 3)), emptyContext],
     ['the entry is at the end of its range', { vector: new Map([[a, { counter: counterMax, stamp: 1 }]]), loose: [] }, emptyContext],
     ['the writer claims to have seen it', held, withDot(emptyContext, dot(a, 3))]
-  ])('is of another actor where %s', (_, copy, seen) => {
+  ])('needs a new actor when %s', (_, copy, seen) => {
     expect(mayFollow(dot(a, 3), copy, seen)).toBe(false)
   })
 })
 
 describe('a stamp', () => {
-  test('is past all that the writer and the copy know', () => {
+  test('is greater than all stamps that the writer and the copy know', () => {
     expect(nextStamp(emptyContext)).toBe(1)
     expect(nextStamp(withDot(emptyContext, dot(a, 1), 7), withDot(emptyContext, dot(b, 1), 4))).toBe(8)
   })
 
-  test('stays at the end of its range', () => {
+  test('saturates at its maximum', () => {
     expect(nextStamp(withDot(emptyContext, dot(a, 1), counterMax))).toBe(counterMax)
   })
 })
@@ -131,7 +131,7 @@ describe('a truncated context', () => {
     expect(truncated(context, [], 3)).toBe(context)
   })
 
-  test('covers of the others what is current, and no more', () => {
+  test('covers only the current dots of the other actors', () => {
     expect(covered(truncated(context, [dot(a, 2)], 2))).toEqual(union([dot(a, 2), second, third]))
   })
 

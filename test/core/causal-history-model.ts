@@ -1,8 +1,8 @@
 /**
- * The dumb model of versions, and a system of real replicas that is driven beside it.
+ * The naive model of versions, and a system of real replicas that is driven beside it.
  *
- * The model keeps what no real system could: for every write event, the whole set of events that its writer had seen. A replica is the
- * set of events that it knows, merging is union, and what must be shown are the events that no other known event has seen.
+ * The model keeps what no real system could: for every write event, the whole set of events that its writer had seen. A replica is the set
+ * of events that it knows, merging is union, and a read must show the events that no other known event has seen.
  */
 import * as fc from 'fast-check'
 import type { CausalContext } from '../../src/core/versions/causal-context.ts'
@@ -42,7 +42,7 @@ export class CausalHistories {
     return this.#requests[event] as number
   }
 
-  /** The requests of `events` and of all that was superseded for them. */
+  /** The requests of `events` and of all the events that they superseded. */
   before(events: Iterable<Event>, held: History): Set<number> {
     const before = new Set<number>()
     const waiting = [...events]
@@ -55,7 +55,7 @@ export class CausalHistories {
     return before
   }
 
-  /** Other events of `held` by which the writes in `seen`, or writes before these, were coordinated once more. */
+  /** Other events in `held` that are retries of the writes in `seen` or of their ancestors. */
   repetitions(held: History, seen: History): readonly Event[] {
     const requests = this.before(
       [...held].filter(event => seen.has(event)),
@@ -84,7 +84,10 @@ export type Operation =
 
 const index = fc.nat({ max: 99 })
 
-/** Any interleaving of reads, writes with any context read before (0: none), retries, single writes that arrive late or twice, merges and lost copies. */
+/**
+ * Any interleaving of reads, writes with any context read before (0: none), retries, single writes that arrive late or twice, merges and
+ * lost copies.
+ */
 export const operations: fc.Arbitrary<readonly Operation[]> = fc.array(
   fc.oneof(
     { weight: 2, arbitrary: fc.record({ type: fc.constant('get' as const), replica: index }) },
@@ -101,7 +104,7 @@ export const operations: fc.Arbitrary<readonly Operation[]> = fc.array(
 interface Copy {
   record: StoredRecord
   known: History
-  /** Repetitions of writes that a later writer saw under another dot, here or at a replica that this one learnt from. */
+  /** Retries of writes that a later writer saw under another dot, here or at a replica that this one learnt from. */
   retired: History
   epoch: number
   minted: number
@@ -123,7 +126,7 @@ interface Request {
 export interface SystemOptions {
   /** @default 3 */
   readonly replicas?: number
-  /** Plants the mistake of numbering on from one after a copy was lost, as the same actor. @default false */
+  /** Plants a bug: after losing its copy, the same actor counts from one again. @default false */
   readonly reusesEpochs?: boolean
   /** Actors that a context remembers besides those of current siblings. @default contextActorsMax */
   readonly actorsMax?: number
@@ -191,7 +194,7 @@ export class ReplicatedKey {
     return this.#number(into)
   }
 
-  /** Forgets a replica's copy behind its back: the next one is another actor's. */
+  /** Silently drops a replica's copy. Its next copy has a new actor. */
   lose(replica: number): number {
     const copy = this.#copy(replica)
     copy.record = emptyRecord
@@ -235,7 +238,7 @@ export class ReplicatedKey {
   #coordinate(replica: number, request: number): number {
     const { context, isDelete } = this.#requests[request] as Request
     const copy = this.#copy(replica)
-    // What is held is what should be, and where actors are forgotten also what came back: its writer has seen that, too.
+    // The replica holds the expected events, plus any that came back because actors were forgotten. The writer has seen those too.
     const held = new Set(this.held(replica))
     const retired = new Set(this.histories.repetitions(held, context.seen))
     const dropped = [...retired, ...[...held].filter(other => context.seen.has(other))]

@@ -18,7 +18,7 @@ const anyMembers = fc
   .map(list => list.map((member, index): RingMember => ({ peerId: `peer-${index}` as PeerId, ...member })))
 
 describe('what moves', () => {
-  test('is what the two rings differ in: each new owner of each partition, from owners that it had', () => {
+  test('is the difference between two rings: each new owner of a partition gets it from previous owners', () => {
     fc.assert(
       fc.property(anyMembers, anyMembers, (first, second) => {
         const small = { ...options, partitions: 64 }
@@ -47,13 +47,13 @@ describe('what moves', () => {
     expect(copies / copiesMin).toBeLessThan(1.15)
   })
 
-  test('when one goes is at least what it owned', () => {
+  test('when a peer leaves is at least what it owned', () => {
     const { copies, copiesMin } = change(peers(10), peers(9))
     expect(copiesMin).toBe(ringOf(peers(10)).partitionsOf('peer-9' as PeerId).length)
     expect(copies / copiesMin).toBeLessThan(1.15)
   })
 
-  test('when one takes the place of another counts what it takes once', () => {
+  test('when one peer replaces another counts each copy once', () => {
     const replaced = peers(10).map((member, index) => (index === 0 ? { ...member, peerId: 'newcomer' as PeerId } : member))
     const { copiesMin } = change(peers(10), replaced)
     expect(copiesMin).toBeLessThan(1.1 * Math.max(...loads(ringOf(peers(10)))))
@@ -63,7 +63,7 @@ describe('what moves', () => {
     for (const count of [1, 2]) expect(change(peers(count), peers(count + 1))).toMatchObject({ copies: 1024, copiesMin: 1024 })
   })
 
-  test('comes from nobody when all owners are gone for good, and is counted', () => {
+  test('has no source when all owners are gone for good, and is counted', () => {
     const lost = new Set(['peer-0', 'peer-1', 'peer-2'] as PeerId[])
     const stay = peers(6).slice(3)
     const planned = change(peers(6), stay, lost)
@@ -74,13 +74,13 @@ describe('what moves', () => {
     expect(planned.quorumsReplaced).toBeGreaterThan(planned.orphans)
   })
 
-  test('into the first ring of all has nobody to come from, and loses nothing', () => {
+  test('into the very first ring has no source, and loses nothing', () => {
     expect(change([], peers(3))).toMatchObject({ copies: 3072, orphans: 0 })
   })
 })
 
 describe('the health of a ring', () => {
-  test('tells owners and durable owners, the least and the mean', () => {
+  test('reports the minimum and mean number of owners and durable owners', () => {
     const { before, after } = change(
       peers(10, 'tab', index => (index === 0 ? { weight: 4 } : { durable: false })),
       peers(10, 'tab', () => ({ durable: false })).slice(1)
@@ -90,7 +90,7 @@ describe('the health of a ring', () => {
     expect(after.warnings.join()).toContain('No member is durable')
   })
 
-  test('tells partitions with more owners in one zone than there need be', () => {
+  test('reports partitions with more owners in one zone than necessary', () => {
     const zoned = (count: number, zones: number): readonly RingMember[] => peers(count, 'zoned', index => ({ zone: `z${index % zones}` }))
     expect(change(zoned(6, 3), zoned(8, 2))).toMatchObject({ before: { zoneViolations: 0 }, after: { zoneViolations: 0 } })
     const { after } = change(
@@ -101,7 +101,7 @@ describe('the health of a ring', () => {
     expect(after.warnings.join()).toContain(`${after.zoneViolations} of 1024 partitions have no owner in zone`)
   })
 
-  test('tells how even the load is for the weights', () => {
+  test('reports how even the load is relative to the weights', () => {
     const { before, after } = change(
       peers(10),
       peers(10, 'peer', index => ({ weight: index < 5 ? 4 : 1 }))

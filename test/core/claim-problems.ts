@@ -1,8 +1,8 @@
 /**
- * Riak's claim problems: sequences of memberships that its ring functions moved too much in, and what each change costs here.
+ * Riak's claim problems: sequences of memberships in which its ring functions moved too much, and what each change costs here.
  *
- * The least that a change must move: what the peers that left held, and what the newcomers are due of the largest share that zones allow. For the
- * test of the ring and for `npm run bench -- claim`.
+ * The least that a change must move: what the peers that left held, and the newcomers' fair share, as far as zones allow. For the test of
+ * the ring and for `npm run bench -- claim`.
  */
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { RingMember } from '../../src/core/ring/ring.ts'
@@ -28,7 +28,7 @@ export interface ClaimChange {
   readonly minimum: number
   /** Percentage of partitions that kept fewer than a quorum of their owners. */
   readonly quorumsLostPercent: number
-  /** The largest load for its weight, by the mean for that weight. */
+  /** The largest ratio of a peer's load to the mean for its weight. */
   readonly maxToMean: number
   /** Partitions with two owners in one zone; none are counted where there are fewer zones than owners. */
   readonly violations: number
@@ -95,7 +95,7 @@ function mixed(seed: string): RingMember[][] {
   return [all.slice(0, -1), all]
 }
 
-/** A zone of three peers gives way to three others. */
+/** A zone of three peers is replaced by three others. */
 function replacements(seed: string, zones: number): ClaimProblem[] {
   const all = Array.from({ length: zones * 3 }, (_, index) => peer(seed, index, zones))
   const [old, rest] = [all.filter(({ zone }) => zone === 'zone 0'), all.filter(({ zone }) => zone !== 'zone 0')]
@@ -123,7 +123,7 @@ function minimum(earlier: readonly RingMember[], members: readonly RingMember[],
   return Math.max(came, left + PARTITIONS * (ownersAmong(members) - ownersAmong(earlier)))
 }
 
-/** What each peer is due for its weight: but no zone more than one copy of everything while zones suffice. */
+/** Each peer's fair share by weight. While there are enough zones, no zone gets more than one copy of everything. */
 export function dueOf(members: readonly RingMember[]): Map<PeerId, number> {
   const zones = zonesOf(members)
   const usable = PARTITIONS * Math.ceil(ownersAmong(members) / zones.size)
@@ -150,7 +150,7 @@ function weightOf(members: readonly RingMember[]): number {
   return members.reduce((sum, { weight }) => sum + weight, 0)
 }
 
-/** Owners that a partition has among these. */
+/** The number of owners per partition with these members. */
 export function ownersAmong(members: readonly RingMember[]): number {
   return Math.min(REPLICAS, members.length)
 }

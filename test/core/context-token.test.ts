@@ -110,7 +110,7 @@ describe('a context token', () => {
     ).toBe('46f13209136aed16601d084e066b9e1378dc15d1e7b6d13a43e90561bcda2b76')
   })
 
-  test('covers of more actors or loose dots than the limit the newest: a key with that many siblings can be read, and merged step by step', () => {
+  test('keeps the newest actors and loose dots when over the limit, so that such a key can be read and merged step by step', () => {
     const many = actors(contextTokenActorsMax + 5)
     expect([...openContext(open, key, sealContext(open, key, seen(many))).context.vector]).toEqual([...many.vector].slice(5))
     const loose = Array.from({ length: contextTokenActorsMax + 5 }, (_, index) => ({ actor, counter: 2 * index + 3 }))
@@ -182,7 +182,7 @@ describe('B026: a context that get or put never returned', () => {
     expect(codeOf(() => openContext(closed, key, token))).toBe('ERR_CONTEXT_MALFORMED')
   })
 
-  test('a sealed body that is no context is malformed', () => {
+  test('a sealed body that is not a context is malformed', () => {
     expect(codeOf(() => openContext(open, key, tokenByHand(Uint8Array.of(0x48, 1))))).toBe('ERR_CONTEXT_MALFORMED')
   })
 
@@ -238,7 +238,7 @@ describe('B029: a context past the limits', () => {
     expect(codeOf(() => openContext(open, key, tokenByHand(body)))).toBe('ERR_CONTEXT_TOO_LARGE')
   })
 
-  test('with the largest counter is taken', () => {
+  test('with the largest counter is accepted', () => {
     const largest = withDots(emptyContext, [{ actor, counter: counterMax }])
     expect(openContext(open, key, sealContext(open, key, seen(largest)))).toEqual(seen(largest))
   })

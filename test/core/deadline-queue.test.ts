@@ -1,4 +1,4 @@
-/** The heap against a list that is sorted anew each time. */
+/** The heap against a list that is sorted again each time. */
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { DeadlineQueue } from '../../src/core/deadline-queue.ts'
@@ -8,7 +8,7 @@ const steps = fc.array(fc.oneof(fc.record({ addAtMs: fc.nat({ max: 50 }) }), fc.
 })
 
 describe('the deadline queue', () => {
-  test('answers the earliest time, and takes what is due in the order of time', () => {
+  test('returns the earliest deadline, and takes due items in time order', () => {
     fc.assert(
       fc.property(steps, taken => {
         const queue = new DeadlineQueue<number>()

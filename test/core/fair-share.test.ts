@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { FairShare } from '../../src/core/fair-share.ts'
 
-test('whoever asks for all gets half, and leaves room for those who come later', () => {
+test('a holder that asks for everything gets half, which leaves room for later holders', () => {
   const share = new FairShare<string>()
   const fill = (holder: string): number => {
     let held = 0

@@ -10,22 +10,22 @@ const ofWeights = (weights: readonly number[], zones = apart(weights.length), ow
   headStarts({ partitions: 1024, owners: Math.min(owners, weights.length), weights, zones })
 
 describe('a head start', () => {
-  test('is nobody’s among equal peers, whatever their weight', () => {
+  test('is given to no peer when all weights are equal', () => {
     for (const weight of [1, 4, 64]) expect(ofWeights([weight, weight, weight, weight])).toEqual([1, 1, 1, 1])
   })
 
-  test('is a heavy peer’s, and the more the heavier it is', () => {
+  test('is given to a heavy peer, and grows with its weight', () => {
     const [light = 0, heavier = 0, heaviest = 0] = ofWeights([1, 4, 8, ...apart(40).map(() => 1)])
     expect(light).toBe(1)
     expect(heavier).toBeLessThan(1)
     expect(heaviest).toBeLessThan(heavier)
   })
 
-  test('is none where a partition has one owner: the nearest is nearest as often as its weight says', () => {
+  test('is not given with one owner per partition, where distance alone already follows weight', () => {
     for (const start of ofWeights([1, 1, 1, 4], apart(4), 1)) expect(start).toBeCloseTo(1, 2)
   })
 
-  test('is none for a peer that shares its zone', () => {
+  test('is not given to a peer that shares its zone', () => {
     expect(ofWeights([1, 1, 1, 4, 1], [0, 1, 2, 3, 3])).toEqual([1, 1, 1, 1, 1])
   })
 
@@ -52,7 +52,7 @@ test.each([
   [30, 1, 16],
   [6, 3, 4],
   [20, 5, 2]
-])('among %i peers of weight 1, %i of a greater weight, %i, have their share within 4 %% on the mean', (light, heavy, weight) => {
+])('among %i peers of weight 1 keeps %i of weight %i within 4 %% of their share on average', (light, heavy, weight) => {
   const fair = Math.min(1024, (3 * 1024 * weight) / (light + heavy * weight))
   const seeds = ['red', 'green', 'blue', 'cyan', 'pink', 'grey']
   const owned = seeds.flatMap(seed => {

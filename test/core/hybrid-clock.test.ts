@@ -11,7 +11,7 @@ describe('the time of a write', () => {
     expect(wallTimeMs(hybridTime(NOVEMBER_2026, []))).toBe(NOVEMBER_2026)
   })
 
-  test('is past those of all siblings beside it, whatever the clocks of their writers said', () => {
+  test('is later than that of every sibling, whatever the clocks of their writers said', () => {
     fc.assert(
       fc.property(wall, fc.array(wall), (reading, others) => {
         const beside = others.map(other => hybridTime(other, []))

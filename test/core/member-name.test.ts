@@ -36,7 +36,7 @@ describe('a member', () => {
     expect(found(name)).toBe(cyd)
   })
 
-  test('that is there is meant before one that left', () => {
+  test('that is present is preferred to one that left', () => {
     expect(found('567890', [member(ada, 'left'), member(ben)])).toBe(ben)
     expect(found('567890', [member(ada, 'left'), member(cyd)])).toBe(ada)
   })
@@ -52,14 +52,14 @@ describe('a member', () => {
     expect(() => found(name)).toThrow(expect.objectContaining({ code: 'ERR_MEMBER_UNKNOWN', details: { name } }))
   })
 
-  test('is not guessed: a name of several is refused with all that it may mean', () => {
+  test('is not guessed: an ambiguous name is refused with a list of all matches', () => {
     expect(() => found('567890')).toThrow(
       expect.objectContaining({ code: 'ERR_MEMBER_AMBIGUOUS', details: { name: '567890', candidates: [ada, ben] } })
     )
     expect(() => found('12D3KooW')).toThrow(/may mean 3 members: .*Cyd1112222\. Give more/)
   })
 
-  test('whose whole id begins another one is found by it', () => {
+  test('is found by its full id even if that is a prefix of another id', () => {
     const longer = `${ada}x` as PeerId
     expect(found(ada, [member(longer), member(ada)])).toBe(ada)
   })

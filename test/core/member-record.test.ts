@@ -52,7 +52,7 @@ function codeOf(call: () => unknown): string {
 
 const check = (member: MemberRecord, of = cluster): string => codeOf(() => checkMember(member, { cluster: of }, ed25519Verifier))
 
-/** A record signed by `signer` whatever it says, as a peer that does not keep the rules would make it. */
+/** A record signed by `signer` without validation, as a misbehaving peer would sign it. */
 function signedByCheat(member: UnsignedMember, signer: Identity): MemberRecord {
   return { ...member, signature: signer.sign(memberSigningBytes(member, cluster)), ticket: undefined }
 }
@@ -65,7 +65,7 @@ describe('a member record', () => {
     expect(check(again)).toBe('OK')
   })
 
-  test('goes through the codec with every default and every extreme', () => {
+  test('round-trips through the codec with every default and every extreme', () => {
     const plain = signMember(
       { ...unsigned, incarnation: 0, sequence: 0, weight: 0, durable: false, zone: undefined, addresses: [] },
       cluster,
@@ -146,7 +146,7 @@ describe('a member record', () => {
 })
 
 describe('the runs of a peer', () => {
-  test('follow each other: the next says newer things than the last, in the same incarnation, and has another name', () => {
+  test('have increasing sequence numbers and distinct names within one incarnation', () => {
     let last: UnsignedMember | undefined
     const names = new Set<string>()
     for (let run = 0; run < 5; run++) {
@@ -161,7 +161,7 @@ describe('the runs of a peer', () => {
     expect(last?.incarnation).toBe(1)
   })
 
-  test('do not outrank an eviction that the peer has not heard of, and begin the next incarnation after one that it has', () => {
+  test('do not outrank an eviction that the peer has not heard of, and begin the next incarnation once it has', () => {
     const eviction = signMember(evictionOf(record, 5), cluster, bob)
     const unaware = signMember({ ...unsigned, ...nextRun(record) }, cluster, alice)
     const aware = signMember({ ...unsigned, ...nextRun(eviction) }, cluster, alice)
@@ -171,7 +171,7 @@ describe('the runs of a peer', () => {
   })
 })
 
-describe('a client that passes by', () => {
+describe('a transient client', () => {
   const client = { ...unsigned, issuer: alice.peerId, weight: 0, durable: false, ...nextRun(undefined) }
 
   test('stores nothing, is not meant to stay, and runs for the first time', () => {
@@ -184,11 +184,11 @@ describe('a client that passes by', () => {
     ['is durable', { durable: true }],
     ['ran before', nextRun({ ...client })],
     ['was said to be gone before', { incarnation: 2 }]
-  ])('is none that %s: others may hold an older record of it', (_what, change) => {
+  ])('excludes a peer that %s: others may hold an older record of it', (_what, change) => {
     expect(isPassing({ ...client, ...change })).toBe(false)
   })
 
-  test('is no member that was evicted', () => {
+  test('excludes an evicted member', () => {
     expect(isPassing(signMember(evictionOf({ ...record, incarnation: 1 }, 5), cluster, bob))).toBe(false)
   })
 })
@@ -206,14 +206,14 @@ describe('an eviction', () => {
     expect(check(signMember(evictionOf(record, 5), cluster, alice))).toBe('OK')
   })
 
-  test('outranks all that the peer says in that incarnation, and nothing of the next', () => {
+  test('outranks all records of the peer in that incarnation, and none of the next', () => {
     expect(compareMembers(eviction, signMember({ ...unsigned, sequence: evictedSequence - 1 }, cluster, alice))).toBeGreaterThan(0)
     expect(
       compareMembers(eviction, signMember({ ...unsigned, incarnation: 3, sequence: 0, status: 'joining' }, cluster, alice))
     ).toBeLessThan(0)
   })
 
-  test('says the same whoever publishes it, knowing of the same endings', () => {
+  test('has the same content from any publisher that knows of the same departures', () => {
     const other = signMember(evictionOf(record, 5), cluster, carol)
     expect(memberContentHash(other)).toEqual(memberContentHash(eviction))
     expect(Math.sign(compareMembers(other, eviction))).toBe(-Math.sign(compareMembers(eviction, other)))
@@ -264,7 +264,7 @@ describe('bytes of member records', () => {
     }
   })
 
-  test('with a flipped bit are refused or are the only form of another record', () => {
+  test('with a flipped bit are refused or are the canonical form of another record', () => {
     fc.assert(
       fc.property(fc.nat({ max: bytes.length * 8 - 1 }), bit => {
         const flipped = bytes.slice()
@@ -284,7 +284,7 @@ describe('bytes of member records', () => {
     }
   })
 
-  test('that name the own peer as issuer, or carry more than 16 addresses, are refused', () => {
+  test('that name their own peer as issuer, or carry more than 16 addresses, are refused', () => {
     const named = new Writer()
     named.string(1, alice.peerId)
     named.uint(4, 2)

@@ -76,7 +76,7 @@ describe('merging member records', () => {
     expect(viewOf(later, earlier).get(xena)).toBe(later)
   })
 
-  test.each(pairs)('%s and %s said under the same version: both orders agree', (first, second) => {
+  test.each(pairs)('%s and %s with the same version: both orders agree', (first, second) => {
     const [one, other] = [member(first), member(second)]
     expect(viewOf(one, other).get(xena)).toEqual(viewOf(other, one).get(xena))
   })
@@ -104,7 +104,7 @@ describe('merging member records', () => {
     )
   })
 
-  test('B067: an older record changes nothing and is reported as no news', () => {
+  test('B067: an older record changes nothing and is reported as not new', () => {
     const view = viewOf(member('up', { incarnation: 2, sequence: 9 }))
     for (const older of [
       member('left', { incarnation: 2, sequence: 8 }),
@@ -115,7 +115,7 @@ describe('merging member records', () => {
     }
   })
 
-  test('the same record again is no news, and news leaves the old view as it was', () => {
+  test('a duplicate record is not new, and a new record does not mutate the old view', () => {
     const { view, changed } = mergeMember(emptyView, member('up'))
     expect(changed).toBe(true)
     expect(mergeMember(view, member('up'))).toEqual({ view, changed: false })
@@ -138,13 +138,13 @@ describe('merging member records', () => {
   })
 })
 
-describe('a view with many that have gone', () => {
+describe('a view with many departed members', () => {
   const named = (index: number): PeerId => `Peer${index}` as PeerId
   const gone = (index: number, changes: Partial<MemberRecord> = {}): MemberRecord =>
     member('evicted', { peerId: named(index), durable: false, ending: index + 1, ...changes })
   const upTo = (count: number): readonly MemberRecord[] => Array.from({ length: count }, (_, index) => gone(index))
 
-  test('forgets the one that went first', () => {
+  test('forgets the member that departed first', () => {
     const view = viewOf(...upTo(goneMembersMax))
     const after = mergeMember(view, gone(goneMembersMax))
     expect(after).toMatchObject({ changed: true, forgotten: named(0) })
@@ -153,17 +153,17 @@ describe('a view with many that have gone', () => {
     expect(after.view.digest).toBe(viewOf(...upTo(goneMembersMax + 1).slice(1)).digest)
   })
 
-  test('takes no news of one that went before all of them', () => {
+  test('ignores a member that departed before all those it remembers', () => {
     const view = viewOf(...upTo(goneMembersMax + 1).slice(1))
     expect(mergeMember(view, gone(0))).toEqual({ view, changed: false, forgotten: undefined })
   })
 
-  test('forgets one that is durable after all that are not', () => {
+  test('forgets durable members last', () => {
     const view = viewOf(gone(0, { durable: true }), ...upTo(goneMembersMax).slice(1))
     expect(mergeMember(view, gone(goneMembersMax)).forgotten).toBe(named(1))
   })
 
-  test('keeps all that are there, and what the ring is made of', () => {
+  test('keeps all current members and the members of the ring', () => {
     const view = viewOf(member('up'), ...upTo(goneMembersMax), member('joining', { peerId: yves }))
     const after = mergeMember(view, gone(goneMembersMax)).view
     expect(after.present).toEqual(view.present)
@@ -213,7 +213,7 @@ describe('the branches of a view', () => {
   const records = names.flatMap(peerId => [1, 2, 3].map(sequence => member('up', { peerId, sequence })))
   const grown = viewOf(...records)
 
-  test('have the same digests however many changes a view follows from, and together those of the view', () => {
+  test('have digests that do not depend on the history of the view, and that add up to its digest', () => {
     const atOnce = viewOf(...records.filter(({ sequence }) => sequence === 3))
     for (const count of [1, 4, 256]) expect(grown.branchDigests(count)).toEqual(atOnce.branchDigests(count))
     expect(toHex(grown.branchDigests(1))).toBe(grown.digest)
@@ -252,7 +252,7 @@ describe('the members of the ring', () => {
     expect(ringMembers(viewOf(member(status)))).toEqual(isIn ? [{ peerId: xena, weight: 4, durable: true, zone: undefined }] : [])
   })
 
-  test('are, where all are leaving, the one that goes last: a durable one before a heavy one, and then by its id', () => {
+  test('are one last peer when all are leaving, chosen by durability, then weight, then id', () => {
     const named = (...members: readonly MemberRecord[]): readonly PeerId[] => ringMembers(viewOf(...members)).map(({ peerId }) => peerId)
     const [zoe, una] = ['Zoe', 'Una'] as [PeerId, PeerId]
     const leaving = [

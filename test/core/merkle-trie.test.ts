@@ -81,7 +81,7 @@ describe('a Merkle trie', () => {
     )
   })
 
-  test('depends on its entries alone, whatever the order and the detours', () => {
+  test('depends on its entries alone, not on the history of changes', () => {
     fc.assert(
       fc.property(
         fc.array(change, { maxLength: 1500, size: 'max' }),
@@ -111,7 +111,7 @@ describe('a Merkle trie', () => {
     )
   })
 
-  test('has another sum when one hash differs, when an entry is missing, and when two entries swap their hashes', () => {
+  test('has a different sum when one hash differs, when an entry is missing, and when two entries swap their hashes', () => {
     const [a, b] = [md5(Uint8Array.of(1)), md5(Uint8Array.of(2))]
     const [x, y] = [sha256(a).subarray(0, 8), sha256(b).subarray(0, 8)]
     const make = (...rows: readonly (readonly [Uint8Array, Uint8Array])[]): string => {
@@ -196,7 +196,7 @@ describe('a Merkle trie', () => {
     expect(seen).toBe(10)
   })
 
-  test('refuses a number of partitions that is no power of two', () => {
+  test('refuses a number of partitions that is not a power of two', () => {
     expect(() => new MerkleTrie(12)).toThrow(expect.objectContaining({ code: 'ERR_OPTIONS' }))
   })
 })

@@ -85,7 +85,7 @@ describe('a preference list', () => {
     }
   })
 
-  test('is the same again after more lists were asked for than are remembered', () => {
+  test('is the same after it was evicted from the cache', () => {
     const ring = createRing(peers(5), { ...options, partitions: walksCachedMax * 2 })
     const first = partitionsOf(ring).map(partition => ring.preferenceList(partition))
     expect(partitionsOf(ring).map(partition => ring.preferenceList(partition))).toEqual(first)

@@ -17,7 +17,7 @@ function tallied(needed: number, taken: readonly Step[]): QuorumTally {
   )
 }
 
-/** The state of a peer after its own steps, and nothing clever. */
+/** A naive model of a peer's state after its own steps. */
 function stateOf(peer: PeerId, taken: readonly Step[]): string {
   const own = taken.filter(step => step.peer === peer).map(({ what }) => what)
   if (own.includes('acknowledge')) return 'acknowledged'
@@ -26,7 +26,7 @@ function stateOf(peer: PeerId, taken: readonly Step[]): string {
 }
 
 describe('the quorum tally', () => {
-  test('has every peer in the one state that its own answers say', () => {
+  test('keeps each peer in exactly the state that its answers imply', () => {
     fc.assert(
       fc.property(steps, taken => {
         const tally = tallied(2, taken)
@@ -41,7 +41,7 @@ describe('the quorum tally', () => {
     )
   })
 
-  test('is short when those that were asked cannot make it any more', () => {
+  test('is short when the peers asked can no longer form a quorum', () => {
     fc.assert(
       fc.property(steps, fc.integer({ min: 1, max: 5 }), (taken, needed) => {
         const states = names.map(peer => stateOf(peer, taken))

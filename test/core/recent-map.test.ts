@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { RecentMap } from '../../src/core/recent-map.ts'
 
-test('a recent map forgets what was set longest ago, and no more than it must', () => {
+test('a recent map evicts its oldest entries, and no more than it must', () => {
   const map = new RecentMap<string, number>(2)
   map.set('ada', 1)
   map.set('ben', 2)
@@ -10,7 +10,7 @@ test('a recent map forgets what was set longest ago, and no more than it must', 
   expect([map.get('ada'), map.get('ben'), map.get('cyd'), map.size]).toEqual([3, undefined, 4, 2])
 })
 
-test('what is taken from a recent map makes room', () => {
+test('removing an entry from a recent map makes room', () => {
   const map = new RecentMap<string, string | undefined>(2)
   map.set('ada', 'first')
   map.set('ben', 'second')

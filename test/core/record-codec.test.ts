@@ -53,7 +53,7 @@ function decoded(bytes: Uint8Array): Uint8Array | string {
   }
 }
 
-/** True when bytes are refused with an error of the wire, or are the only form of what they say. */
+/** True if the bytes are canonical or are refused with a wire error. */
 function isStrict(bytes: Uint8Array): boolean {
   const result = decoded(bytes)
   return typeof result === 'string' ? /^ERR_(WIRE|CONTEXT)_/.test(result) : equalBytes(result, bytes)
@@ -106,7 +106,7 @@ describe('record bytes', () => {
     expect(decoded(new Uint8Array())).toBe('ERR_WIRE_MALFORMED')
   })
 
-  test('with a flipped bit are refused with a typed error or are the only form of another record', () => {
+  test('with a flipped bit are refused with a typed error or are the canonical form of another record', () => {
     fc.assert(
       fc.property(records, fc.nat(), fc.nat({ max: 7 }), (record, position, bit) => {
         const bytes = encodeRecord(record)
@@ -128,7 +128,7 @@ describe('record bytes', () => {
   })
 })
 
-describe('bytes that are no record', () => {
+describe('bytes that are not a record', () => {
   const siblingBody = (counter: number) => (out: Writer) => {
     out.message(1, nested => writeDot(nested, { actor, counter }))
     out.hex(2, sibling.request)
@@ -185,20 +185,20 @@ describe('bytes that are no record', () => {
 })
 
 describe('limits of records', () => {
-  test('siblings of any number of actors go through', () => {
+  test('siblings of any number of actors round-trip', () => {
     const dots = Array.from({ length: 80_000 }, (_, index) => ({ actor: actorOf(replica, index), counter: 1 }))
     const record = { context: withDots(emptyContext, dots), siblings: dots.map(dot => Object.assign({}, sibling, { dot })) }
     expect(recordHash(decodeRecord(encodeRecord(record)))).toBe(recordHash(record))
   })
 
-  test('siblings are as many as their writes were', () => {
+  test('thousands of siblings and actors round-trip', () => {
     expect(decodeRecord(encodeRecord(withSiblings(5000))).siblings).toHaveLength(5000)
     const actors = Array.from({ length: 60_000 }, (_, index) => [actorOf(replica, index), { counter: 1, stamp: index }] as const)
     const context = { vector: new Map(actors), loose: [] }
     expect(decodeRecord(encodeRecord({ context, siblings: [] })).context.vector.size).toBe(60_000)
   })
 
-  test('a value that is elsewhere is given by its size, and is missed where all are needed', () => {
+  test('a value stored elsewhere is encoded as its size, and is an error where a whole record is required', () => {
     const bytes = encodeRecord(sizesOnly(small))
     expect(decodeRecord(bytes)).toEqual(sizesOnly(small))
     expect(() => readWholeRecord(new Reader(bytes))).toThrow(expect.objectContaining({ code: 'ERR_WIRE_MALFORMED' }))
@@ -221,7 +221,7 @@ describe('limits of records', () => {
 })
 
 describe('dots', () => {
-  test('go through the codec', () => {
+  test('round-trip through the codec', () => {
     const out = new Writer()
     writeDot(out, sibling.dot)
     expect(readDot(new Reader(out.view()))).toEqual(sibling.dot)

@@ -26,13 +26,16 @@ function received(copy: StoredRecord, records: readonly StoredRecord[]): StoredR
   return records.reduce((held, record) => mergeHeld(held, record) ?? held, copy)
 }
 
-/** `held` when it knows all that the two do. A part names the writes that its siblings superseded, of which the whole record may not know otherwise. */
+/**
+ * Equals `held` if that already contains both records. `held` may know more: a part names the writes that its siblings superseded, which
+ * the whole record may not.
+ */
 function withAll(other: StoredRecord, whole: StoredRecord, held: StoredRecord): StoredRecord {
   return mergeRecords(mergeRecords(other, whole), held)
 }
 
 describe('a record in parts', () => {
-  test('is known to who gets what it lacks, in order', () => {
+  test('is complete at a replica that receives its missing parts in order', () => {
     fc.assert(
       fc.property(wholeAndOther, ([whole, other]) => {
         const parts = missingParts(whole, other, smallest, everything).map(({ record }) => record)
@@ -45,7 +48,7 @@ describe('a record in parts', () => {
     )
   })
 
-  test('lets nothing go whose successor has not come, in whatever order its parts come, however often, and whichever are lost', () => {
+  test('drops no sibling before its successor arrives, even if parts are reordered, duplicated or lost', () => {
     fc.assert(
       fc.property(wholeAndOther, fc.infiniteStream(fc.nat()), ([whole, other], chance) => {
         const parts = missingParts(whole, other, smallest, everything).map(({ record }) => record)

@@ -82,7 +82,7 @@ describe('merging', () => {
     )
   })
 
-  test('gives back the very record that already knows everything', () => {
+  test('returns the same object if one record already contains the other', () => {
     fc.assert(
       fc.property(threeRecords, ([a = emptyRecord, b = emptyRecord]) => {
         const both = mergeRecords(a, b)
@@ -93,7 +93,7 @@ describe('merging', () => {
     )
   })
 
-  test('comparison, hash and merge tell the same', () => {
+  test('comparison, hash and merge agree', () => {
     fc.assert(
       fc.property(threeRecords, ([a = emptyRecord, b = emptyRecord]) => {
         const both = bytesOf(mergeRecords(a, b))
@@ -164,7 +164,7 @@ describe('writing', () => {
     expect(key.held(0)).toEqual([0, 1])
   })
 
-  test('it would, if it went on as the same actor', () => {
+  test('a replica that lost its copy loses writes if it continues as the same actor', () => {
     const key = new ReplicatedKey({ reusesEpochs: true })
     key.put(0, 0)
     key.merge(0, 1)
@@ -188,7 +188,7 @@ describe('writing', () => {
     expect(key.held(1)).toEqual([2])
   })
 
-  test('who has seen one dot of a write coordinated twice goes out with all of them, so that every replica drops the same', () => {
+  test('a write that saw one dot of a twice-coordinated write covers all its dots, so that every replica drops the same ones', () => {
     const key = new ReplicatedKey()
     key.put(1, 0)
     const { context } = recordOf(key, 1)
@@ -210,7 +210,7 @@ describe('writing', () => {
     expect(recordOf(key, 1).siblings.every(({ dot }) => covers(seen, dot))).toBe(true)
   })
 
-  test('what a request wrote is found after it was superseded, at every replica that has what superseded it', () => {
+  test('a superseded request is still found at every replica that has the superseding write', () => {
     const key = new ReplicatedKey()
     const context = key.put(0, 0)
     const dot = writeOf(recordOf(key, 0), requestId(0))?.dot
@@ -228,7 +228,7 @@ describe('writing', () => {
     expect(named).toEqual(Array.from({ length: supersededWritesMax }, (_, age) => requestId(supersededWritesMax + 4 - age)))
   })
 
-  test('a write that was coordinated again after it was superseded is not shown, and goes with the next put', () => {
+  test('a write that was coordinated again after it was superseded is not shown, and is dropped by the next put', () => {
     const key = new ReplicatedKey()
     const second = key.put(0, key.put(0, 0))
     key.retry(0, 1)
@@ -239,7 +239,7 @@ describe('writing', () => {
     expect(key.held(0)).toEqual([3])
   })
 
-  test('requests that name each other, as only a repetition with a newer context can make them, stay visible', () => {
+  test('requests that name each other, which only a retry with a newer context can cause, stay visible', () => {
     const key = new ReplicatedKey()
     key.put(0, 0)
     key.put(0, 0)
@@ -261,7 +261,7 @@ describe('writing', () => {
 })
 
 describe('deletes', () => {
-  test('a record is deleted when all that is current is a tombstone', () => {
+  test('a record is deleted when all its siblings are tombstones', () => {
     const key = new ReplicatedKey()
     expect(isDeleted(recordOf(key, 0))).toBe(false)
     const context = key.put(0, 0)
@@ -271,7 +271,7 @@ describe('deletes', () => {
     expect(isDeleted(recordOf(key, 0))).toBe(false)
   })
 
-  test('a delete wins over the value that it saw and stands beside one that it did not', () => {
+  test('a delete wins over the value that it saw and becomes a sibling of one that it did not', () => {
     const key = new ReplicatedKey()
     const context = key.put(0, 0)
     key.merge(0, 1)

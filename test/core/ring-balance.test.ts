@@ -49,7 +49,7 @@ describe('load', () => {
 
 describe('a change', () => {
   test.each(Array.from({ length: 18 }, (_, index) => index + 4))(
-    'to or from %i equal peers moves at most 1.15 times the minimum, and hardly any quorum',
+    'to or from %i equal peers moves at most 1.15 times the minimum, and breaks hardly any quorum',
     count => {
       for (const seed of seeds) {
         const [large, small] = [ringOf(peers(count, seed)), ringOf(peers(count - 1, seed))]

@@ -21,14 +21,14 @@ const ratio = (changes: readonly ClaimChange[]): number =>
   changes.reduce((sum, { moved }) => sum + moved, 0) / changes.reduce((sum, { minimum }) => sum + minimum, 0)
 
 describe('peers that come and go one at a time', () => {
-  test.each(['1 to 16', '3 to 15', '4 to 16'])('move at most 1.1 times the minimum while they come: %s', name => {
+  test.each(['1 to 16', '3 to 15', '4 to 16'])('move at most 1.1 times the minimum while they join: %s', name => {
     for (const changes of changesOf(name)) {
       expect(ratio(changes)).toBeLessThanOrEqual(1.1)
       expect(worst(changes, ({ moved, minimum }) => moved / minimum)).toBeLessThanOrEqual(1.15)
     }
   })
 
-  test.each(['16 to 4 equal', '15 to 3', '16 to 4 peers'])('move at most 1.15 times the minimum with each that goes: %s', name => {
+  test.each(['16 to 4 equal', '15 to 3', '16 to 4 peers'])('move at most 1.15 times the minimum per leave: %s', name => {
     for (const changes of changesOf(name)) expect(worst(changes, ({ moved, minimum }) => moved / minimum)).toBeLessThanOrEqual(1.15)
   })
 
@@ -39,7 +39,7 @@ describe('peers that come and go one at a time', () => {
     }
   )
 
-  test.each(['equal', 'weight', '3 zones, ', '4 zones, '])('take the quorum of at most 0.5 % of the partitions: %s', name => {
+  test.each(['equal', 'weight', '3 zones, ', '4 zones, '])('break the quorum of at most 0.5 % of the partitions: %s', name => {
     for (const changes of changesOf(name)) expect(worst(changes, change => change.quorumsLostPercent)).toBeLessThanOrEqual(0.5)
   })
 
@@ -61,7 +61,7 @@ describe('peers that come and go one at a time', () => {
 
 describe('a zone that is replaced', () => {
   test.each(['3 zones: one replaced', '4 zones: one replaced, joins first', '4 zones: one replaced, peer by peer'])(
-    'moves at most 1.1 times the minimum, and no quorum: %s',
+    'moves at most 1.1 times the minimum, and breaks no quorum: %s',
     name => {
       for (const changes of changesOf(name)) {
         expect(ratio(changes)).toBeLessThanOrEqual(1.1)
@@ -71,7 +71,7 @@ describe('a zone that is replaced', () => {
     }
   )
 
-  test('at once, of four, moves what its new peers choose otherwise too, yet less than peer by peer', () => {
+  test('at once, among four zones, moves at most 1.25 times the minimum, and less than peer by peer', () => {
     const moved = (name: string): number[] => changesOf(name).map(changes => changes.reduce((sum, change) => sum + change.moved, 0))
     const [atOnce, byPeer] = [moved('4 zones: one replaced at once'), moved('4 zones: one replaced, peer by peer')]
     for (const [index, copies] of atOnce.entries()) expect(copies).toBeLessThan(byPeer[index] as number)

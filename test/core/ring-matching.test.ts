@@ -29,7 +29,7 @@ function placementOf(limits: readonly number[], owners: number): Placement {
   })
 }
 
-/** Capacities, none over all partitions, that are enough for `owners` of each; the last peers make up for what the others lack. */
+/** Capacities that suffice for `owners` per partition, none above the partition count. The last peers make up any shortfall. */
 const enough = fc
   .tuple(fc.integer({ min: 1, max: 4 }), fc.array(fc.integer({ min: 0, max: PARTITIONS }), { minLength: 4, maxLength: 8 }))
   .map(([owners, limits]) => {

@@ -19,7 +19,7 @@ const someOptions = fc
   .map(({ partitions, replicas, durable }) => ({ cluster: 'any', partitions, replicas, durableOwners: Math.min(durable, replicas) }))
 const runs = { numRuns: 400 }
 
-/** What each member is due for its weight; who would be due more than everything leaves the rest to the others. */
+/** Each member's fair share by weight. A share is capped at all partitions, and the excess goes to the others. */
 function fairLoads(members: readonly RingMember[], replicas: number, partitions: number): Map<PeerId, number> {
   const fair = new Map<PeerId, number>()
   let rest = partitions * Math.min(replicas, members.length)
@@ -82,7 +82,7 @@ describe('any ring', () => {
     )
   })
 
-  test('says by isOwner and partitionsOf what owners says', () => {
+  test('gives consistent results from isOwner, partitionsOf and owners', () => {
     fc.assert(
       fc.property(membership, someOptions, (members, chosen) => {
         const ring = createRing(members, chosen)
@@ -169,7 +169,7 @@ describe('durable owners', () => {
     }
   })
 
-  test('come before zones: where all durable peers are in one, it holds both of them, with a warning', () => {
+  test('take priority over zones: a zone with all the durable peers holds both durable copies, with a warning', () => {
     const members = peers(9, 'any', index => ({ zone: `z${index % 3}`, durable: index % 3 === 0 }))
     const ring = createRing(members, options)
     for (const partition of partitionsOf(ring)) expect(durableOwnersOf(ring.owners(partition), members)).toBe(2)
@@ -186,7 +186,7 @@ describe('durable owners', () => {
 })
 
 describe('zones', () => {
-  test('each have a copy when there are N of them, also when they grow one peer at a time', () => {
+  test('each have a copy when there are N of them, even when they grow one peer at a time', () => {
     for (const count of [3, 4, 6, 7, 8, 9, 10, 11, 12, 13]) {
       const ring = createRing(
         peers(count, 'zoned', index => ({ zone: `z${index % 3}` })),
@@ -264,7 +264,7 @@ describe('zones', () => {
     )
   })
 
-  test('keep their copies whoever visits: tabs without a zone take no place that a zone needs', () => {
+  test('keep their copies when tabs join: tabs without a zone take no place that a zone needs', () => {
     for (const replicas of [3, 4]) {
       for (const tabs of [1, 5, 30]) {
         const ring = createRing(
@@ -301,7 +301,7 @@ describe('zones', () => {
   })
 })
 
-describe('input that is no membership', () => {
+describe('invalid membership input', () => {
   const refusal = (code: string, text: string): unknown => expect.objectContaining({ code, message: expect.stringContaining(text) })
 
   test.each([

@@ -16,7 +16,7 @@ const [oldKey, newKey, strangersKey, ada, ben] = [1, 2, 3, 4, 5].map(seed => ed2
 type Identity = ReturnType<typeof ed25519Identity>
 const shop: Admittance = { cluster: 'shop', keys: [oldKey.peerId] }
 
-/** Why `peer` does not get in with this ticket, or its terms. */
+/** The reason why this ticket does not admit `peer`, or else its terms. */
 function judge(ticket: Uint8Array | undefined, peer: PeerId = ada.peerId, admittance = shop, nowMs = 0): TicketTerms | string {
   try {
     return checkTicket(ticket, peer, admittance, ed25519Verifier, nowMs)
@@ -43,14 +43,14 @@ describe('a ticket', () => {
     expect(judge(ticket)).toMatch(reason)
   })
 
-  test('by both keys is good for those who accept the old one, the new one or both', () => {
+  test('signed by both keys is valid at peers that accept the old key, the new key or both', () => {
     const ticket = issueTicket('shop', ada.peerId, [newKey, oldKey])
     for (const keys of [[oldKey.peerId], [newKey.peerId], [newKey.peerId, oldKey.peerId]])
       expect(judge(ticket, ada.peerId, { cluster: 'shop', keys })).toEqual(memberTerms)
     expect(judge(issueTicket('shop', ada.peerId, [oldKey]), ada.peerId, { cluster: 'shop', keys: [newKey.peerId] })).toMatch(/not of this/)
   })
 
-  test('keeps its terms, and ends when it says so', () => {
+  test('keeps its terms, and expires at the stated time', () => {
     const terms: TicketTerms = {
       role: 'client',
       grants: [

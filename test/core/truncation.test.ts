@@ -1,6 +1,7 @@
 /**
- * What forgotten actors cost. Every history is run with contexts that remember very few of them, beside the model of true causal histories: nothing that is
- * current is ever missing, at any replica, and replicas that exchange what they have come to the same record and stay there.
+ * What forgotten actors cost. Every history is run with contexts that remember very few of them, beside the model of true causal histories:
+ * nothing that is current is ever missing, at any replica, and replicas that exchange what they have come to the same record and stay
+ * there.
  */
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -36,14 +37,14 @@ describe('a context that forgets actors', () => {
     )
   })
 
-  test('lets replicas come to the same record by any exchanges, and stay there', () => {
+  test('lets replicas converge through any exchanges, and stay converged', () => {
     const exchanges = fc.array(fc.tuple(fc.nat({ max: 99 }), fc.nat({ max: 99 })), { maxLength: 30 })
     fc.assert(
       fc.property(operations, sizes, exchanges, (steps, [replicas, actorsMax], order) => {
         const key = new ReplicatedKey({ replicas, actorsMax })
         for (const step of steps) key.perform(step)
         for (const [from, into] of order) key.merge(from, into)
-        // Each of these rounds lets everybody hear of everybody: one for the stamps, one for what is remembered under them, one for the siblings.
+        // Three all-to-all rounds: one for the stamps, one for the entries that the stamps keep, one for the siblings.
         for (let round = 0; round < 3; round++) key.converge()
         expect(new Set(hashes(key)).size).toBe(1)
         const settled = hashes(key)
@@ -63,7 +64,7 @@ function writeOf(number: number, record: StoredRecord): StoredRecord {
 
 const writesOf = (record: StoredRecord): readonly number[] => record.siblings.map(({ wallTime }) => wallTime)
 
-describe('a key that ever new actors write, each superseding the one before', () => {
+describe('a key written by a new actor each time, each superseding the last', () => {
   test(
     'has one value after 100,000 of them, and a context under 1.5 kB, though replicas miss half of the writes',
     { timeout: 120_000 },

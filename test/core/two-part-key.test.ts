@@ -9,7 +9,7 @@ import { itemKey, listPrefix, partsOf } from '../../src/core/ring/two-part-key.t
 const part = fc.uint8Array({ minLength: 1, maxLength: 300 })
 
 describe('a key of two parts', () => {
-  test('has its parts again, and is no other key', () => {
+  test('splits back into its parts, and collides with no other key', () => {
     fc.assert(
       fc.property(part, part, (list, item) => {
         expect(partsOf(itemKey(list, item))?.map(bytes => [...bytes])).toEqual([[...list], [...item]])
@@ -27,7 +27,7 @@ describe('a key of two parts', () => {
     )
   })
 
-  test('is in the partition of its list, and elsewhere in it than its neighbours', () => {
+  test('is in the partition of its list, at a different position from other items', () => {
     const list = encodeUtf8('list:7')
     const places = Array.from({ length: 1000 }, (_, item) => position(itemKey(list, encodeUtf8(String(item)))))
     expect(new Set(places.map(place => partitionOf(place, 65_536))).size).toBe(1)
@@ -35,7 +35,7 @@ describe('a key of two parts', () => {
     expect(new Set(places.map(place => place.subarray(0, 8).join())).size).toBe(1000)
   })
 
-  test('leaves the position of every other key what it was', () => {
+  test('leaves the position of every other key unchanged', () => {
     fc.assert(fc.property(fc.string({ minLength: 1 }), text => compareBytes(position(encodeUtf8(text)), md5(encodeUtf8(text))) === 0))
   })
 })

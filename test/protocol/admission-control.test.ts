@@ -12,14 +12,14 @@ beforeEach(() => {
   nowMs = 0
 })
 
-/** Half a second in which requests waited so long. */
+/** Half a second in which requests waited for the given times. */
 function interval(...waitsMs: readonly number[]): void {
   for (const waitMs of waitsMs) admission.served(at(nowMs), waitMs)
   nowMs += 500
   admission.mayStart(at(nowMs))
 }
 
-/** Work started in a second in which everything is started that may be. */
+/** The work started in one second when as much as allowed is started. */
 function startedInASecond(): number {
   let started = 0
   for (const endMs = nowMs + 1000; nowMs < endMs; nowMs += 10) {
@@ -42,7 +42,7 @@ describe('background work', () => {
     expect(admission.recordsPerSecond).toBe(backgroundRecordsPerSecondMax / 2)
   })
 
-  test('gets more step by step when requests are in time again', () => {
+  test('speeds up step by step when requests are fast again', () => {
     interval(1)
     interval(slow)
     interval(slow)
@@ -54,7 +54,7 @@ describe('background work', () => {
     expect(step).toBeLessThan(least / 4)
   })
 
-  test('is not held back when nobody asks for anything', () => {
+  test('is not throttled when there are no requests', () => {
     interval(1)
     for (let round = 0; round < 20; round++) interval(slow)
     expect(admission.recordsPerSecond).toBe(backgroundRecordsPerSecondMin)
@@ -62,7 +62,7 @@ describe('background work', () => {
     expect(admission.recordsPerSecond).toBe(backgroundRecordsPerSecondMax)
   })
 
-  test('goes on at a floor, however long requests wait', () => {
+  test('continues at a minimum rate, however long requests wait', () => {
     interval(1)
     for (let round = 0; round < 20; round++) interval(slow)
     const waitOn = (): void => admission.served(at(nowMs), slow)
@@ -70,7 +70,7 @@ describe('background work', () => {
     expect(startedInASecond()).toBeGreaterThan(backgroundRecordsPerSecondMin / 2)
   })
 
-  test('is not started faster than it may be, and what was started too early is waited for', () => {
+  test('keeps to its rate, and waits after overspending', () => {
     interval(1)
     for (let round = 0; round < 20; round++) interval(slow)
     while (admission.mayStart(at(nowMs))) admission.spend(1)

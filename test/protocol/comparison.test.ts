@@ -1,4 +1,4 @@
-/** Two replicas are compared by their Merkle tries: whoever asks finds exactly what the other lacks, or has otherwise. */
+/** Two replicas compare their Merkle tries. The initiator finds exactly the copies that are missing or different at the other. */
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
@@ -110,7 +110,7 @@ const everything = [{ depth: 0, prefix: 0 }]
 
 describe('a comparison', () => {
   test.each([8, 16, 64, 1024])(
-    'of %i partitions finds what the other lacks, or has otherwise, of those that both own, and nothing else',
+    'of %i partitions finds exactly the missing or different copies in the partitions that both peers own',
     partitions => {
       fc.assert(
         fc.property(versions, fc.integer({ min: 2, max: 4 }), (pairs, members) => {
@@ -126,7 +126,7 @@ describe('a comparison', () => {
     }
   )
 
-  test('takes one small question and one small answer where nothing differs', () => {
+  test('takes one small request and one small reply where nothing differs', () => {
     const pair = new Pair(
       Array.from({ length: 10_000 }, () => [1, 1] as const),
       16
@@ -136,7 +136,7 @@ describe('a comparison', () => {
     expect(pair.bytes).toBeLessThan(80)
   })
 
-  test('of single partitions tells of one that the other has nothing of at once, however much there is', () => {
+  test('of single partitions reports at once one that is empty at the other peer, however large it is', () => {
     const pairs = Array.from({ length: 10_000 }, () => [1, 0] as const)
     const pair = new Pair(pairs, 16)
     const partitions = [3, 5].map(prefix => ({ depth: 4, prefix }))
@@ -170,14 +170,14 @@ describe('B071: a peer that lies about what it holds', () => {
     ['entries of many partitions', { entries: new Uint8Array(16).fill(1) }]
   ]
 
-  test.each(lies)('%s: the comparison ends, and nothing is given', (_what, lie) => {
+  test.each(lies)('%s: the comparison ends, and nothing is handed off', (_what, lie) => {
     const pair = new Pair([[1, 1]], 16)
     const node = { number: 0, digests: noBytes, entries: noBytes, ...lie }
     const found = pair.compare(everything, message => (message.type === 'compared' ? { ...message, nodes: [node] } : message))
     expect(found).toMatchObject({ status: 'refused', lacking: [] })
   })
 
-  test('differences without end: it is asked a bounded number of questions', () => {
+  test('endless differences: it is sent a bounded number of requests', () => {
     const pairs = Array.from({ length: 3000 }, () => [1, 1] as const)
     const pair = new Pair(pairs, 16)
     const otherwise = (message: Message): Message =>

@@ -1,4 +1,4 @@
-/** Who is told that it has got everything, and who is forgotten meanwhile. */
+/** Which peers are told that their handoff is complete, and which requests for that are dropped. */
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { createRing } from '../../src/core/ring/ring.ts'
@@ -15,7 +15,7 @@ import { peers } from '../core/ring-fixtures.ts'
 import { nothingStored } from './index-harness.ts'
 import { routingOf } from './routing-of.ts'
 
-test('a peer that asked and went away is forgotten: it is told when it has come back and asked again', () => {
+test('the completion request of a peer that goes away is dropped, and the peer is answered when it returns and asks again', () => {
   const now = { ms: 1000, wallMs: 1_800_000_000_000 }
   const ring = createRing(peers(3), { cluster: 'completing', partitions: 8, replicas: 3 })
   const [self, asker] = ring.members.map(({ peerId }) => peerId) as [PeerId, PeerId]

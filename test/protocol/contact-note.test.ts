@@ -1,4 +1,4 @@
-/** The note of contacts comes back from its bytes as it was, and nothing else comes back from any bytes. */
+/** The contact note round-trips through its encoding, and damaged bytes decode to nothing. */
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
@@ -16,7 +16,7 @@ const note: ContactNote = {
   ])
 }
 
-describe('the note of contacts', () => {
+describe('the contact note', () => {
   test('is read as it was written, with and without vouchers', () => {
     expect(decodeNote(encodeNote(note))).toEqual(note)
     expect(decodeNote(encodeNote({ ...note, isInDoubt: false, vouchers: new Map() }))).toEqual({
@@ -27,7 +27,7 @@ describe('the note of contacts', () => {
     expect(decodeNote(undefined)).toBeUndefined()
   })
 
-  test('is taken for none when it is cut short or altered, and never throws', () => {
+  test('is treated as absent when it is truncated or altered, and never throws', () => {
     const bytes = encodeNote(note)
     expect(decodeNote(bytes.subarray(0, bytes.length - 1))).toBeUndefined()
     fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), any => void decodeNote(any)))

@@ -28,7 +28,7 @@ function pingsAt(detector: FailureDetector, times: readonly number[]): readonly 
 }
 
 describe('the failure detector, about a distant peer', () => {
-  test('dials at once when the connection ends on which it was silent: perhaps that was dead, and the peer is not', () => {
+  test('dials at once when a silent connection ends, because only the connection may have been dead', () => {
     const { detector, changes } = detectorOfDistant()
     detector.connected(at(0), ben, [])
     detector.missed(at(9500), ben, 8500, [])
@@ -39,7 +39,7 @@ describe('the failure detector, about a distant peer', () => {
     expect(changes).toEqual([false, true])
   })
 
-  test('trusts it again when there is a reason, and doubts it again when the next dial fails', () => {
+  test('trusts it again when told to, and suspects it again when the next dial fails', () => {
     const { detector, changes } = detectorOfDistant()
     detector.unreachable(at(0), ben, [])
     expect(detector.isReachable(ben)).toBe(false)
@@ -51,7 +51,7 @@ describe('the failure detector, about a distant peer', () => {
     expect(pingsAt(detector, [3000, 3250])).toEqual([3250])
   })
 
-  test('tells that it is gone when an answer is overdue, connected or not', () => {
+  test('reports it as unreachable when an answer is overdue, connected or not', () => {
     const { detector, changes } = detectorOfDistant()
     detector.connected(at(0), ben, [])
     detector.disconnected(at(1000), ben, [])
@@ -79,7 +79,7 @@ describe('the failure detector, about a peer that missed a reply', () => {
     expect(suspects).toEqual([ben])
   })
 
-  test('thinks well of it when it answers', () => {
+  test('does not suspect it if it answers', () => {
     const { detector, suspects } = detectorOf(ben)
     detector.missed(at(2000), ben, 1000, [])
     detector.heard(at(2100), ben, [])
@@ -87,7 +87,7 @@ describe('the failure detector, about a peer that missed a reply', () => {
     expect(suspects).toEqual([])
   })
 
-  test('asks once more after this peer stood still: the answer may not have been read yet', () => {
+  test('pings again after this peer was paused, because the reply may still be unread', () => {
     const { detector, suspects } = detectorOf(ben)
     detector.missed(at(2000), ben, 1000, [])
     detector.wake(at(3_600_000), [])
@@ -107,7 +107,7 @@ describe('the failure detector, about a peer that missed a reply', () => {
     expect(suspects).toEqual(peers)
   })
 
-  test('waits as long as it takes to answer, and while a large message moves', () => {
+  test('allows for its usual reply time, and for a large message in transit', () => {
     const { detector, suspects } = detectorOf(ben)
     detector.times.replied(at(1500), ben, 0)
     detector.missed(at(10_000), ben, 9000, [])

@@ -38,14 +38,14 @@ function greeting(peerId: PeerId, cluster?: string): Greeting {
   return { member: member(peerId, cluster), timeMs: 7 }
 }
 
-/** Message of the refusal when `ada` with `own` meets `ben` who says `hello`; empty when it is let in. */
+/** The refusal message when `ada`, configured with `own`, receives `hello` from `ben`. Empty if `ben` is admitted. */
 function refusal(own: ClusterConfiguration, hello: Uint8Array, from: PeerId = ben): string {
   const judged = judgeHello(own, from, () => hello, simulatedVerifier)
   return 'refusal' in judged ? `${judged.refusal.code} ${judged.refusal.message}` : ''
 }
 
 describe('a hello', () => {
-  test('of the same configuration lets the peer in, with what it says of itself', () => {
+  test('with the same configuration admits the peer, with its member record', () => {
     const judged = judgeHello(shop, ben, () => encodeHello(shop, greeting(ben)), simulatedVerifier)
     expect(judged).toEqual({ greeting: greeting(ben) })
   })

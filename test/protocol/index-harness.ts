@@ -1,6 +1,6 @@
 /**
- * A {@link KeyIndex} on a disk that does one thing at a time when it is told to: writes become durable in order, or fail, and are answered later; what a
- * scan reads and when its answer arrives are two moments; the peer ends between any two of them.
+ * A {@link KeyIndex} on a disk that the test steps by hand. Writes become durable in order or fail, and are answered later. A scan reads in
+ * one step and is answered in another. The peer can crash between any two steps.
  */
 import { toMapKey } from '../../src/core/bytes.ts'
 import { emptyContext } from '../../src/core/versions/causal-context.ts'
@@ -135,12 +135,12 @@ export class IndexHarness {
     this.#step(effects => this.index.loader.load(partition, () => undefined, effects))
   }
 
-  /** Lets go of a partition's entries where that is allowed. */
+  /** Unloads a partition's entries where that is allowed. */
   release(partition: number): void {
     if (this.index.sums.isAtRest(partition)) this.index.trie.release(partition)
   }
 
-  /** The peer ends; of the writes under way the first `kept` are durable. It starts again with what the disk holds. */
+  /** Crashes the peer and restarts it from disk. The first `kept` of the writes in flight are durable. */
   restart(kept: number): void {
     for (let write = 0; write < Math.min(kept, this.#writes.length); write++) this.reachDisk(true)
     this.#writes = []
@@ -155,14 +155,14 @@ export class IndexHarness {
     this.#step(effects => this.index.loader.start(this.#now(), effects))
   }
 
-  /** Ends in good order and starts again. */
+  /** Stops cleanly and restarts. */
   stopAndStart(): void {
     this.#finishWrites()
     this.#step(effects => this.index.sums.rest(effects))
     this.restart(Number.POSITIVE_INFINITY)
   }
 
-  /** Lets everything come to its end. */
+  /** Completes all pending operations. */
   settle(): void {
     for (let round = 0; round < 2000; round++) {
       this.#finishWrites()
@@ -177,7 +177,7 @@ export class IndexHarness {
     throw new Error('the index does not come to rest')
   }
 
-  /** Ends, and is started as one that was written before there were sums. */
+  /** Restarts on a storage in the older format, which has no sums. */
   downgrade(): void {
     for (const name of this.disk.keys()) if (!name.startsWith('t')) this.disk.delete(name)
     this.#writes = []
@@ -195,7 +195,7 @@ export class IndexHarness {
     return trie
   }
 
-  /** Partitions whose row on disk says what is not so. */
+  /** Partitions whose row on disk is wrong. */
   wrongRows(): readonly number[] {
     const truth = this.truth()
     const { isComplete, rows } = this.stored()

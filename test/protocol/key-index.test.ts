@@ -33,7 +33,7 @@ function contents(harness: IndexHarness): { readonly mine: unknown; readonly the
 
 type Act = (harness: IndexHarness) => void
 
-/** Two partitions and few keys, so that things meet. */
+/** Two partitions and few keys, so that operations collide. */
 const few = 2
 
 function oneOf<Value>(
@@ -76,11 +76,11 @@ const anyHistory = fc.property(fc.array(act, { maxLength: 250, size: 'max' }), a
 })
 
 describe('the index', () => {
-  test('never has a wrong sum on disk, and comes to what the disk holds, through failures and ends at any moment', () => {
+  test("never has a wrong sum on disk, and converges to the disk's contents, despite failures and crashes at any moment", () => {
     fc.assert(anyHistory, { numRuns: 500 })
   })
 
-  test('does so when a sum was saved twice, and a write began between the two answers', () => {
+  test('stays correct when a sum was saved twice, and a write began between the two answers', () => {
     fc.assert(anyHistory, { numRuns: 500, seed: 782_932_816 })
   })
 
@@ -100,7 +100,7 @@ describe('the index', () => {
     expect(harness.index.change(key, rowOf(2), rowOf(3)).operations).toHaveLength(2)
   })
 
-  test('keeps a partition open that was written to while its sum was on its way', () => {
+  test('keeps a partition open if it was written to while its sum was being saved', () => {
     const harness = new IndexHarness(partitions)
     harness.write(key, 1)
     harness.settle()
@@ -135,7 +135,7 @@ describe('the index', () => {
     expect(harness.stored().isComplete).toBe(false)
   })
 
-  test('reads no row of a key after a stop in good order', () => {
+  test('reads no key rows after a clean stop', () => {
     const harness = new IndexHarness(partitions)
     harness.settle()
     for (const each of keys) harness.write(each, 1)
@@ -145,7 +145,7 @@ describe('the index', () => {
     expect(harness.index.keys).toBe(keys.length)
   })
 
-  test('counts after a crash only the partitions that were being written', () => {
+  test('recounts only the partitions that were being written at a crash', () => {
     const harness = new IndexHarness(partitions)
     harness.settle()
     for (const each of keys) harness.write(each, 1)
@@ -192,7 +192,7 @@ describe('the index', () => {
     expect(harness.index.keys).toBe(keys.length)
   })
 
-  test('leaves out rows of another form', () => {
+  test('skips rows in another format', () => {
     const harness = new IndexHarness(partitions)
     harness.settle()
     const { key: storageKey } = indexOperation(key, rowOf(1))
@@ -216,7 +216,7 @@ describe('the index', () => {
 })
 
 describe('what is kept in memory', () => {
-  /** An index of few partitions with as many entries as fit in memory three times. */
+  /** An index with few partitions and three times as many entries as fit in memory. */
   function crowded(): KeyIndex {
     const index = new KeyIndex(partitions, { ...nothingStored, isComplete: true })
     const hash = new Uint8Array(8).fill(7)
@@ -228,7 +228,7 @@ describe('what is kept in memory', () => {
     return index
   }
 
-  test('is bounded, but for what comparisons look at and writes under way', () => {
+  test('is bounded, except for entries used by comparisons and by writes in flight', () => {
     const index = crowded()
     const early = keys.find(each => partitionOfKey(each) === 1) ?? key
     const change = index.change(early, undefined, rowOf(1))

@@ -1,4 +1,4 @@
-/** Membership at its bound: a view that is full takes no newcomer, and nobody comes to harm because of one. */
+/** Membership at its bound: a full view takes no newcomer, and no peer fails or is penalized because of one. */
 import { describe, expect, test } from 'vitest'
 import type { ReplicaId } from '../../src/core/identifiers.ts'
 import { goneMembersMax, membersMax } from '../../src/core/limits.ts'
@@ -18,7 +18,7 @@ const recordOf = (index: number, sequence = 0): MemberRecord => {
   return signMember({ ...own, sequence, peerId: signer.peerId, addresses: [], ending: 0 }, 'full', signer)
 }
 
-/** Ended in this order, each by its own word. */
+/** Members that left in index order, each with a self-signed record. */
 const leftOf = (index: number): MemberRecord => {
   const signer = simulatedSigner(peerName(index))
   const said = { ...own, sequence: 5, status: 'left', durable: false, peerId: signer.peerId, addresses: [], ending: index } as const
@@ -44,11 +44,11 @@ function membershipOf(view: MembershipView): Membership {
   })
 }
 
-describe('a view with as many that have gone as it remembers', () => {
+describe('a view at its limit of departed members', () => {
   const view = viewOf([recordOf(0), ...Array.from({ length: goneMembersMax }, (_, index) => leftOf(index + 1))])
   const stranger = peerName(goneMembersMax + 2)
 
-  test('forgets the first of them on the disk too, in the batch that keeps the next', () => {
+  test('deletes the oldest from disk too, in the batch that stores the next', () => {
     const member = membershipOf(view)
     const effects: Effect[] = []
     member.gossip(now, encodeMember(leftOf(goneMembersMax + 1)), effects)
@@ -60,7 +60,7 @@ describe('a view with as many that have gone as it remembers', () => {
     ])
   })
 
-  test('lets a stranger join again that says it was up before: it may have been evicted and forgotten', () => {
+  test('makes an unknown peer rejoin if it claims an earlier run: it may have been evicted and forgotten', () => {
     const member = membershipOf(view)
     const effects: Effect[] = []
     member.connected(now, stranger, recordOf(goneMembersMax + 2, 0x10_0000), effects)
@@ -68,13 +68,13 @@ describe('a view with as many that have gone as it remembers', () => {
     expect(effects.filter(({ kind }) => kind === 'write')).toHaveLength(2)
   })
 
-  test('takes in a stranger that runs for the first time', () => {
+  test('admits an unknown peer on its first run', () => {
     const member = membershipOf(view)
     member.connected(now, stranger, recordOf(goneMembersMax + 2, 3), [])
     expect(member.view.get(stranger)?.status).toBe('up')
   })
 
-  test('has an ending follow all that it knows of', () => {
+  test('numbers a new departure after all those that it knows', () => {
     const member = membershipOf(view)
     member.setStatus(now, 'left', [])
     expect(member.record?.ending).toBe(goneMembersMax + 1)
@@ -87,11 +87,11 @@ describe('a full view', () => {
   const news = recordOf(1, 5)
   const membership = (): Membership => membershipOf(view)
 
-  test('ignores gossip about a newcomer: whoever passes it on did nothing wrong', () => {
+  test('ignores gossip about a newcomer without blaming the sender', () => {
     expect(membership().gossip(now, encodeMember(newcomer), [])).toBe('ignore')
   })
 
-  test('outlives the hello of a newcomer', () => {
+  test('survives the hello of a newcomer', () => {
     const member = membership()
     const effects: Effect[] = []
     member.connected(now, newcomer.peerId, newcomer, effects)
@@ -99,7 +99,7 @@ describe('a full view', () => {
     expect(effects).toContainEqual({ kind: 'report', event: { type: 'counted', name: 'refused.ERR_MEMBERS_FULL' } })
   })
 
-  test('keeps what comes in one message with a newcomer', () => {
+  test('keeps the other records in a message that includes a newcomer', () => {
     const member = membership()
     const effects: Effect[] = []
     member.receive(now, peerName(2), { type: 'view-records', records: [news, newcomer], wanted: [] }, effects)

@@ -1,4 +1,4 @@
-/** Member records in a cluster with a secret: those without a ticket of it are nobody's members, whoever passes them on. */
+/** In a cluster with a secret, a member record without a valid ticket is ignored, no matter which peer forwards it. */
 import { describe, expect, test } from 'vitest'
 import type { ReplicaId } from '../../src/core/identifiers.ts'
 import { gossipPerSecondMax } from '../../src/core/limits.ts'
@@ -53,7 +53,7 @@ const invited = recordOf(1, clusterKey)
 const invented = [recordOf(2, undefined), recordOf(3, otherKey)]
 
 describe('a member record without a ticket of the cluster', () => {
-  test('is not kept, passed on or blamed on who passed it on, as gossip', () => {
+  test('in gossip is not stored, forwarded or blamed on the sender', () => {
     const member = membership()
     const effects: Effect[] = []
     for (const record of invented) expect(member.gossip(now, encodeMember(record), effects)).toBe('ignore')
@@ -61,7 +61,7 @@ describe('a member record without a ticket of the cluster', () => {
     expect(member.view.all().map(({ peerId }) => peerId)).toEqual([invited.peerId])
   })
 
-  test('is left out of what a member tells, and the others count', () => {
+  test('is skipped among the records that a member sends, and the others are accepted', () => {
     const member = membership()
     const effects: Effect[] = []
     member.receive(now, invited.peerId, { type: 'view-records', records: [...invented, invited], wanted: [] }, effects)
@@ -73,10 +73,13 @@ describe('a member record without a ticket of the cluster', () => {
 test.each([
   { kind: 'forged', record: { ...invited, weight: 2 }, verdict: 'reject', members: 0 },
   { kind: 'true', record: invited, verdict: 'accept', members: 1 }
-])('B067: of 10,000 $kind records in a second few are looked at, and news is heard in the next', ({ record, verdict, members }) => {
-  const [member, bytes] = [membership(), encodeMember(record)]
-  const verdicts = Array.from({ length: 10_000 }, () => member.gossip(now, bytes, []))
-  expect(verdicts.filter(each => each !== 'ignore')).toEqual(Array<string>(gossipPerSecondMax).fill(verdict))
-  expect(member.view.all()).toHaveLength(members)
-  expect(member.gossip({ ...now, ms: now.ms + 1000 }, encodeMember(recordOf(4, clusterKey)), [])).toBe('accept')
-})
+])(
+  'B067: only a few of 10,000 $kind records in one second are checked, and a new record is accepted in the next second',
+  ({ record, verdict, members }) => {
+    const [member, bytes] = [membership(), encodeMember(record)]
+    const verdicts = Array.from({ length: 10_000 }, () => member.gossip(now, bytes, []))
+    expect(verdicts.filter(each => each !== 'ignore')).toEqual(Array<string>(gossipPerSecondMax).fill(verdict))
+    expect(member.view.all()).toHaveLength(members)
+    expect(member.gossip({ ...now, ms: now.ms + 1000 }, encodeMember(recordOf(4, clusterKey)), [])).toBe('accept')
+  }
+)

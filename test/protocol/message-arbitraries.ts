@@ -109,7 +109,7 @@ const reap = <Type extends ReapMessage['type']>(
     isOrder: fc.boolean()
   })
 
-/** Messages by type; the compiler holds that none is missing. */
+/** Messages by type; the compiler checks that none is missing. */
 export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<Extract<Message, { readonly type: Type }>> } = {
   'forward-put': fc.record({
     type: fc.constant('forward-put'),

@@ -1,4 +1,4 @@
-/** The codec takes back what it wrote, agrees with an independent implementation, and answers anything else with a typed error. */
+/** The codec reads back what it wrote, agrees with an independent implementation, and answers anything else with a typed error. */
 import { readFileSync } from 'node:fs'
 import * as fc from 'fast-check'
 import protobuf from 'protobufjs'
@@ -53,7 +53,7 @@ describe.each(types)('%s', type => {
     )
   })
 
-  test('is never taken for a message when it is cut short at any byte', () => {
+  test('is refused when truncated at any byte', () => {
     fc.assert(
       fc.property(messages, message => {
         const bytes = bytesOf(message)
@@ -63,7 +63,7 @@ describe.each(types)('%s', type => {
     )
   })
 
-  test('with any bit flipped is a typed error, or another message in its only form', () => {
+  test('with any bit flipped is a typed error, or another message in canonical form', () => {
     fc.assert(
       fc.property(messages, fc.nat(), fc.nat({ max: 7 }), (message, position, bit) => {
         const bytes = bytesOf(message)
@@ -107,7 +107,7 @@ function parts(bytes: Uint8Array): { readonly number: number; readonly body: Uin
 }
 
 describe('random bytes', () => {
-  test('are typed errors, or a message in its only form', () => {
+  test('are typed errors, or a message in canonical form', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), bytes => {
         if (codeOf(bytes) === undefined) expect(bytesOf(readMessage(bytes))).toEqual(new Uint8Array(bytes))
@@ -116,7 +116,7 @@ describe('random bytes', () => {
     )
   })
 
-  test('in the place of a part of a message are no different', () => {
+  test('that replace part of a message also give a typed error or a canonical message', () => {
     fc.assert(
       fc.property(anyMessage, fc.nat(), fc.uint8Array({ minLength: 1, maxLength: 10 }), (message, position, noise) => {
         const bytes = bytesOf(message)

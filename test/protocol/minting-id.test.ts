@@ -18,7 +18,7 @@ function row(): Uint8Array {
 }
 
 describe('the id that writes are numbered under', () => {
-  test('is taken over from a run that ended in good order a moment ago', () => {
+  test('is taken over from a run that ended cleanly a moment ago', () => {
     expect(mintingIdOf(row(), last, now + 1000, fresh)).toBe(left)
   })
 

@@ -4,7 +4,7 @@ import { MoveTally } from '../../src/protocol/handoff/move-tally.ts'
 
 const other = 'other' as PeerId
 
-describe('the counts of what moves', () => {
+describe('the handoff counters', () => {
   test('keep the last state of a change, until the next one begins', () => {
     const tally = new MoveTally(() => 0)
     tally.ringChanged()
@@ -15,7 +15,7 @@ describe('the counts of what moves', () => {
     expect(tally.progress.take).toEqual({ partitions: 1, partitionsDone: 1, bytes: 100, bytesDone: 100 })
   })
 
-  test('begin anew in both directions: a peer that took copies when it joined has taken nothing when it leaves', () => {
+  test('reset in both directions: copies received during a join are not counted during the leave', () => {
     const tally = new MoveTally(() => 0)
     tally.ringChanged()
     tally.lacks(1, 4)
@@ -27,7 +27,7 @@ describe('the counts of what moves', () => {
     expect(tally.progress.give).toEqual({ partitions: 1, partitionsDone: 0, bytes: 0, bytesDone: 0 })
   })
 
-  test('go on where one direction is not done when the ring changes again', () => {
+  test('keep counting if one direction is unfinished when the ring changes again', () => {
     const tally = new MoveTally(() => 0)
     tally.ringChanged()
     tally.lacks(1, 4)

@@ -35,7 +35,7 @@ function neighbourhood(view: MembershipView, neighboursMax: number): Neighbourho
   return new Neighbourhood({ signer: { peerId: self }, configuration, view, neighboursMax }, new FailureDetector(new Tokens(0), () => {}))
 }
 
-/** Whom each member of the view has for its neighbours. */
+/** The neighbours of each member of the view. */
 function allNeighbours(view: MembershipView, most: number): ReadonlyMap<PeerId, ReadonlySet<PeerId>> {
   const ring = createRing(ringMembers(view), configuration)
   return new Map(view.present.map(peer => [peer, neighboursOf(view, ring, peer, most)]))
@@ -50,7 +50,7 @@ function wantedAfter(news: Neighbourhood, view: MembershipView, peer: PeerId): r
 }
 
 describe('the neighbours of a peer', () => {
-  test('are all others while they are few, and are asked for as soon as it starts, though its storage knew of them', () => {
+  test('are all other members in a small cluster, and are requested at startup even if already known from storage', () => {
     const view = viewOf(9)
     expect(wantedAfter(neighbourhood(view, 8), view, self)?.toSorted()).toEqual(
       Array.from({ length: 8 }, (_, index) => name(index + 1)).toSorted()
@@ -68,7 +68,7 @@ describe('the neighbours of a peer', () => {
     expect(news.isDistant(self)).toBe(false)
   })
 
-  test('are not asked for again when something is new about a distant peer', () => {
+  test('are not requested again when the record of a distant peer changes', () => {
     const view = viewOf(200)
     const news = neighbourhood(view, 20)
     wantedAfter(news, view, self)
@@ -77,7 +77,7 @@ describe('the neighbours of a peer', () => {
     expect(wantedAfter(news, view, distant)).toBeUndefined()
     expect(wantedAfter(news, view, near)).toHaveLength(20)
   })
-  test('have the peer for a neighbour too, and are the same whatever the order of the names', () => {
+  test('are mutual, and do not depend on the order of the names', () => {
     const neighbours = allNeighbours(viewOf(200), 96)
     for (const [peer, others] of neighbours) {
       expect(others.size).toBeLessThan(96)
@@ -85,17 +85,18 @@ describe('the neighbours of a peer', () => {
     }
   })
 
-  test('hang together though each has few: by those next to each other in the list', () => {
+  test('form a connected graph through adjacent members of the list, though each peer has few', () => {
     const neighbours = allNeighbours(viewOf(200), 2)
     const reached = new Set([self])
     for (const peer of reached) for (const other of neighbours.get(peer) ?? []) reached.add(other)
     expect(reached.size).toBe(200)
   })
 
-  test('stay the same for most when a member comes', () => {
+  test('mostly stay the same when a member joins', () => {
     const [before, after] = [allNeighbours(viewOf(200), 96), allNeighbours(viewOf(201), 96)]
     const made = [...before].map(([peer, others]) => [...(after.get(peer) ?? [])].filter(other => !others.has(other)).length)
-    // Its own, those whose partitions it takes, and few others; with those at certain distances in the list there were four times as many.
+    // New links: the newcomer's own, those of peers whose partitions it takes, and a few more. Choosing neighbours at fixed distances in
+    // the list made four times as many.
     expect(made.reduce((sum, count) => sum + count, 0)).toBeLessThan(100)
   })
 })

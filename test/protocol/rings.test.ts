@@ -22,7 +22,7 @@ function view(statuses: Readonly<Record<string, MemberStatus>>, sequence = 1): M
 const names = (ring: Ring): string => ring.members.map(({ peerId }) => peerId).join()
 const stable = { ada: 'up', ben: 'up', cyd: 'up', dee: 'up' } as const
 
-test('the rings are one while nobody joins or leaves', () => {
+test('the rings are the same while nobody joins or leaves', () => {
   const { serving, next } = ringsOf(view({ ...stable, eve: 'left', fay: 'evicted' }), ringOf)
   expect(serving).toBe(next)
   expect(names(next)).toBe('ada,ben,cyd,dee')
@@ -34,7 +34,7 @@ test('a peer that joins is in the next ring alone, and one that leaves in the se
   expect(names(next)).toBe('ada,ben,cyd,eve')
 })
 
-test('where nobody serves yet, those that join do', () => {
+test('joining peers serve if no other peer does yet', () => {
   const { serving, next } = ringsOf(view({ ada: 'joining' }), ringOf)
   expect(serving).toBe(next)
   expect(names(next)).toBe('ada')
@@ -55,7 +55,7 @@ test('a ring is computed once for all views with its members, whatever else they
   expect(after.next).toBe(joining.next)
 })
 
-test('the owners in both rings are those in the next ring first, then those that will be owners no more', () => {
+test('the combined owners list those of the next ring first, then the outgoing owners', () => {
   const rings = ringsOf(view({ ...stable, eve: 'joining' }), ringOf)
   const displaced = partitionsOf(rings.next).filter(partition => rings.next.isOwner('eve' as PeerId, partition))
   expect(displaced.length).toBeGreaterThan(10)

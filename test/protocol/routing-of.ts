@@ -1,4 +1,4 @@
-/** A peer's view of a ring that does not change, where everybody is there. */
+/** A peer's view of a static ring in which all members are reachable. */
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { Ring } from '../../src/core/ring/ring.ts'
 import type { Routing } from '../../src/protocol/partition/routing.ts'

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { Tokens } from '../../src/protocol/machine/tokens.ts'
 
 describe('tokens', () => {
-  test('of two lives of a peer share no number', () => {
+  test('of two runs of a peer share no number', () => {
     const lives = [0, 1, 2, 0xffff_ffff].map(life => {
       const tokens = new Tokens(life)
       return Array.from({ length: 1000 }, () => tokens.next())

@@ -54,7 +54,7 @@ function effectOf<Kind extends Effect['kind']>(effects: readonly Effect[], kind:
 }
 
 describe('an owner that has reaped a tombstone', () => {
-  test('remembers it, also when the order comes again and is turned away because too much waits', () => {
+  test('remembers it, even if a duplicate reap order is refused because the queue is full', () => {
     const { reaper, replica, reaped } = owner()
     const told = (): Effect[] => {
       const effects: Effect[] = []

@@ -1,4 +1,4 @@
-/** `wire.proto` tells the truth: an independent protobuf implementation reads what the codec writes, and writes it back byte for byte. */
+/** `wire.proto` is accurate: an independent protobuf implementation reads what the codec writes, and writes it back byte for byte. */
 import { readFileSync } from 'node:fs'
 import protobuf from 'protobufjs'
 import { describe, expect, test } from 'vitest'
