@@ -1,4 +1,6 @@
-/** Replicas that nobody reads are repaired by comparing Merkle tries (the paper, section 4.7). No test here reads or writes while it waits. */
+/**
+ * Replicas that nobody reads are repaired by comparing Merkle tries (the paper, section 4.7). No test here reads or writes while it waits.
+ */
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../src/core/codec.ts'
 import { isWhole } from '../../src/core/versions/record-values.ts'
@@ -19,10 +21,10 @@ function keysOf(count: number): readonly string[] {
 /** Messages and events of interest from now on. */
 function watch(cluster: Cluster): {
   readonly messages: Message[]
-  /** Who was found to lack something. */
+  /** Peers found to be missing a copy. */
   readonly lacking: PeerId[]
   readonly counted: string[]
-  /** Copies that were given with their values, by who got them. */
+  /** The recipient of each copy that was sent with its values. */
   readonly given: PeerId[]
 } {
   const seen = { messages: [] as Message[], lacking: [] as PeerId[], counted: [] as string[], given: [] as PeerId[] }
@@ -50,7 +52,7 @@ const slow = { network: { delayMinMs: 50, delayMaxMs: 300 }, disks: { writeMs: 4
 
 const hot = Array.from({ length: 50 }, (_, index) => `hot-${index}`)
 
-/** Writes to one key after the other, so that some write is under way at any time. */
+/** Writes to one key after the other, so that some write is in flight at any time. */
 async function writeWhile(cluster: Cluster, isToGoOn: () => boolean): Promise<void> {
   for (let write = 0; isToGoOn(); write++) {
     cluster.startPut(cluster.peers[write % 3] ?? ada, hot[write % hot.length] ?? 'hot', `${write}`, { quorum: 1 }, () => undefined)
@@ -72,7 +74,7 @@ describe('anti-entropy', () => {
     expect(cluster.peer(ben).ringPeer?.keys).toBe(keys.length)
   })
 
-  test('brings a stale replica up to date, and sends values to those that lack them only', async () => {
+  test('brings a stale replica up to date, and sends values only to peers that lack them', async () => {
     const cluster = await clusterOf(3)
     const keys = keysOf(20)
     for (const key of keys) await cluster.put(ada, key, 'old', { quorum: 3 })
@@ -136,7 +138,7 @@ describe('anti-entropy', () => {
     }
   })
 
-  test('finds a copy whose row vanished or was damaged, once somebody touched it', async () => {
+  test('finds a copy whose row vanished or was damaged, once the row is accessed', async () => {
     const cluster = await clusterOf(3)
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     await cluster.stop(ben)
@@ -164,7 +166,7 @@ describe('anti-entropy', () => {
     expect(seen.given).toEqual([])
   })
 
-  test('costs a small question and a small answer per round where nothing differs, and gives nothing', async () => {
+  test('costs one small request and reply per round when nothing differs, and sends no copies', async () => {
     const cluster = await clusterOf(3)
     for (const key of keysOf(200)) await cluster.put(ada, key, key, { quorum: 3 })
     await cluster.run(60_000)
@@ -176,7 +178,7 @@ describe('anti-entropy', () => {
     for (const message of seen.messages) expect(bytesOf(message).length).toBeLessThan(64)
   })
 
-  test('gives nobody a write that is only under way', async () => {
+  test('does not send a write that is still in flight', async () => {
     const cluster = await clusterOf(3, slow)
     const seen = watch(cluster)
     await writeWhile(cluster, () => cluster.time.nowMs < 100_000)
@@ -200,7 +202,7 @@ describe('anti-entropy', () => {
     expect(divergences(cluster, keys)).toEqual([])
   })
 
-  test('falls silent once all is equal', async () => {
+  test('sends no more copies once all replicas are equal', async () => {
     const cluster = await clusterOf(5)
     const keys = keysOf(50)
     for (const [index, key] of keys.entries()) await cluster.put(cluster.peers[index % 5] ?? ada, key, key, { quorum: 3 })
@@ -233,7 +235,7 @@ describe('the index', () => {
 })
 
 describe('a difference that was seen once', () => {
-  test('counts no more after a member came and went: the ring is the same again, and copies have moved', async () => {
+  test('is discarded after a member joins and leaves: the ring is the same again, but copies have moved', async () => {
     const cluster = await clusterOf(3, slow)
     const seen = watch(cluster)
     await writeWhile(cluster, () => cluster.time.nowMs < 200_000 && !seen.counted.includes('comparison.different'))
@@ -251,8 +253,8 @@ describe('a difference that was seen once', () => {
   })
 })
 
-describe('a copy that goes home', () => {
-  test('takes its index row with it', async () => {
+describe('a copy that is handed off', () => {
+  test('is dropped together with its index row', async () => {
     const cluster = await clusterOf(5)
     const key = cluster.keyWhere(owners => !owners.includes(ada))
     const [owner = ben] = cluster.owners(key)
@@ -274,7 +276,7 @@ describe('a copy that goes home', () => {
 })
 
 describe('B071: a peer that lies in a comparison', () => {
-  /** Lets ben answer ada's questions as it likes. */
+  /** Replaces ben's replies to ada's comparison requests. */
   async function lied(cluster: Cluster, answer: (id: number) => Message): Promise<ReturnType<typeof watch>> {
     for (const key of keysOf(20)) await cluster.put(ada, key, key, { quorum: 3 })
     await cluster.run(10_000)
@@ -293,7 +295,7 @@ describe('B071: a peer that lies in a comparison', () => {
     return seen
   }
 
-  test('a node that no trie has: the comparison ends, is counted, and nothing is given or lost', async () => {
+  test('about a node that no trie has: the comparison ends and is counted, and nothing is sent or lost', async () => {
     const cluster = await clusterOf(3)
     const node = { number: 0, digests: new Uint8Array(24), entries: new Uint8Array(0) }
     const seen = await lied(cluster, id => ({ type: 'compared', id, isOwner: true, later: [], nodes: [node] }))
@@ -302,7 +304,7 @@ describe('B071: a peer that lies in a comparison', () => {
     expect(divergences(cluster, keysOf(20))).toEqual([])
   })
 
-  test('that it holds nothing: it is given what it owns, a bounded number of copies at a time, and nothing is lost', async () => {
+  test('by claiming to hold nothing is sent the copies that it owns in bounded batches, and nothing is lost', async () => {
     const cluster = await clusterOf(3)
     const node = { number: 0, digests: new Uint8Array(0), entries: new Uint8Array(0) }
     const seen = await lied(cluster, id => ({ type: 'compared', id, isOwner: true, later: [], nodes: [node] }))

@@ -23,7 +23,7 @@ describe("a write with the caller's own request id", () => {
     ['delete', 1],
     ['update', 40],
     ['delete', 40]
-  ])('%s: repeated after %i writes, its context covers none of them', async (call, later) => {
+  ])('%s: retried after %i writes, its context covers none of them', async (call, later) => {
     const cluster = await clusterOf(3)
     const write = (): Promise<{ readonly context: Uint8Array }> =>
       cluster.ask<{ readonly context: Uint8Array }>(ada, peer =>
@@ -37,7 +37,7 @@ describe("a write with the caller's own request id", () => {
     expect((await cluster.get(cyd, 'key')).values).toEqual(['of ben', 'second'])
   })
 
-  test('an update counts once after more writes than a record names', async () => {
+  test('an update counts once after more writes than a record remembers', async () => {
     const cluster = await clusterOf(3)
     const later = supersededWritesMax + 8
     await cluster.ask(ada, peer => peer.update('count', increment, { requestId }))
@@ -73,7 +73,7 @@ test('a forced delete comes after the updates that were called before it', async
   expect((await cluster.get(ada, 'count')).values).toEqual([])
 })
 
-test('offline, the last write wins on a device whose clock was put right', async () => {
+test('offline, the last write wins on a device whose clock was corrected', async () => {
   const cluster = await clusterOf(3)
   const tab = await addTab(cluster, 0)
   const options = { codec: json<number>(), merge: 'last-write-wins' } as const

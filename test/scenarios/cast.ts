@@ -1,4 +1,4 @@
-/** Who plays in the scenarios. */
+/** The named peers and helpers that the scenarios share. */
 import type { PeerId, RequestId } from '../../src/core/identifiers.ts'
 import { type Cluster, simulateCluster, type ClusterOptions } from '../../src/simulation/cluster/cluster.ts'
 import type { Message } from '../../src/protocol/wire/messages.ts'
@@ -40,7 +40,7 @@ export function isDigest(message: Message): boolean {
   return message.type === 'view-summary' && message.branches.length === 8
 }
 
-/** A peer that is not durable joins, and has all that it owns. */
+/** Adds a non-durable peer and waits until it has all the copies that it owns. */
 export async function addTab(cluster: Cluster, weight: number): Promise<PeerId> {
   const tab = cluster.add({ durable: false, weight })
   await cluster.settle()
@@ -48,7 +48,7 @@ export async function addTab(cluster: Cluster, weight: number): Promise<PeerId> 
   return tab
 }
 
-/** A peer loses its network, and has noticed. */
+/** Disconnects a peer and waits until it has noticed. */
 export async function cutOff(cluster: Cluster, peer: PeerId): Promise<void> {
   cluster.partition(
     [peer],

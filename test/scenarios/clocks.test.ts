@@ -1,4 +1,4 @@
-/** Wall clocks that are wrong, jump, and are put right: nothing depends on them but the date that a write shows. */
+/** Wall clocks that are wrong, jump, and are corrected: nothing depends on them but the date that a write shows. */
 import { describe, expect, test } from 'vitest'
 import { formatDot } from '../../src/core/versions/dot.ts'
 import { wallTimeMs } from '../../src/core/versions/hybrid-clock.ts'
@@ -18,7 +18,7 @@ function lastValue(cluster: Cluster, peer: PeerId, key: string): string | undefi
 }
 
 describe('last-write-wins', () => {
-  test('shows the later write, though the peer that took the earlier one was ten years ahead before it', async () => {
+  test('shows the later write, though the peer that took the earlier one was ten years ahead before that write', async () => {
     const cluster = await clusterOf(3)
     cluster.peer(ada).clock.wallSkewMs += tenYearsMs
     await cluster.put(ada, 'anything', 'x', { quorum: 3 })
@@ -32,7 +32,7 @@ describe('last-write-wins', () => {
   })
 
   test.each([-tenYearsMs, tenYearsMs])(
-    'shows the later write of two to one key, though the clock of the first was wrong by %i ms',
+    'shows the later of two writes to one key, though the clock of the first was wrong by %i ms',
     async skewMs => {
       const cluster = await clusterOf(3)
       cluster.peer(ada).clock.wallSkewMs += skewMs
@@ -62,7 +62,7 @@ describe.each([-tenYearsMs, -3_600_000, 3_600_000, tenYearsMs])('a wall clock th
     expect([...news]).not.toContain('key-discarded')
   })
 
-  test('at the peer that deletes makes the delete neither younger nor older', async () => {
+  test('at the deleting peer does not change the age of the tombstone', async () => {
     const cluster = await clusterOf(3, { tombstoneGraceMs: graceMs })
     const { context } = await cluster.put(ada, 'k', 'v', { quorum: 3 })
     cluster.peer(ada).clock.wallSkewMs += jumpMs
@@ -92,7 +92,7 @@ describe.each([-tenYearsMs, -3_600_000, 3_600_000, tenYearsMs])('a wall clock th
   })
 })
 
-test('a delete made while its peer was cut off is kept for a grace from when others have it', async () => {
+test('a delete made while its peer was cut off is kept for a full grace period after the others receive it', async () => {
   const cluster = await clusterOf(4, { tombstoneGraceMs: graceMs })
   const { context } = await cluster.put(ada, 'k', 'v', { quorum: 3 })
   await cluster.run(10_000)

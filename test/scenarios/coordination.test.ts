@@ -38,7 +38,7 @@ describe('a put that is forwarded twice', () => {
     expect((await cluster.get(ada, key, { quorum: 3 })).values).toEqual(['once'])
   })
 
-  test('is told to be uncertain when all coordinators stay silent, and a retry makes it certain', async () => {
+  test('is reported as indeterminate when no coordinator answers, and a retry settles it', async () => {
     const cluster = await clusterOf(4)
     const key = cluster.keyWhere(owners => !owners.includes(dee))
     const request = aRequest(7)
@@ -52,12 +52,12 @@ describe('a put that is forwarded twice', () => {
   })
 })
 
-describe('a forward that the network repeats', () => {
+describe('a forward that the network duplicates', () => {
   test('is not carried out by the next run of its coordinator', async () => {
     const cluster = await clusterOf(2, { replicas: 1, network: { duplicatePerMille: 1000, tailMs: 20_000 } })
     const key = cluster.keyWhere(owners => owners.includes(ben))
     for (const peer of [ada, ben]) cluster.peer(peer).storage.isFull = true
-    // From now on ada tells nobody of what her disk does not have.
+    // From now on ada replicates a write only after it is on her disk.
     await cluster.put(ada, key, 'v', { quorum: 1 })
     for (let round = 0; round < 20; round++) {
       cluster.peer(ben).storage.isFull = true
@@ -85,7 +85,7 @@ describe('a forward that the network repeats', () => {
 })
 
 describe('an answer to a request of an earlier run of a peer', () => {
-  test('is not taken for one to a request of this run', async () => {
+  test('is not mistaken for an answer to a request of this run', async () => {
     const cluster = await clusterOf(3)
     cluster.peer(ben).storage.slowness = 180
     for (let write = 0; write < 40; write++) cluster.startPut(ada, `before-${write}`, 'v', { quorum: 3 }, () => undefined)
@@ -96,7 +96,7 @@ describe('an answer to a request of an earlier run of a peer', () => {
     const acknowledged: [string, readonly PeerId[]][] = []
     let answers = 0
     for (let write = 0; write < 40; write++) {
-      // Reads between the writes shift the numbers of the messages against those of the earlier run.
+      // Reads between the writes shift the message numbers relative to the earlier run.
       if (write % 4 === 0) cluster.startGet(ada, 'other', {}, () => undefined)
       cluster.startPut(ada, `after-${write}`, 'v', { quorum: 2 }, answer => {
         answers += 1
@@ -111,7 +111,7 @@ describe('an answer to a request of an earlier run of a peer', () => {
 })
 
 describe('a coordinator whose disk', () => {
-  test('is full hands the write to another one', async () => {
+  test('is full hands the write to another coordinator', async () => {
     const cluster = await clusterOf(3)
     cluster.peer(ada).storage.isFull = true
     const written = await cluster.put(ada, 'k', 'v', { quorum: 2 })
@@ -123,7 +123,7 @@ describe('a coordinator whose disk', () => {
     expect((await cluster.get(ada, 'k', { quorum: 3 })).values).toEqual(['v'])
   })
 
-  test('is full like all others says so, and that nothing was written once it tells nobody before its disk has a write', async () => {
+  test('is full, like all other disks, reports the first put as indeterminate and the next as not written', async () => {
     const cluster = await clusterOf(3)
     for (const peer of cluster.peers) cluster.peer(peer).storage.isFull = true
     expect(await cluster.put(ada, 'k', 'v')).toMatchObject({ status: 'full', mayHaveHappened: true })
@@ -132,7 +132,7 @@ describe('a coordinator whose disk', () => {
     expect((await cluster.get(ben, 'k', { quorum: 3 })).values).toEqual([])
   })
 
-  test('fails once hands the write to another one', async () => {
+  test('fails once hands the write to another coordinator', async () => {
     const cluster = await clusterOf(3)
     await cluster.put(ada, 'k', 'v0')
     cluster.peer(ada).storage.failuresLeft = 1
@@ -141,7 +141,7 @@ describe('a coordinator whose disk', () => {
     expect((await cluster.get(cyd, 'k', { quorum: 3 })).values).toEqual(['v1'])
   })
 
-  test('loses a write that others know already never gives its dot to another write', async () => {
+  test('loses an already replicated write never reuses its dot', async () => {
     const cluster = await clusterOf(3)
     const key = cluster.keyWhere(([first]) => first === ada)
     await cluster.put(ada, key, 'v0', { quorum: 3 })
@@ -157,7 +157,7 @@ describe('a coordinator whose disk', () => {
     expect((await cluster.get(ben, key, { quorum: 3 })).values).toEqual(['another write', 'not durable at ada', 'v0'])
   })
 
-  test('fails a write that others know already does not either, without a restart', async () => {
+  test('fails an already replicated write never reuses its dot, even without a restart', async () => {
     const cluster = await clusterOf(3)
     const key = cluster.keyWhere(([first]) => first === ada)
     await cluster.put(ada, key, 'v0', { quorum: 3 })
@@ -169,7 +169,7 @@ describe('a coordinator whose disk', () => {
     expect((await cluster.get(ben, key, { quorum: 3 })).values).toEqual(['v0', 'v1', 'v2'])
   })
 
-  test('is slow answers only when it has the write, whoever else has it', async () => {
+  test('is slow answers only once its own copy is durable, even if other replicas have the write', async () => {
     const cluster = await clusterOf(3)
     cluster.peer(ada).storage.slowness = 30
     expect((await cluster.put(ada, 'k', 'v', { quorum: 2 })).acknowledged).toContain(ada)
@@ -228,7 +228,7 @@ describe('a coordinator that crashes before any of its effects', () => {
 })
 
 describe('a peer with more callers than its bound', () => {
-  test('tells some at once that it is overloaded, and the cluster goes on', async () => {
+  test('tells some callers at once that it is overloaded, and the cluster goes on', async () => {
     const cluster = await clusterOf(1)
     const statuses: string[] = []
     const writes = requestsInFlightMax + 100
@@ -242,7 +242,7 @@ describe('a peer with more callers than its bound', () => {
   })
 })
 
-test('a retry that joins a put under way gets as many copies as it asked for, though the ring has become smaller meanwhile', async () => {
+test('a retry that joins a put in flight gets at least the W copies that its answer reports, though the ring has shrunk meanwhile', async () => {
   const cluster = await clusterOf(3)
   const request = aRequest(1)
   const answers: PutAnswer[] = []
@@ -261,7 +261,7 @@ test('a retry that joins a put under way gets as many copies as it asked for, th
   expect(answers.map(({ status }) => status)).toEqual(['ok', 'ok'])
 })
 
-test('of 12,000 puts at once through three peers a third and more are written, nobody is left in doubt, and a single one beside them is quick', async () => {
+test('at least a third of 12,000 concurrent puts through three peers succeed, none is indeterminate, and a separate put stays fast', async () => {
   const cluster = await clusterOf(3)
   const answers: PutAnswer[] = []
   for (let number = 0; number < 4000; number++)

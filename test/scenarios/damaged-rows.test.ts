@@ -1,4 +1,4 @@
-/** Rows that rot on the disk: noticed by whoever touches them, and by the scrub; mended from memory or from the other owners. */
+/** Corrupt rows on disk are detected on access or by the scrub, and restored from memory or from the other owners. */
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../src/core/codec.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
@@ -13,10 +13,10 @@ import { ada, ben, clusterOf, cyd, dee, hintsLeft, holders } from './cast.ts'
 import { inTurn } from '../setup/in-turn.ts'
 
 const EVERYTHING = new Uint8Array()
-/** Longest that the scrub takes for the few rows of these clusters, and an exchange for what it found. */
+/** Enough time to scrub the few rows of these clusters, and for anti-entropy to repair the damage found. */
 const aWhileMs = 120_000
 
-/** Counts the damaged rows that peers tell of. */
+/** Counts the damaged rows that peers report. */
 function watch(cluster: Cluster): { readonly told: Map<PeerId, number> } {
   const told = new Map<PeerId, number>()
   cluster.observer = {
@@ -60,7 +60,7 @@ function replicaId(cluster: Cluster, peer: PeerId): string | undefined {
 }
 
 describe('a damaged copy', () => {
-  test('that nobody reads is found by the scrub, told, and refilled from the other owners', async () => {
+  test('that nobody reads is found by the scrub, reported, and refilled from the other owners', async () => {
     const cluster = await clusterOf(3)
     const { told } = watch(cluster)
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
@@ -84,7 +84,7 @@ describe('a damaged copy', () => {
     expect(told).toEqual(new Map([[ben, 1]]))
   })
 
-  test('is born again under a new epoch: its old dots are never minted twice, and writes through it lose nothing', async () => {
+  test('is recreated under a new epoch: its old dots are never minted twice, and writes through it lose nothing', async () => {
     const cluster = await clusterOf(3)
     const [first = ben] = cluster.owners('k')
     const before = (await cluster.put(first, 'k', 'v1', { quorum: 3 })).dot
@@ -107,7 +107,7 @@ describe('a damaged copy', () => {
     expect((await cluster.put(ada, 'k', 'v2')).dot).toEqual({ actor: before?.actor, counter: 2 })
   })
 
-  test('of which there is no other is gone, durably, and the key takes writes as a new one', async () => {
+  test('with no other replica is durably removed, and the key accepts writes as a new key', async () => {
     const cluster = await clusterOf(1)
     const before = (await cluster.put(ada, 'k', 'v1')).dot
     await flipUnseen(cluster, ada, copy)
@@ -118,7 +118,7 @@ describe('a damaged copy', () => {
     expect((await cluster.put(ada, 'k', 'v2')).dot?.actor).not.toBe(before?.actor)
   })
 
-  test('does not keep the others from moving when a peer joins, and reaches the new owner from an intact one', async () => {
+  test('does not keep other copies from moving when a peer joins, and reaches the new owner from an intact one', async () => {
     const cluster = await clusterOf(3)
     const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`)
     for (const key of keys) await cluster.put(ada, key, key, { quorum: 3 })
@@ -132,7 +132,7 @@ describe('a damaged copy', () => {
 })
 
 describe('a copy that is gone without a trace, while its index row stays', () => {
-  test('is found by the scrub, told, and refilled from the other owners', async () => {
+  test('is found by the scrub, reported, and refilled from the other owners', async () => {
     const cluster = await clusterOf(3)
     const { told } = watch(cluster)
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
@@ -143,7 +143,7 @@ describe('a copy that is gone without a trace, while its index row stays', () =>
     expect(told).toEqual(new Map([[ben, 1]]))
   })
 
-  test('is gone for good where there is no other, and its key takes writes as a new one', async () => {
+  test('is lost if there is no other replica, and its key accepts writes as a new key', async () => {
     const cluster = await clusterOf(1)
     const before = (await cluster.put(ada, 'k', 'v1')).dot
     await loseUnseen(cluster, ada, copy)
@@ -151,7 +151,7 @@ describe('a copy that is gone without a trace, while its index row stays', () =>
     expect((await cluster.put(ada, 'k', 'v2')).dot?.actor).not.toBe(before?.actor)
   })
 
-  test('no copy that is there is taken for lost while keys come and go', async () => {
+  test('an existing copy is never reported as lost while keys are added and removed', async () => {
     const cluster = await clusterOf(3)
     const { told } = watch(cluster)
     for (let round = 0; round < 40; round++) {
@@ -164,7 +164,7 @@ describe('a copy that is gone without a trace, while its index row stays', () =>
 })
 
 describe('a damaged index row', () => {
-  test('is made again from its copy at the next start', async () => {
+  test('is rebuilt from its copy at the next start', async () => {
     const cluster = await clusterOf(3)
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     await flipUnseen(cluster, ben, indexKey('k'))
@@ -183,7 +183,7 @@ describe('a damaged index row', () => {
   })
 })
 
-test('a damaged tombstone row is made again from the copy: the delete is still forgotten in its time', async () => {
+test('a damaged tombstone row is rebuilt from the copy, and the tombstone is still reaped on time', async () => {
   const cluster = await clusterOf(3, { tombstoneGraceMs: 600_000 })
   const written = await cluster.put(ada, 'k', 'v', { quorum: 3 })
   await cluster.delete(ada, 'k', written.context, { quorum: 3 })
@@ -202,7 +202,7 @@ test('a damaged tombstone row is made again from the copy: the delete is still f
 })
 
 describe('a damaged hint', () => {
-  /** A write that dee holds for ben, who is away; dee is no owner. */
+  /** A write that dee holds for ben, who is away; dee is not an owner. */
   async function hinted(): Promise<{ readonly cluster: Cluster; readonly key: string }> {
     const cluster = await clusterOf(4)
     const key = cluster.keyWhere(owners => !owners.includes(dee) && owners.includes(ben))
@@ -230,7 +230,7 @@ describe('a damaged hint', () => {
     await expectHome(cluster, key)
   })
 
-  test('that is found at a start becomes one for each of the owners: the copy is not left behind', async () => {
+  test('that is found at a start is replaced by a hint for each owner: the copy is not left behind', async () => {
     const { cluster, key } = await hinted()
     await flipUnseen(cluster, dee, hintKey(ben, encodeUtf8(key)))
     await expectHome(cluster, key)
@@ -242,7 +242,7 @@ describe('a damaged hint', () => {
     await expectHome(cluster, key)
   })
 
-  test('whose own key is what rotted leaves no copy behind either', async () => {
+  test('whose row key is corrupt leaves no copy behind either', async () => {
     const { cluster, key } = await hinted()
     await cluster.stop(dee)
     const { storage } = cluster.peer(dee)
@@ -267,8 +267,8 @@ describe('a damaged hint', () => {
   })
 })
 
-describe("a damaged row of the peer's own memory", () => {
-  test('the epoch lease: a copy that was born before is never born again under the same epoch', async () => {
+describe('a damaged metadata row', () => {
+  test('the epoch lease: a recreated copy never reuses an epoch', async () => {
     const cluster = await clusterOf(3)
     for (const key of ['a', 'b', 'c']) await cluster.put(ben, key, 'before', { quorum: 3 })
     await flipUnseen(cluster, ben, epochLeaseKey)
@@ -326,7 +326,7 @@ describe("a damaged row of the peer's own memory", () => {
     expect(damagedAt(cluster, ben)).toBe(0)
   })
 
-  test('all that says which peer it is, on a disk that goes and comes back: the peer still knows, and goes on', async () => {
+  test('all identity rows, on a disk that is unplugged and comes back: the peer keeps its identity and continues', async () => {
     const cluster = await clusterOf(3)
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     const before = replicaId(cluster, ben)
@@ -340,7 +340,7 @@ describe("a damaged row of the peer's own memory", () => {
     expect(replicaId(cluster, ben)).toBe(before)
   })
 
-  test('the mark of a complete index: the index is made again from the copies', async () => {
+  test('the mark of a complete index: the index is rebuilt from the copies', async () => {
     const cluster = await clusterOf(3)
     await cluster.put(ben, 'k', 'v', { quorum: 3 })
     await flipUnseen(cluster, ben, indexedKey, indexKey('k'))
@@ -350,7 +350,7 @@ describe("a damaged row of the peer's own memory", () => {
   })
 })
 
-test('a disk of which half the rows rotted is mended and filled again', async () => {
+test('a disk with half its rows corrupt is repaired and refilled', async () => {
   const cluster = await clusterOf(3)
   const keys = Array.from({ length: 100 }, (_, index) => `key-${index}`)
   for (const key of keys) await cluster.put(ada, key, key, { quorum: 3 })

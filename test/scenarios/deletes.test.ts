@@ -11,7 +11,7 @@ import { bytesOf } from '../protocol/message-arbitraries.ts'
 import { ada, ben, clusterOf, cyd, dee, holders, keyOwnedBy } from './cast.ts'
 
 const graceMs = 60_000
-/** A look at what is due comes every 24th of the grace, and a round takes some messages. */
+/** The reaper checks 24 times per grace period, and a round takes a few messages. */
 const reapedWithinMs = graceMs + 10_000
 
 /** A settled cluster that forgets deletes after a minute. */
@@ -23,7 +23,7 @@ async function deleteAll(cluster: Cluster, key: string, peer: PeerId = ada, quor
   return cluster.delete(peer, key, (await cluster.get(peer, key)).context, { quorum })
 }
 
-/** Everything on a peer's disk that has to do with a key: replica row, index row, tombstone row, hints. What a device keeps for itself is no replica. */
+/** Everything on a peer's disk that has to do with a key: replica row, index row, tombstone row, hints. Kept copies do not count. */
 function traces(cluster: Cluster, peer: PeerId, key: string): readonly string[] {
   const suffix = encodeUtf8(key).join()
   return Object.entries(prefixes)
@@ -89,7 +89,7 @@ describe('a tombstone', () => {
     expect(await cluster.runUntil(() => tombstoneRows(cluster, cyd) === 1, 40_000)).toBe(true)
   })
 
-  test('is kept for the grace, and then nothing is left of it on any disk', async () => {
+  test('is kept for the grace period, and then nothing is left of it on any disk', async () => {
     const cluster = await forgetful(5)
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     await deleteAll(cluster, 'k')
@@ -101,7 +101,7 @@ describe('a tombstone', () => {
     expect(cluster.peer(ada).ringPeer?.keys).toBe(0)
   })
 
-  test('is reaped in one cluster of one peer, too', async () => {
+  test('is reaped in a cluster of one peer too', async () => {
     const cluster = await forgetful(1)
     await cluster.put(ada, 'k', 'v')
     await deleteAll(cluster, 'k')
@@ -109,7 +109,7 @@ describe('a tombstone', () => {
     expect(traces(cluster, ada, 'k')).toEqual([])
   })
 
-  test('is reaped with many others: more than one round takes', async () => {
+  test('is reaped even if there are more tombstones than fit in one round', async () => {
     const cluster = await forgetful(3)
     const keys = Array.from({ length: 600 }, (_, index) => `key-${index}`)
     let open = keys.length * 2
@@ -140,7 +140,7 @@ describe('a tombstone', () => {
     for (const peer of cluster.peers) expect(traces(cluster, peer, 'k')).toEqual([])
   })
 
-  test('whose record was lost is forgotten by its row too', async () => {
+  test('whose record was lost has its tombstone row removed too', async () => {
     const cluster = await forgetful(1)
     await cluster.put(ada, 'k', 'v')
     await deleteAll(cluster, 'k')
@@ -166,7 +166,7 @@ describe('nothing is reaped', () => {
     expect(cluster.copyValues(cyd, key)).toEqual(['v'])
   })
 
-  test('while an owner that is there does not answer for it', async () => {
+  test('while a live owner has not answered the reaper', async () => {
     const cluster = await forgetful(3)
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     await deleteAll(cluster, 'k')
@@ -176,7 +176,7 @@ describe('nothing is reaped', () => {
     expect(holders(cluster, 'k')).toEqual(expect.arrayContaining([first, second]))
   })
 
-  test('while one owner has another record', async () => {
+  test('while one owner has a different record', async () => {
     const cluster = await forgetful(3)
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     await deleteAll(cluster, 'k')
@@ -222,7 +222,7 @@ describe('a write that races with reaping', () => {
     expect(await cluster.runUntil(() => ordered, graceMs * 2)).toBe(true)
   }
 
-  test.each([0, 1, 2, 3, 5, 8, 13])('is there afterwards, made %i ms after the order at any owner', async afterMs => {
+  test.each([0, 1, 2, 3, 5, 8, 13])('survives when made at any owner %i ms after the reap order', async afterMs => {
     for (const writer of [0, 1, 2]) {
       const cluster = await forgetful(3)
       await cluster.put(ada, 'k', 'v', { quorum: 3 })

@@ -1,4 +1,4 @@
-/** An acknowledged write is on a durable disk while one can be reached, whoever makes it. */
+/** An acknowledged write is on a durable disk whenever one is reachable, no matter which peer issued it. */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
@@ -13,7 +13,7 @@ const servers: readonly PeerId[] = [ada, ben]
 const tabs: readonly PeerId[] = [cyd, dee, eve]
 
 describe('a put', () => {
-  test('is coordinated by a durable owner, itself if it is one, also when a tab that owns the key makes it', async () => {
+  test("is coordinated by a durable owner (the caller's peer if it is one), even when issued by a tab that owns the key", async () => {
     const cluster = await serversAndTabs()
     for (let key = 0; key < 20; key++) {
       const coordinators: (PeerId | undefined)[] = []
@@ -23,7 +23,7 @@ describe('a put', () => {
     }
   })
 
-  test('of which all tabs are closed right after the acknowledgement is not lost', async () => {
+  test('is not lost when all tabs close right after the acknowledgement', async () => {
     const cluster = await serversAndTabs()
     for (let key = 0; key < 20; key++)
       expect(await cluster.put(tabs[key % 3] ?? cyd, `k${key}`, 'last', { quorum: 2 })).toMatchObject({ status: 'ok', durable: true })
@@ -40,7 +40,7 @@ describe('a put', () => {
     expect(await cluster.put(dee, key, 'v')).toMatchObject({ status: 'ok', coordinator: cyd, durable: true })
   })
 
-  test('is taken by tabs alone where no durable peer can be reached, says so, and goes to one that comes back', async () => {
+  test('is accepted by tabs alone if no durable peer is reachable, says so, and is handed off when one returns', async () => {
     const cluster = await serversAndTabs()
     for (const server of servers) cluster.crash(server)
     await cluster.run(10_000)

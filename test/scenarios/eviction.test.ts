@@ -1,4 +1,4 @@
-/** A durable peer that is gone for good, and an operator who says so. */
+/** An operator evicts a durable peer that is gone for good. */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { divergences } from '../../src/simulation/checks/convergence.ts'
@@ -10,7 +10,7 @@ const keys = Array.from({ length: 30 }, (_, index) => `key-${index}`)
 const statusAt = (cluster: Cluster, peer: PeerId, of: PeerId): string | undefined => cluster.peer(peer).ringPeer?.view.get(of)?.status
 
 describe('a durable peer that was evicted', () => {
-  test('is no member any more at any peer, and each of its keys has a copy at a new owner at once', async () => {
+  test('is no longer a member at any peer, and each of its keys has a copy at a new owner at once', async () => {
     const cluster = await clusterOf(5)
     for (const key of keys) await cluster.put(ada, key, `value of ${key}`, { quorum: 3 })
     cluster.crash(dee)
@@ -28,7 +28,7 @@ describe('a durable peer that was evicted', () => {
     expect(divergences(cluster, keys)).toEqual([])
   })
 
-  test('gives the hints for it to those who own its keys now', async () => {
+  test('has its hints redirected to the new owners of its keys', async () => {
     const cluster = await clusterOf(5)
     cluster.crash(dee)
     await cluster.run(5000)
@@ -41,7 +41,7 @@ describe('a durable peer that was evicted', () => {
     for (const key of keys) expect(holders(cluster, key)).toEqual([...cluster.owners(key)].sort())
   })
 
-  test('stays evicted when all the others start anew', async () => {
+  test('stays evicted when all the others restart', async () => {
     const cluster = await clusterOf(4)
     cluster.crash(dee)
     await cluster.run(5000)
@@ -73,7 +73,7 @@ describe('a durable peer that was evicted', () => {
     expect(divergences(cluster, [...keys, 'only here'])).toEqual([])
   })
 
-  test('though it ran all the time refutes it as soon as it hears of it', async () => {
+  test('while still running refutes the eviction as soon as it hears of it', async () => {
     const cluster = await clusterOf(4)
     for (const key of keys) await cluster.put(ada, key, `value of ${key}`, { quorum: 3 })
     cluster.peer(ada).evict(dee)
@@ -84,7 +84,7 @@ describe('a durable peer that was evicted', () => {
     expect(divergences(cluster, keys)).toEqual([])
   })
 
-  test('never says two things of itself under one version, though it crashes before it has kept what it said', async () => {
+  test('never publishes two member records under one version, even if it crashes before it has stored the first', async () => {
     const cluster = await clusterOf(3)
     for (const key of keys) await cluster.put(ada, key, `value of ${key}`, { quorum: 3 })
     const heard = new Map<string, Set<string>>()
@@ -133,7 +133,7 @@ describe('a durable peer that was evicted', () => {
   })
 
   test.each([[[ada, ben]], [[cyd, eve]]])(
-    'twice is evicted once for a client too, which alone compares views: it heard of it by %s',
+    'twice is evicted once at a client too, when only the client compares views and it heard of the eviction from %s',
     async heard => {
       const cluster = await clusterOf(6)
       const client = cluster.add({ weight: 0 })
@@ -181,8 +181,8 @@ describe('a durable peer that came back with an empty disk under a new identity'
   })
 })
 
-describe('a client that passes by', () => {
-  test('reads, writes and leaves, sees the members, and is kept by nobody: not while it is there, and not afterwards', async () => {
+describe('a transient client', () => {
+  test('reads, writes, sees the members and leaves, and no peer ever stores it as a member', async () => {
     const cluster = await clusterOf(3)
     const view = cluster.peer(ada).ringPeer?.view.digest
     const client = cluster.add({ weight: 0, durable: false })
@@ -198,7 +198,7 @@ describe('a client that passes by', () => {
     expect(cluster.peer(ada).ringPeer?.view.digest).toBe(view)
   })
 
-  test('comes up though the first words that were for it are lost', async () => {
+  test('comes up even if the first view digest sent to it is lost', async () => {
     const cluster = await clusterOf(1)
     const client = cluster.add({ weight: 0, durable: false })
     let lost = 0
@@ -207,7 +207,7 @@ describe('a client that passes by', () => {
     expect(lost).toBeGreaterThan(1)
   })
 
-  test('compares views by more than their digests only until it knows the members', async () => {
+  test('exchanges more than view digests only until it knows the members', async () => {
     const cluster = await clusterOf(3)
     const client = cluster.add({ weight: 0, durable: false })
     await cluster.settle()
@@ -223,7 +223,7 @@ describe('a client that passes by', () => {
 })
 
 describe('the only peer that stores anything', () => {
-  test('counts again after a client took it for gone', async () => {
+  test('counts again after a client considered it gone', async () => {
     const cluster = await clusterOf(2, { profile: index => ({ weight: index === 0 ? 1 : 0 }) })
     await cluster.put(ada, 'k', 'milk', { quorum: 1 })
     cluster.peer(ben).evict(ada)
@@ -255,7 +255,7 @@ describe('a peer that was out of the ring and comes back on its own disk', () =>
         cluster.peer(ada).evict(dee)
       }
     ]
-  ])('because %s: no read misses anything that it has not got back yet', async (_how, goes) => {
+  ])('because %s: no read misses a key that the peer has not received again yet', async (_how, goes) => {
     const cluster = await clusterOf(4, { replicas: 2 })
     for (const key of keys) await cluster.put(ada, key, `value of ${key}`, { quorum: 2 })
     await cluster.run(2000)

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ada, clusterOf } from './cast.ts'
 
-test('a newcomer answers its first read though nobody gives it the copies that it is to own', async () => {
+test('a newcomer answers its first read though no peer has handed off its copies to it', async () => {
   const cluster = await clusterOf(3)
   await cluster.put(ada, 'cart', 'milk')
   cluster.withholds = ({ message }) => message.type === 'transfer-done' || message.type === 'handoff'
@@ -12,7 +12,7 @@ test('a newcomer answers its first read though nobody gives it the copies that i
   expect(cluster.time.nowMs - startMs).toBeLessThan(1000)
 })
 
-test('a device that was cut off before it had joined shows what it keeps at once when it starts again', async () => {
+test('a device that was cut off before it had joined shows its kept copies right after a restart', async () => {
   const cluster = await clusterOf(3)
   await cluster.put(ada, 'cart', 'milk')
   cluster.withholds = ({ message }) => message.type === 'transfer-done'

@@ -1,10 +1,10 @@
-/** A stand-in that keeps all that it may for an owner. The limit is made small: 64 MiB would take seconds. */
+/** A fallback at its hint limit for an owner. The limit is lowered, because filling 64 MiB would take seconds. */
 import { expect, test, vi } from 'vitest'
 import { ada, ben, clusterOf, cyd, dee } from './cast.ts'
 
 vi.mock(import('../../src/core/limits.ts'), async original => ({ ...(await original()), hintBytesPerTargetMax: 15_000 }))
 
-test('B073: a hint beyond the byte limit is refused and does not count, and those before it go home', async () => {
+test('B073: a hint beyond the byte limit is refused and does not count, and earlier hints are delivered', async () => {
   const cluster = await clusterOf(4)
   const keys = Array.from({ length: 100 }, (_, index) => `k${index}`)
   const [first = '', second = ''] = keys.filter(key => !cluster.owners(key).includes(dee))

@@ -1,4 +1,6 @@
-/** Writes for owners that are away: who stands in, what is kept for them, and how it goes home (the paper, section 4.6). */
+/**
+ * Hinted handoff (the paper, section 4.6): which fallbacks take writes for unreachable owners, what they store, and how they deliver it.
+ */
 import { describe, expect, test } from 'vitest'
 import { valueBytes } from '../../src/core/versions/record.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
@@ -24,7 +26,7 @@ describe('a peer that is cut off from everyone', () => {
     expect(divergences(cluster, keys)).toEqual([])
   })
 
-  test('keeps them over a crash and a restart before the network returns', async () => {
+  test('keeps its writes over a crash and a restart before the network returns', async () => {
     const cluster = await clusterOf(4)
     cluster.partition([dee], [ada, ben, cyd])
     await cluster.run(20_000)
@@ -38,7 +40,7 @@ describe('a peer that is cut off from everyone', () => {
   })
 })
 
-describe('the stand-ins of owners that are away', () => {
+describe('the fallbacks of owners that are away', () => {
   test('are the next peers in walk order, one for each owner, and the answer says who they are', async () => {
     const cluster = await clusterOf(6)
     const key = cluster.keyWhere(owners => owners.includes(ada))
@@ -74,7 +76,7 @@ describe('the stand-ins of owners that are away', () => {
     expect(cluster.copyValues(cyd, key)).toEqual(['v'])
   })
 
-  test('refuse what would exceed the bound of their hints: the next one takes it, and without a next one it does not count', async () => {
+  test('refuse a hint beyond their limit: the next fallback takes it, and if there is none the copy does not count', async () => {
     const cluster = await clusterOf(5, { trace: false })
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     const [first, second] = cluster.preferenceList(key).slice(3)
@@ -97,7 +99,7 @@ describe('the stand-ins of owners that are away', () => {
   })
 })
 
-describe('hints going home', () => {
+describe('hints being delivered', () => {
   function sentHandoffs(cluster: Cluster): { readonly entries: number; readonly bytes: number }[] {
     const sent: { readonly entries: number; readonly bytes: number }[] = []
     cluster.observer = {
@@ -171,7 +173,7 @@ describe('an owner that is down', () => {
     expect(hintsLeft(cluster)).toBe(0)
   })
 
-  test('gets it within seconds also when the first delivery is lost on the way', async () => {
+  test('gets the write within seconds even when the first delivery is lost on the way', async () => {
     const cluster = await clusterOf(3)
     cluster.crash(cyd)
     await cluster.run(10_000)
@@ -203,7 +205,7 @@ describe('an owner that is down', () => {
     expect(holders(cluster, key)).toEqual([ada, ben, cyd])
   })
 
-  test('a hint that reaches a target while the fallback learns more of the key is kept until the target knows that too', async () => {
+  test('a hint whose copy changes during delivery is kept until the target has the change too', async () => {
     const cluster = await clusterOf(4)
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     cluster.crash(cyd)
@@ -217,7 +219,7 @@ describe('an owner that is down', () => {
     expect(divergences(cluster, [key])).toEqual([])
   })
 
-  test('a hint that is stored after its target came back is delivered all the same', async () => {
+  test('a hint that is stored after its target came back is delivered anyway', async () => {
     const cluster = await clusterOf(4, { disks: { writeMs: 3 } })
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     cluster.crash(cyd)
@@ -231,7 +233,7 @@ describe('an owner that is down', () => {
     expect(divergences(cluster, [key])).toEqual([])
   })
 
-  test('a hint that the disk refused holds no copy at the fallback', async () => {
+  test('a hint that the disk refused leaves no copy at the fallback', async () => {
     const cluster = await clusterOf(4)
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     cluster.crash(ben)
@@ -254,7 +256,7 @@ describe('an owner that is down', () => {
     expect(divergences(cluster, [key])).toEqual([])
   })
 
-  test('a hint whose deletion the disk refuses is tried again, and the copy goes with it', async () => {
+  test('a failed deletion of a hint is retried, and the copy is deleted with it', async () => {
     const cluster = await clusterOf(4)
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     cluster.crash(cyd)

@@ -1,4 +1,7 @@
-/** What a device has shown stays on it, whatever the ring does with its replica meanwhile; `test/store/offline.test.ts` has the same over real networks. */
+/**
+ * A device keeps the values that it has shown, even if the ring moves its replica. `test/store/offline.test.ts` tests the same over real
+ * networks.
+ */
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
@@ -28,7 +31,7 @@ async function cutOff(cluster: Cluster, peer: PeerId): Promise<void> {
   await cluster.run(3000)
 }
 
-test('a device that is about to own what it has read, and was given a newer write first, shows both', async () => {
+test('a device that reads a key, becomes its owner and gets a newer write before the handoff shows both values', async () => {
   const cluster = await withDevice()
   await write(cluster, keys, 'one')
   const read = keys.filter(key => !cluster.owners(key).includes(ben))
@@ -61,7 +64,7 @@ test('a device that owned large records goes on showing them when others own the
   for (const key of lost) expect(await shownOffline(cluster, key), key).toEqual(values)
 })
 
-test('a large value that is watched travels once, not with every look at it', async () => {
+test('a large watched value is transferred once, not at every check', async () => {
   const cluster = await withDevice()
   const key = cluster.keyWhere(owners => !owners.includes(ben))
   const value = 'v'.repeat(100_000)

@@ -15,7 +15,7 @@ const sides = [
 ] as const
 const valuesOfSide = 5
 
-/** Values that are written on separated sides, each acknowledged by both peers there; then the sides meet. */
+/** Writes values on separate sides of a network partition, each acknowledged by both peers there, then heals it. */
 async function writeApart(cluster: Cluster, key: string): Promise<readonly string[]> {
   cluster.partition(...sides)
   await cluster.run(20_000)
@@ -30,7 +30,7 @@ async function writeApart(cluster: Cluster, key: string): Promise<readonly strin
   return values.sort()
 }
 
-/** Notes the most bytes of values that any message has. */
+/** Records the largest number of value bytes in any message. */
 function watchMessages(cluster: Cluster): { mostBytes: number } {
   const seen = { mostBytes: 0 }
   cluster.observer = {
@@ -83,7 +83,7 @@ describe('a record that merging has made larger than a message', () => {
     expect(seen.mostBytes).toBeLessThanOrEqual(partBytesMaxDefault)
   })
 
-  test('is superseded by one write of who has read it, and leaves nothing on the disks', async () => {
+  test('is superseded by one write from a client that has read it, and leaves nothing on the disks', async () => {
     const cluster = await clusterOf(6)
     await writeApart(cluster, 'album')
     await cluster.settle()

@@ -1,4 +1,4 @@
-/** Who holds a copy that its owners lack does not let go of it. */
+/** A peer does not drop a copy that the owners lack. */
 import { expect, test } from 'vitest'
 import { ada, addTab, clusterOf } from './cast.ts'
 
@@ -15,7 +15,7 @@ test('a former owner whose full disk takes no hint keeps its copies until it can
   for (const key of keys) expect((await cluster.get(newcomer, key, { quorum: 1 })).values, key).toEqual(['v'])
 })
 
-test('a coordinator that is no owner keeps a hint for every owner, also for one that it can reach', async () => {
+test('a coordinator that is not an owner keeps a hint for every owner, even a reachable one', async () => {
   const cluster = await clusterOf(3)
   const tab = await addTab(cluster, 1)
   const key = cluster.keyWhere(owners => owners.includes(tab) && !owners.includes(ada))

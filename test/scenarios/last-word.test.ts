@@ -1,4 +1,4 @@
-/** A peer that has left goes once a member that stays would remember it. */
+/** A peer that has left shuts down only once a remaining member has stored its departure. */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { encodeUtf8, Writer } from '../../src/core/codec.ts'
@@ -11,7 +11,7 @@ import { ada, ben, clusterOf, cyd } from './cast.ts'
 const statusAt = (cluster: Cluster, peer: PeerId, of: PeerId): string | undefined => cluster.peer(peer).ringPeer?.view.get(of)?.status
 const hasLeft = (cluster: Cluster, peer: PeerId): boolean => statusAt(cluster, peer, peer) === 'left'
 
-/** Nothing that a peer says of its having left arrives, until that is called off. */
+/** Drops all announcements of a peer's departure until the returned function is called. */
 function loseLastWords(cluster: Cluster, of: PeerId): () => void {
   const { publish } = cluster.network
   cluster.network.publish = (from, bytes) => (from === of && hasLeft(cluster, of) ? undefined : publish.call(cluster.network, from, bytes))
@@ -24,7 +24,7 @@ function loseLastWords(cluster: Cluster, of: PeerId): () => void {
 }
 
 describe('a peer that has left', () => {
-  test('says so until it is heard: the only other one, which joins, does not wait for it for ever', async () => {
+  test('repeats its announcement until it is heard, so that a lone joining peer does not wait for it forever', async () => {
     const cluster = await clusterOf(1)
     for (const key of ['a', 'b', 'c']) await cluster.put(ada, key, `value of ${key}`, { quorum: 1 })
     const speak = loseLastWords(cluster, ada)
@@ -43,7 +43,7 @@ describe('a peer that has left', () => {
     expect(cluster.keys(ben).toSorted()).toEqual(['a', 'b', 'c'])
   })
 
-  test('is heard by a member only once that would remember it after a crash', async () => {
+  test('is acknowledged by a member only once that member has stored the departure durably', async () => {
     const cluster = await clusterOf(2)
     cluster.peer(ada).leave()
     await cluster.runUntil(() => hasLeft(cluster, ada))
@@ -60,7 +60,7 @@ describe('a peer that has left', () => {
     expect(statusAt(cluster, ben, ada)).toBe('left')
   })
 
-  test('takes nothing more meanwhile, and goes unheard after a while where nobody answers', async () => {
+  test('accepts nothing more while it waits, and shuts down after a timeout if no member answers', async () => {
     const cluster = await clusterOf(3)
     await cluster.put(ada, 'before', 'value', { quorum: 3 })
     loseLastWords(cluster, cyd)
@@ -87,7 +87,7 @@ describe('a peer that has left', () => {
     expect(cluster.keys(cyd)).toEqual([])
   })
 
-  test('waits for those who stay, where for a while only one that leaves as well has heard it', async () => {
+  test('waits for a remaining member if only another leaving peer has heard it', async () => {
     const cluster = await clusterOf(3)
     const isGone = (peer: PeerId): boolean => cluster.departed.has(peer)
     const { publish } = cluster.network
@@ -104,7 +104,7 @@ describe('a peer that has left', () => {
     expect([ada, ben].map(peer => statusAt(cluster, cyd, peer))).toEqual(['left', 'left'])
   })
 
-  test('goes at once where nobody is left to hear it', async () => {
+  test('shuts down at once if no members remain', async () => {
     const cluster = await clusterOf(1)
     cluster.peer(ada).leave()
     expect(await cluster.runUntil(() => cluster.departed.has(ada), 1000)).toBe(true)

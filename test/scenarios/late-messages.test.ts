@@ -1,4 +1,4 @@
-/** Messages that arrive when what they are about has changed. */
+/** Messages that are out of date when they arrive. */
 import { expect, test } from 'vitest'
 import { Writer, encodeUtf8 } from '../../src/core/codec.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'

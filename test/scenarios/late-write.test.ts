@@ -1,9 +1,9 @@
-/** A write whose coordinator's disk is slower than its caller's patience. */
+/** A write whose coordinator's disk is slower than its caller's timeout. */
 import { expect, test } from 'vitest'
 import { simulateCluster } from '../../src/simulation/cluster/cluster.ts'
 import { isWithheld } from '../../src/simulation/run/healing.ts'
 
-test('a write that becomes durable after its caller gave up goes to the other owners all the same, by itself', async () => {
+test('a write that becomes durable after its caller gave up is still replicated to the other owners, without repair', async () => {
   const cluster = await simulateCluster({ seed: 1, peers: 3 })
   // Neither reads nor anti-entropy help.
   cluster.withholds = effect => isWithheld('hints', effect)

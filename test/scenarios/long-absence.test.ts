@@ -1,4 +1,4 @@
-/** Peers that come back after more than the grace: deletes may have been forgotten without them. */
+/** Peers that come back after more than the grace period: deletes may have been forgotten without them. */
 import { describe, expect, test } from 'vitest'
 import { decodeUtf8 } from '../../src/core/codec.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
@@ -14,7 +14,7 @@ import { ada, ben, clusterOf, cyd, dee, eve, fay, hintsLeft, holders } from './c
 import { inTurn } from '../setup/in-turn.ts'
 
 const graceMs = 120_000
-/** Time after which a tab that vanished is out of the ring, and the ring is worked through. */
+/** Time until a vanished tab is evicted and the handoff is complete. */
 const evictedWithinMs = 80_000
 
 /** Four peers, of which cyd is a tab: it is taken out of the ring when it stays away. */
@@ -32,7 +32,7 @@ async function ownedByTab(cluster: Cluster, name = 'k'): Promise<string> {
   }
 }
 
-/** Deletes a key while cyd is away, and lets all others forget it. */
+/** Deletes a key while cyd is away, and lets all others reap the tombstone. */
 async function deleteAndForget(cluster: Cluster, key: string): Promise<void> {
   await cluster.run(evictedWithinMs)
   expect(cluster.owners(key)).not.toContain(cyd)
@@ -52,7 +52,7 @@ function countReports(cluster: Cluster): Map<string, number> {
   return counts
 }
 
-/** Values that a peer tells others of. */
+/** Values that a peer sends to others. */
 function toldBy(cluster: Cluster, peer: PeerId): Set<string> {
   const told = new Set<string>()
   cluster.observer = {
@@ -65,8 +65,8 @@ function toldBy(cluster: Cluster, peer: PeerId): Set<string> {
   return told
 }
 
-describe('a peer that comes back from longer than the grace', () => {
-  test('resurrects nothing, and tells nobody of its old copies', async () => {
+describe('a peer that returns after more than the grace period', () => {
+  test('resurrects nothing, and sends its stale copies to no peer', async () => {
     const cluster = await withTab()
     const key = await ownedByTab(cluster)
     await cluster.run(20_000)
@@ -82,7 +82,7 @@ describe('a peer that comes back from longer than the grace', () => {
     expect(divergences(cluster, [key])).toEqual([])
   })
 
-  test('and went right after others had written, does not take their writes for its own', async () => {
+  test('and stopped right after others had written does not mistake their writes for its own', async () => {
     const cluster = await withTab()
     await cluster.run(20_000)
     const key = await ownedByTab(cluster)
@@ -128,7 +128,7 @@ describe('a peer that comes back from longer than the grace', () => {
     expect([...answers]).toEqual([''])
   })
 
-  test('asleep, shows neither what it wrote nor what was watched before', async () => {
+  test('of sleep shows no deleted value that it had written or watched', async () => {
     const cluster = await withTab()
     const key = cluster.keyWhere(owners => !owners.includes(cyd))
     await cluster.ask(cyd, peer => peer.put(key, undefined, 'old'))
@@ -155,7 +155,7 @@ describe('a peer that comes back from longer than the grace', () => {
   })
 
   test.each(['leaves', 'stays'])(
-    'and whose operator took all others for gone before it met them, %s with all that it took alone',
+    'and whose operator evicted all others before it reconnected %s without losing the writes that it accepted alone',
     async what => {
       const cluster = await withTab()
       const key = await ownedByTab(cluster)
@@ -180,7 +180,7 @@ describe('a peer that comes back from longer than the grace', () => {
     }
   )
 
-  test('is joining until the others have given it what it owns, and has it then', async () => {
+  test('stays joining until it has received the copies that it owns', async () => {
     const cluster = await withTab()
     const keys = await inTurn(
       Array.from({ length: 40 }, (_, index) => `many ${index} `),
@@ -203,7 +203,7 @@ describe('a peer that comes back from longer than the grace', () => {
     expect(divergences(cluster, keys)).toEqual([])
   })
 
-  test('that was not running but frozen resurrects nothing either', async () => {
+  test('that was frozen rather than stopped resurrects nothing either', async () => {
     const cluster = await withTab()
     const key = await ownedByTab(cluster)
     await cluster.run(20_000)
@@ -217,7 +217,7 @@ describe('a peer that comes back from longer than the grace', () => {
     expect(holders(cluster, key)).toEqual([])
   })
 
-  test('keeps what it wrote alone, by its hints, and gives it to the owners', async () => {
+  test('keeps the hinted writes that it made alone, and hands them off to the owners', async () => {
     const cluster = await withTab()
     const key = await ownedByTab(cluster)
     await cluster.run(20_000)
@@ -236,9 +236,9 @@ describe('a peer that comes back from longer than the grace', () => {
   })
 
   test.each([0, 1, 3])(
-    'keeps a write that it acknowledged alone just before its end, without a hint, over %i further starts',
+    'keeps a write that it acknowledged alone just before it went down, without a hint, over %i further starts',
     async starts => {
-      // Where there are servers they coordinate, and a tab is never alone with a write without knowing it.
+      // Tabs only: servers would coordinate, so a tab would never unknowingly hold the only copy of a write.
       const cluster = await clusterOf(4, { tombstoneGraceMs: graceMs, evictAfterMs: 20_000, profile: () => ({ durable: false }) })
       const key = cluster.keyWhere(([first]) => first === cyd)
       await cluster.put(ada, key, 'old', { quorum: 3 })
@@ -283,7 +283,7 @@ describe('a peer that comes back from longer than the grace', () => {
     }
   })
 
-  test('reads what it has while it meets nobody', async () => {
+  test('reads its own copies while it reaches no other peer', async () => {
     const cluster = await withTab()
     const key = await ownedByTab(cluster)
     await cluster.run(20_000)
@@ -311,7 +311,7 @@ describe('a peer that comes back from longer than the grace', () => {
 })
 
 describe('nothing is discarded', () => {
-  test('by a peer that was away for less than the grace', async () => {
+  test('by a peer that was away for less than the grace period', async () => {
     const cluster = await withTab()
     const key = await ownedByTab(cluster)
     await cluster.run(20_000)
@@ -342,7 +342,7 @@ describe('nothing is discarded', () => {
     expect(divergences(cluster, keys)).toEqual([])
   })
 
-  test('of what only peers hold that were all away while others lived on', async () => {
+  test('when all holders of a key were away while other peers kept running', async () => {
     const cluster = await clusterOf(6, { tombstoneGraceMs: graceMs })
     const away = [dee, eve, fay]
     const key = cluster.keyWhere(owners => owners.every(owner => away.includes(owner)))
@@ -363,7 +363,7 @@ describe('nothing is discarded', () => {
     expect(divergences(cluster, [key, shared])).toEqual([])
   })
 
-  test('by one that was about to leave, and has given nothing yet to whoever is to own its keys', async () => {
+  test('by a leaving peer that has not yet handed anything off to the pending owners', async () => {
     const cluster = await clusterOf(5, { tombstoneGraceMs: graceMs })
     const key = cluster.keyWhere(owners => [ada, ben, cyd].every(owner => owners.includes(owner)))
     expect((await cluster.put(ada, key, 'here', { quorum: 3 })).status).toBe('ok')
@@ -390,8 +390,8 @@ describe('nothing is discarded', () => {
   })
 })
 
-describe('the note of contacts', () => {
-  test('is written at a bounded rate, and says more after every contact that lasted', async () => {
+describe('the contact note', () => {
+  test('is written at a bounded rate, and is updated while contact lasts', async () => {
     const cluster = await clusterOf(3, { tombstoneGraceMs: graceMs })
     await cluster.run(10_000)
     const before = cluster.peer(ada).storage.get(contactKey)
@@ -407,7 +407,7 @@ describe('the note of contacts', () => {
     expect(cluster.peer(ada).storage.get(contactKey)).not.toEqual(before)
   })
 
-  test('knows that deletes do not grow old while the whole cluster is switched off', async () => {
+  test('does not age tombstones while the whole cluster is switched off', async () => {
     const cluster = await clusterOf(3, { tombstoneGraceMs: graceMs })
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     await cluster.delete(ada, 'k', (await cluster.get(ada, 'k')).context, { quorum: 3 })
@@ -423,7 +423,7 @@ describe('the note of contacts', () => {
   })
 })
 
-test('what a peer wrote for an owner that is gone stays, though it first meets one that was away as well', async () => {
+test('a write for an absent owner survives, even if its peer first meets another peer that was also away', async () => {
   const cluster = await clusterOf(6, { replicas: 1, tombstoneGraceMs: 60_000 })
   const [there, gone] = [[cyd, eve, fay], dee]
   await cluster.put(ada, 'before', 'x', { quorum: 1 })
@@ -449,7 +449,7 @@ test('what a peer wrote for an owner that is gone stays, though it first meets o
 })
 
 test.each([100, 1500, 6000])(
-  'what two peers took while they were the only ones for each other stays, though they are off again %i ms after they met the others',
+  'writes accepted by two isolated peers survive, even if both crash %i ms after the partition heals',
   async metMs => {
     const cluster = await clusterOf(5, {
       tombstoneGraceMs: graceMs,
@@ -475,7 +475,7 @@ test.each([100, 1500, 6000])(
 )
 
 test.each([1000, 3000, 10_000])(
-  'a tab that was open for %i ms brings nothing back that was deleted while it was closed for long',
+  'a tab that was open for %i ms resurrects nothing that was deleted during its long absence',
   async visitMs => {
     const cluster = await clusterOf(3, { tombstoneGraceMs: graceMs, evictAfterMs: 20_000, trace: false })
     const keys = Array.from({ length: 30 }, (_, index) => `key ${index}`)
@@ -495,7 +495,7 @@ test.each([1000, 3000, 10_000])(
   }
 )
 
-test.each([1, 6])('a tab brings no delete back, however many others come and go before it is closed (seed %i)', async seed => {
+test.each([1, 6])('a tab resurrects no deleted value, however many others come and go before it is closed (seed %i)', async seed => {
   const profile = (index: number): PeerProfile => ({ durable: index !== 2 && index < 4 })
   const cluster = await clusterOf(4, { seed, partitions: 64, tombstoneGraceMs: graceMs, evictAfterMs: 20_000, trace: false, profile })
   const keys = Array.from({ length: 60 }, (_, index) => `key ${index}`)
@@ -516,7 +516,7 @@ test.each([1, 6])('a tab brings no delete back, however many others come and go 
 })
 
 test.each(['slept', 'stopped'] as const)(
-  'what a new peer wrote before it met anybody stays, though it %s right after that for long',
+  'writes that a new peer made in isolation survive, even if it %s for a long time right after its first contact',
   async how => {
     const cluster = await clusterOf(4, { tombstoneGraceMs: graceMs, trace: false })
     await cluster.run(30_000)
@@ -537,7 +537,7 @@ test.each(['slept', 'stopped'] as const)(
   }
 )
 
-test('a tab that comes back first, when the others were closed before their heirs had everything, keeps what it holds', async () => {
+test('the first tab to return keeps its copies if the others were closed before their handoff finished', async () => {
   const cluster = await clusterOf(8, {
     seed: 2,
     tombstoneGraceMs: 120_000,
@@ -569,7 +569,7 @@ test('a tab that comes back first, when the others were closed before their heir
   expect(keys.filter(key => holders(cluster, key).length === 0)).toEqual([])
 })
 
-test('an evicted member whose lease of epochs is damaged brings no delete back', async () => {
+test('an evicted member with a damaged epoch lease resurrects no deleted value', async () => {
   const cluster = await clusterOf(4, { tombstoneGraceMs: graceMs })
   const key = cluster.keyWhere(owners => owners.includes(cyd))
   await cluster.put(ada, key, 'old', { quorum: 3 })

@@ -7,7 +7,7 @@ import { bytesOfKey } from '../../src/simulation/run/client-keys.ts'
 
 const key = 'cart'
 
-/** Ways in which an owner that is told to lose its copy of the key does so. */
+/** Ways to make an owner lose its copy of the key. */
 const losses: Record<string, (cluster: Cluster, owner: PeerId, before: StorageSnapshot) => Promise<void> | void> = {
   'its disk': (cluster, owner) => {
     cluster.crash(owner)
@@ -26,13 +26,13 @@ const losses: Record<string, (cluster: Cluster, owner: PeerId, before: StorageSn
 }
 
 test.for(Object.keys(losses).flatMap(loss => [1, 2, 3].map(seed => ({ loss, seed }))))(
-  'an owner that lost $loss does not take a value for absent while the other owners are off (seed $seed)',
+  'an owner that lost $loss does not report a value as absent while the other owners are down (seed $seed)',
   async ({ loss, seed }) => {
     const cluster = await simulateCluster({ seed, peers: 6 })
     const [first, owner, third] = cluster.owners(key) as [PeerId, PeerId, PeerId]
     const other = cluster.peers.find(peer => !cluster.owners(key).includes(peer)) as PeerId
     const before = cluster.peer(owner).storage.snapshot()
-    // Others notice an old disk by what they heard from a run that it knows nothing of.
+    // Other peers detect a rolled-back disk because they have heard from a run that the disk has no record of.
     for (let run = 0; run < 2; run++) {
       await cluster.restart(owner)
       await cluster.settle()
@@ -53,7 +53,7 @@ test.for(Object.keys(losses).flatMap(loss => [1, 2, 3].map(seed => ({ loss, seed
   }
 )
 
-test('a newcomer that got everything from one of three owners does not speak for the two that are off', async () => {
+test('a newcomer filled by only one of three owners does not report a key as absent while the other two are down', async () => {
   const cluster = await simulateCluster({ seed: 1, peers: 3 })
   const [there, ...off] = cluster.owners(key) as [PeerId, PeerId, PeerId]
   cluster.crash(there)

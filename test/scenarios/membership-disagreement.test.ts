@@ -1,4 +1,7 @@
-/** Members that disagree about who is one, or change their minds: all converge, nothing is lost, and what moves is in proportion to what changed. */
+/**
+ * Members that disagree about the membership, or reverse a join or leave: all converge, nothing is lost, and what moves is in proportion to
+ * what changed.
+ */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { Cluster, ClusterOptions } from '../../src/simulation/cluster/cluster.ts'
@@ -17,7 +20,7 @@ async function expectNothingLost(cluster: Cluster, asked: PeerId = ada): Promise
   for (const key of keys) expect((await cluster.get(asked, key, { quorum: 2 })).values).toEqual([`value of ${key}`])
 }
 
-/** Nobody tells anybody about members, until it is called. */
+/** Drops all membership messages until the returned function is called. */
 function silenceViews(cluster: Cluster): () => void {
   const { publish } = cluster.network
   cluster.network.publish = () => undefined
@@ -29,7 +32,7 @@ function silenceViews(cluster: Cluster): () => void {
 }
 
 describe('views that differ', () => {
-  test('for minutes, as nothing is heard of a peer that leaves: reads find everything, and then all agree', async () => {
+  test('for minutes, because news of a leave is lost: reads find everything, and then all agree', async () => {
     const cluster = await filled(6)
     const speak = silenceViews(cluster)
     cluster.peer(dee).leave()
@@ -66,11 +69,11 @@ describe('views that differ', () => {
     await comesToRest(cluster)
     await expectNothingLost(cluster)
     await expectNothingLost(cluster, hua)
-    // Each half filled its newcomer by the ring that it saw; some of that has to move on.
+    // Each half filled its newcomer according to its own ring, so some copies have to move again.
     expect(moves.ratio()).toBeLessThan(2)
   })
 
-  test('as two halves of tabs have each evicted the other: they reunite, with what both wrote', async () => {
+  test('because two halves of tabs have each evicted the other: they reunite, with what both wrote', async () => {
     const cluster = await filled(6, { evictAfterMs: 60_000, profile: () => ({ durable: false }) })
     const [here, there] = [
       [ada, ben, cyd],
@@ -97,13 +100,13 @@ describe('views that differ', () => {
     await expectNothingLost(cluster)
     expect((await cluster.get(cyd, 'both', { quorum: 3 })).values).toEqual(['of here', 'of there'])
     expect((await cluster.get(fay, 'one', { quorum: 3 })).values).toEqual(['of here'])
-    // Every key is in three copies on either side: where an owner has one, none is sent to it.
+    // Each side has three copies of every key. An owner that already has a copy is not sent one.
     expect(moves.total()).toBeLessThan(keys.length / 2)
   })
 })
 
 describe('members that come and go', () => {
-  test('in cycles: a tab that vanishes and comes back again and again costs what its absence costs, each time', async () => {
+  test('in cycles: a tab that repeatedly vanishes and returns moves only the copies that each absence requires', async () => {
     const cluster = await filled(5, { evictAfterMs: 60_000, profile: index => ({ durable: index !== 4 }) })
     for (let cycle = 0; cycle < 4; cycle++) {
       const moves = watchMovement(cluster, keys)
@@ -115,13 +118,13 @@ describe('members that come and go', () => {
       cluster.start(eve)
       await comesToRest(cluster)
       expect(statusAt(cluster, ada, eve)).toBe('up')
-      // Its heirs are filled while it is gone; it finds its own copies where it left them.
+      // The new owners are filled while the tab is gone. It still has its own copies when it returns.
       expect(moves.total()).toBeLessThanOrEqual(heirs * 1.3)
     }
     await expectNothingLost(cluster)
   })
 
-  test('quickly: one that joins and leaves before it is complete leaves nothing behind', async () => {
+  test('quickly: a peer that leaves before its join is complete leaves nothing behind', async () => {
     const cluster = await filled(5)
     for (let cycle = 0; cycle < 3; cycle++) {
       const guest = cluster.add()
@@ -160,7 +163,7 @@ describe('leaving', () => {
     expect(moves.ratio()).toBeLessThan(1.7)
   })
 
-  test('goes on after a crash of the one that leaves', async () => {
+  test('resumes after the leaving peer crashes', async () => {
     const cluster = await filled(5)
     cluster.peer(cyd).leave()
     await cluster.runUntil(() => cluster.keys(cyd).length < 70)
@@ -181,7 +184,7 @@ describe('leaving', () => {
     await expectNothingLost(cluster)
   })
 
-  test('of all peers at once gathers everything at one of them, which takes writes meanwhile and goes when the others have', async () => {
+  test('of all peers at once gathers everything at one of them, which takes writes meanwhile and leaves last', async () => {
     const cluster = await filled(4, { profile: index => ({ durable: index !== 0, weight: index === 2 ? 2 : 1 }) })
     const goneBeforeCyd: PeerId[] = []
     cluster.observer = {
@@ -200,7 +203,7 @@ describe('leaving', () => {
     for (const peer of [ada, ben, dee]) expect(cluster.keys(peer)).toEqual([])
   })
 
-  test('of all peers at once, of which two change their minds, leaves everything with those', async () => {
+  test('of all peers at once, when two of them restart and stay, leaves everything with those two', async () => {
     const cluster = await filled(4)
     for (const peer of cluster.peers) cluster.peer(peer).leave()
     await cluster.run(20)
@@ -221,7 +224,7 @@ describe('leaving', () => {
     await expectNothingLost(cluster)
   })
 
-  test('waits for an heir whose disk is full, and shows what is still to be given', async () => {
+  test('waits for a pending owner whose disk is full, and shows the remaining handoff', async () => {
     const cluster = await filled(4, { replicas: 2 })
     cluster.peer(ada).storage.isFull = true
     cluster.peer(dee).leave()

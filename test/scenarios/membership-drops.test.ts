@@ -30,7 +30,7 @@ function expectWhole(cluster: Cluster): void {
 }
 
 describe('a copy that is owned by others now', () => {
-  test('stays while one of them cannot be asked, is served meanwhile, and goes when it has confirmed', async () => {
+  test('is kept and served while one owner is unreachable, and is dropped once that owner confirms', async () => {
     const cluster = await filled(4)
     cluster.network.block(ada, ben)
     cluster.network.block(ben, ada)
@@ -40,7 +40,7 @@ describe('a copy that is owned by others now', () => {
     expect(kept.length).toBeGreaterThan(0)
     await cluster.run(60_000)
     for (const key of kept) expect(cluster.copyValues(ada, key)).toEqual([`value of ${key}`])
-    // The others that own them have them long since.
+    // The other owners received these keys long ago.
     for (const key of kept) expect(cluster.copyValues(newcomer, key).length + cluster.copyValues(ben, key).length).toBeGreaterThan(0)
     cluster.heal()
     expect(await cluster.settle()).toBe(true)
@@ -49,7 +49,7 @@ describe('a copy that is owned by others now', () => {
     expectWhole(cluster)
   })
 
-  test('stays while the disk of one of them is full, and the newcomer does not count as complete', async () => {
+  test('stays while the disk of one owner is full, and the newcomer does not count as complete', async () => {
     const cluster = await filled(4)
     const newcomer = cluster.add()
     await cluster.runUntil(() => cluster.keys(newcomer).length > 0)
@@ -66,7 +66,7 @@ describe('a copy that is owned by others now', () => {
     expectWhole(cluster)
   })
 
-  test('stays when the answers of those who hold it are lost, whatever they hold', async () => {
+  test('is kept when the confirmations of the owners are lost, even if they hold it', async () => {
     const cluster = await filled(4)
     const before = new Map(keys.map(key => [key, holders(cluster, key)]))
     cluster.withholds = ({ message }) => message.type === 'compared' || message.type === 'handed-off'
@@ -151,7 +151,7 @@ describe('a crash anywhere between the first offer and the last drop loses nothi
   })
 })
 
-test('a peer that stores nothing does not look for what there is to drop, though it was started with members that it knew', async () => {
+test('an empty peer does not scan for copies to drop, even if it starts with stored member records', async () => {
   const cluster = await clusterOf(4, { partitions: 256, trace: false })
   let scans = 0
   cluster.observer = { asked: (peer, { kind }) => void (scans += peer === eve && kind === 'scan' ? 1 : 0) }

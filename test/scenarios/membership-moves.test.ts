@@ -1,4 +1,4 @@
-/** What travels when the ring changes: each record about once, and how far that has come. */
+/** Handoff after a ring change: each record is sent about once, and progress is reported. */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { MoveProgress } from '../../src/protocol/machine/move-progress.ts'
@@ -14,7 +14,7 @@ const filled = (peers: number, options: Omit<ClusterOptions, 'peers'> = {}): Pro
 
 const comesToRest = (cluster: Cluster): Promise<void> => expectRest(cluster, keys)
 
-/** Without faults nobody is sent what it holds. */
+/** Without faults, no peer is sent a record that it already holds. */
 function expectOnce(moves: Movement): void {
   expect(moves.least()).toBeGreaterThan(50)
   expect(moves.total()).toBe(moves.least())
@@ -29,7 +29,7 @@ describe('each record travels once', () => {
     expectOnce(moves)
   })
 
-  test('when a peer leaves, though it holds everything that its heirs need and three owners must have it', async () => {
+  test('when a peer leaves, though it holds everything that the pending owners need and three owners must have it', async () => {
     const cluster = await filled(6)
     const moves = watchMovement(cluster, keys)
     cluster.peer(cyd).leave()
@@ -58,10 +58,10 @@ describe('each record travels once', () => {
   })
 })
 
-/** What was on its way when somebody went is sent again: a batch from each peer, which is much of so few records. */
+/** Batches in flight during a failure are sent again. One batch per peer is a large share of so few records. */
 const withBatchesInFlight = 1.8
 
-describe('little travels in vain', () => {
+describe('few records are sent needlessly', () => {
   test('when three peers join at once', async () => {
     const cluster = await filled(6)
     const moves = watchMovement(cluster, keys)
@@ -86,7 +86,7 @@ describe('little travels in vain', () => {
     expect(moves.ratio()).toBeLessThan(1.1)
   })
 
-  test('when the newcomer is cut off from all others for a while, and goes on where it was', async () => {
+  test('when the newcomer is cut off from all others for a while, and then resumes', async () => {
     const cluster = await filled(5)
     const moves = watchMovement(cluster, keys)
     const newcomer = cluster.add()
@@ -99,7 +99,7 @@ describe('little travels in vain', () => {
     expect(moves.ratio()).toBeLessThan(withBatchesInFlight)
   })
 
-  test('when the newcomer crashes in the middle of it', async () => {
+  test('when the newcomer crashes during the handoff', async () => {
     const cluster = await filled(5)
     const moves = watchMovement(cluster, keys)
     const newcomer = cluster.add()
@@ -109,7 +109,7 @@ describe('little travels in vain', () => {
     expect(moves.ratio()).toBeLessThan(withBatchesInFlight)
   })
 
-  test('when all that give crash in the middle of it', async () => {
+  test('when all senders crash during the handoff', async () => {
     const cluster = await filled(5)
     const moves = watchMovement(cluster, keys)
     const newcomer = cluster.add()
@@ -132,7 +132,7 @@ describe('progress', () => {
     return reports
   }
 
-  test('goes up to the end at those who give and at the one who takes, and agrees on what travelled', async () => {
+  test('reaches completion at the senders and the receiver, and their counts agree', async () => {
     const cluster = await filled(5)
     const reports = watched(cluster)
     const newcomer = cluster.add()
@@ -154,7 +154,7 @@ describe('progress', () => {
     }
   })
 
-  test('is there while it lasts: the newcomer knows what is still to come', async () => {
+  test('is available during the handoff: the newcomer knows how much remains', async () => {
     const cluster = await filled(5, { disks: { writeMs: 40 } })
     const newcomer = cluster.add()
     const underWay = (): MoveProgress['take'] | undefined => cluster.peer(newcomer).ringPeer?.moves.take
@@ -165,7 +165,7 @@ describe('progress', () => {
     expect(underWay()?.partitionsDone).toBe(underWay()?.partitions)
   })
 
-  test('comes a few times a second at most', async () => {
+  test('is reported a few times a second at most', async () => {
     const cluster = await filled(5, { disks: { writeMs: 40 } })
     const reports = watched(cluster)
     const sinceMs = cluster.time.nowMs
@@ -176,7 +176,7 @@ describe('progress', () => {
   })
 })
 
-test('a ring that was worked through is not taken for that again, though the disk failed when it was to be forgotten', async () => {
+test('the marker of a settled ring is removed after a ring change, even if the disk fails its deletion', async () => {
   const cluster = await clusterOf(4)
   for (const key of keys.slice(0, 20)) await cluster.put(ada, key, key, { quorum: 3 })
   await cluster.run(10_000)

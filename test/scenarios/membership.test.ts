@@ -74,7 +74,7 @@ describe('a joining peer', () => {
     expect(divergences(cluster, keys)).toEqual([])
   })
 
-  test('goes on where it was after a crash of the peer that gives', async () => {
+  test('resumes after the sending peer crashes', async () => {
     const cluster = await clusterOf(3)
     for (const key of keys) await cluster.put(ada, key, `value of ${key}`, { quorum: 3 })
     cluster.add()
@@ -102,7 +102,7 @@ describe('a joining peer', () => {
 })
 
 describe('a ring change', () => {
-  test('that a crash cuts short is worked through after the restart', async () => {
+  test('interrupted by a crash is completed after the restart', async () => {
     const cluster = await clusterOf(3)
     for (const key of keys) await cluster.put(ada, key, `value of ${key}`, { quorum: 3 })
     await cluster.run(100)
@@ -120,7 +120,7 @@ describe('a ring change', () => {
 })
 
 describe('a leaving peer', () => {
-  test('gives its keys away and ends up empty', async () => {
+  test('hands off its keys and ends up empty', async () => {
     const cluster = await clusterOf(4)
     for (const key of keys) await cluster.put(ada, key, `value of ${key}`, { quorum: 3 })
     await cluster.run(1000)
@@ -133,7 +133,7 @@ describe('a leaving peer', () => {
     for (const key of keys) expect((await cluster.get(ben, key)).values).toEqual([`value of ${key}`])
   })
 
-  test('gives away what it was just about to store, too', async () => {
+  test('also hands off writes that it was about to store', async () => {
     const cluster = await clusterOf(2, { replicas: 1 })
     const key = cluster.keyWhere(owners => owners.includes(ben))
     cluster.peer(ben).storage.slowness = 300
@@ -181,7 +181,7 @@ describe('a leaving peer', () => {
     }
   )
 
-  test('does not leave while the only others are away, and takes its data along to nowhere', async () => {
+  test('waits while all other members are down, so that its data is not lost', async () => {
     const cluster = await clusterOf(2)
     await cluster.put(ada, 'k', 'v', { quorum: 2 })
     cluster.crash(ben)
@@ -194,7 +194,7 @@ describe('a leaving peer', () => {
     expect((await cluster.get(ben, 'k')).values).toEqual(['v'])
   })
 
-  test('stays with the only copies when those who were to get them are evicted meanwhile, until one comes back', async () => {
+  test('keeps the only copies if the pending owners are evicted, and stays until one returns', async () => {
     const cluster = await clusterOf(3, {
       replicas: 1,
       evictAfterMs: 20_000,
@@ -225,7 +225,7 @@ describe('a leaving peer', () => {
     expect((await cluster.get(ada, 'k', { quorum: 3 })).values).toEqual(['v'])
   })
 
-  test('is not let go before its leaving is durable with those who stay', async () => {
+  test('does not shut down until the remaining members have stored its departure durably', async () => {
     const cluster = await clusterOf(2)
     await cluster.put(ada, 'k', 'v', { quorum: 2 })
     cluster.peer(ben).storage.isFull = true

@@ -12,7 +12,7 @@ export interface Movement {
   readonly sent: ReadonlyMap<PeerId, number>
   /** All of them, repairs included. */
   total(): number
-  /** Copies that owners have now, and had not, or had otherwise, when the watch began: no fewer records can do. */
+  /** The minimum number of records to send: the owners' copies that were missing or different when counting began. */
   least(): number
   /** Records sent for each that had to move. */
   ratio(): number

@@ -4,8 +4,8 @@ import { type Cluster, simulateCluster } from '../../src/simulation/cluster/clus
 
 const few = { peers: 8, neighboursMax: 4, network: { gossip: 'mesh' } } as const
 
-describe('a cluster in which nobody is connected to everybody', () => {
-  test('answers for every key at every peer: who is asked for and not connected is dialled', async () => {
+describe('a cluster without a full mesh', () => {
+  test('answers for every key at every peer: unconnected owners are dialled on demand', async () => {
     const cluster = await simulateCluster(few)
     const [ada] = cluster.peers as [PeerId]
     for (let number = 0; number < 20; number++) expect((await cluster.put(ada, `key${number}`, 'value')).status).toBe('ok')
@@ -14,7 +14,7 @@ describe('a cluster in which nobody is connected to everybody', () => {
     }
   })
 
-  test('writes past an owner that cannot be dialled, and hands over when it is back', async () => {
+  test('accepts writes while an owner cannot be dialled, and hands them off when it is back', async () => {
     const cluster = await simulateCluster(few)
     const [ada] = cluster.peers as [PeerId]
     const isDistant = (peer: PeerId): boolean => cluster.peer(ada).isDistant(peer)
@@ -37,7 +37,7 @@ describe('a cluster in which nobody is connected to everybody', () => {
     }
   })
 
-  test('takes and lets go a member that stores nothing, and of whose neighbours none stores anything', async () => {
+  test('lets a member join and leave when neither it nor its neighbours store anything', async () => {
     const cluster = await simulateCluster({ ...few, peers: 7, neighboursMax: 3, profile: index => ({ weight: index < 3 ? 1 : 0 }) })
     const newcomer = cluster.add({ weight: 0 }, undefined, 'eve1' as PeerId)
     expect(await cluster.runUntil(() => cluster.peer(newcomer).ringPeer?.status === 'up')).toBe(true)
@@ -64,7 +64,7 @@ describe('a cluster in which nobody is connected to everybody', () => {
     await cluster.run(detectionMs)
     await cluster.put(dee, key, 'value')
     expect(await cluster.runUntil(() => cluster.hintCount(dee) === 1)).toBe(true)
-    // It comes between them in the list of members, and the ring stays as it is.
+    // The new member sorts between the two in the member list, and does not change the ring.
     cluster.add({ weight: 0 }, undefined, bob)
     expect(await cluster.runUntil(() => cluster.peer(dee).isDistant(ben) && cluster.peer(ben).isDistant(dee))).toBe(true)
     cluster.network.unblock(dee, ben)
@@ -72,7 +72,7 @@ describe('a cluster in which nobody is connected to everybody', () => {
     expect(await cluster.runUntil(() => cluster.hintCount(dee) === 0)).toBe(true)
   })
 
-  test('asks an owner again that could not be dialled, as soon as it says that it is back', async () => {
+  test('retries an owner that could not be dialled as soon as it announces its return', async () => {
     const cluster = await simulateCluster(few)
     const { asker, owner, key } = distantOwner(cluster)
     cluster.crash(owner)
@@ -85,7 +85,7 @@ describe('a cluster in which nobody is connected to everybody', () => {
   })
 })
 
-/** A key of which an owner is distant to a peer. */
+/** A key with an owner that is not a neighbour of the asking peer. */
 function distantOwner(cluster: Cluster): { readonly asker: PeerId; readonly owner: PeerId; readonly key: string } {
   const asker = cluster.peers.at(-1) as PeerId
   const isDistant = (peer: PeerId): boolean => cluster.peer(asker).isDistant(peer) && cluster.peer(peer).isDistant(asker)

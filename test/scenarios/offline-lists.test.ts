@@ -1,4 +1,4 @@
-/** A device shows a list offline as it showed it last, and never as empty unless it knows so. */
+/** Offline, a device shows a list as it last saw it. It shows an empty list only if it knows that the list is empty. */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { simulateCluster, type Cluster } from '../../src/simulation/cluster/cluster.ts'
@@ -31,7 +31,7 @@ describe('offline', () => {
     await expect(itemsAt(cluster, tab)).rejects.toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
   })
 
-  test('an item whose delete the owners have forgotten stays away', async () => {
+  test('an item whose tombstone the owners have reaped stays deleted', async () => {
     const cluster = await simulateCluster({ tombstoneGraceMs: 60_000 })
     const tab = await addTab(cluster, 0)
     for (const item of ['a', 'b']) await add(cluster, ada, item)
@@ -71,7 +71,7 @@ test('back online, a list has the items that were added offline and have not rea
   for (const list of lists) expect(await itemsAt(cluster, tab, list)).toEqual(['a', 'b'])
 })
 
-test('while an owner is away, a page costs as many reads as it has items, however many are owed', async () => {
+test('while an owner is away, a short page costs few disk reads, however many hints are pending', async () => {
   const cluster = await clusterOf(3)
   cluster.crash(cyd)
   await cluster.run(30_000)

@@ -1,4 +1,4 @@
-/** The sums of partitions on disk through restarts, crashes and failing disks, and exchanges of peers that know no more than these sums. */
+/** Partition sums on disk across restarts, crashes and disk failures, and comparisons between peers that have loaded only these sums. */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { quietMs, sumOfRow, summedKey } from '../../src/protocol/partition/partition-sums.ts'
@@ -35,7 +35,7 @@ async function converged(cluster: Cluster): Promise<boolean> {
 }
 
 describe('the sums on disk', () => {
-  test('are marked by the first write, stay so while writes follow, and are written once all is quiet', async () => {
+  test('are marked by the first write, stay marked while writes follow, and are written once all is quiet', async () => {
     const cluster = await clusterOf(3)
     await cluster.run(10_000)
     for (const key of keys) await cluster.put(ada, key, key, { quorum: 3 })
@@ -47,7 +47,7 @@ describe('the sums on disk', () => {
     expect(wrongSums(cluster)).toEqual([])
   })
 
-  test('let a peer that stopped in good order start without reading the rows of keys', async () => {
+  test('let a peer that stopped cleanly start without reading the rows of keys', async () => {
     const cluster = await clusterOf(3)
     for (const key of keys) await cluster.put(ada, key, key, { quorum: 3 })
     await cluster.run(1000)
@@ -60,7 +60,7 @@ describe('the sums on disk', () => {
     expect(scans.count).toBe(0)
   })
 
-  test('are counted anew after a crash for the partitions that were being written, and for no others', async () => {
+  test('are recounted after a crash for the partitions that were being written, and for no others', async () => {
     const cluster = await clusterOf(3)
     for (const key of keys) await cluster.put(ada, key, key, { quorum: 3 })
     await cluster.run(quietMs + 1000)
@@ -89,7 +89,7 @@ describe('the sums on disk', () => {
     expect(cluster.peer(ben).ringPeer?.keys).toBe(keys.length)
   })
 
-  test('that rotted are made again, while the peer runs and at its start', async () => {
+  test('that are corrupt are rebuilt, while the peer runs and at its start', async () => {
     for (const isRunning of [true, false]) {
       const cluster = await clusterOf(3)
       for (const key of keys) await cluster.put(ada, key, key, { quorum: 3 })
@@ -152,7 +152,7 @@ describe('a disk that fails', () => {
 })
 
 describe('an exchange', () => {
-  /** A cluster in which ben has come back from a stop, lacks what was written before it, and knows no more than sums. */
+  /** A cluster in which ben has restarted, is missing earlier writes, and has loaded only its sums. */
   async function behind(): Promise<{ readonly cluster: Cluster; readonly scans: { count: number } }> {
     const cluster = await clusterOf(3)
     for (const key of keys.slice(0, 6)) await cluster.put(ada, key, key, { quorum: 3 })
@@ -176,7 +176,7 @@ describe('an exchange', () => {
     expect(wrongSums(cluster)).toEqual([])
   })
 
-  test('waits for a slow disk, and nobody who writes waits for it', async () => {
+  test('waits for a slow disk without blocking writes', async () => {
     const { cluster } = await behind()
     cluster.start(ben)
     await cluster.settle()
@@ -192,7 +192,7 @@ describe('an exchange', () => {
     expect(await converged(cluster)).toBe(true)
   })
 
-  test('whose disk does not let it load a partition leaves it to a later one', async () => {
+  test('that cannot load a partition from disk leaves it to a later exchange', async () => {
     const { cluster } = await behind()
     cluster.start(ben)
     await cluster.settle()

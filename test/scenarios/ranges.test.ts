@@ -56,7 +56,7 @@ describe('a range', () => {
     expect(itemsOf(await range(cluster, ben, { from: '0003', to: '0006', reverse: true }))).toEqual(['0005', '0004', '0003'])
   })
 
-  test('shows siblings, merges what the owners have of each item, and passes over deletes', async () => {
+  test('shows siblings, merges what the owners have of each item, and skips deletes', async () => {
     const cluster = await clusterOf(5)
     await fill(cluster, numbered(30))
     await cluster.ask(ben, peer => peer.put(['list', '0001'], null, 'another'))
@@ -68,7 +68,7 @@ describe('a range', () => {
     expect(merged.siblings).toBe(1)
   })
 
-  test('fails rather than to show a part of an item, when the owners go before its large values were read', async () => {
+  test('fails rather than show a partial item when the owners become unreachable before its large values are read', async () => {
     const cluster = await clusterOf(3, { partBytesMax: 100 })
     for (const value of ['a', 'b']) await cluster.ask(ada, peer => peer.put(['list', 'item'], null, value.repeat(90), { w: 3 }))
     cluster.observer = {
@@ -119,7 +119,7 @@ describe('a range', () => {
     for (const peer of cluster.peers) expect(itemsOf(await range(cluster, peer))).toEqual(items)
   })
 
-  test('is what the device has shown while the owners cannot be reached, and an error where it never was', async () => {
+  test('comes from kept copies while the owners are unreachable, and is an error if the device never read it', async () => {
     const cluster = await clusterOf(5, { profile: index => (index < 3 ? {} : { weight: 0, durable: false }) })
     await fill(cluster, numbered(10))
     await range(cluster, dee)
@@ -137,7 +137,7 @@ describe('a range', () => {
     expect((await range(cluster, ada, { limit: 3 })).next).toBeDefined()
   })
 
-  test('goes on behind an item of any length, and from bounds that no item can have', async () => {
+  test('continues after an item of any length, and from bounds that no item can have', async () => {
     const cluster = await clusterOf(3)
     const longest = 'x'.repeat(keyBytesMax - 3 - 'list'.length)
     await fill(cluster, [longest, 'y'])
@@ -161,7 +161,7 @@ describe('a range', () => {
     expect(questions).toBeLessThan(50)
   })
 
-  test('is never taken for empty, or for read to its end, by who cannot ask', async () => {
+  test('is never reported as empty or complete by a peer that cannot reach the owners', async () => {
     const cluster = await clusterOf(5, { profile: index => (index < 3 ? {} : { weight: 0, durable: false }) })
     await fill(cluster, numbered(10))
     const { next } = await range(cluster, dee, { limit: 5 })
@@ -183,7 +183,7 @@ describe('a range', () => {
     await expect(range(cluster, newcomer, { r: 2 })).rejects.toMatchObject({ code: 'ERR_READ_QUORUM' })
   })
 
-  test('of a peer that is the whole cluster is known, also when it is empty', async () => {
+  test('of a peer that is the whole cluster is known, even when it is empty', async () => {
     const cluster = await clusterOf(1)
     await cluster.run(5000)
     expect(await range(cluster, ada)).toMatchObject({ entries: [], next: undefined, from: 'owners' })

@@ -7,7 +7,7 @@ import { divergences } from '../../src/simulation/checks/convergence.ts'
 import { bytesOf } from '../protocol/message-arbitraries.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, keyOwnedBy } from './cast.ts'
 
-/** Whom repairs are sent to from now on. */
+/** Records the recipients of repairs from now on. */
 function repairedBy(cluster: Cluster): PeerId[] {
   const targets: PeerId[] = []
   cluster.observer = {
@@ -141,7 +141,7 @@ describe('a read', () => {
     expect(targets).toEqual([])
   })
 
-  test('repairs by replies that come after its answer, too', async () => {
+  test('also repairs from replies that arrive after it has answered', async () => {
     const cluster = await clusterOf(3)
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     const old = cluster.peer(cyd).storage.snapshot()
@@ -154,13 +154,13 @@ describe('a read', () => {
     expect(targets).toEqual([cyd])
   })
 
-  test('does not repair one that answered as an owner and leaves before the last answer', async () => {
+  test('does not repair a peer that answered as an owner and leaves before the last answer', async () => {
     const cluster = await clusterOf(4)
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     await cluster.put(ada, key, 'v', { quorum: 3 })
     const old = cluster.peer(cyd).storage.snapshot()
     await cluster.put(ada, key, 'newer', { context: (await cluster.get(ada, key)).context, quorum: 3 })
-    // What a peer has read or written since it started costs no time.
+    // Restart to clear the cache: rows that a peer has read or written since it started need no disk time.
     await cluster.restart(ben)
     await putBack(cluster, cyd, old)
     cluster.peer(ben).storage.slowness = 300
@@ -186,7 +186,7 @@ describe('a repair', () => {
     expect(cluster.copy(dee, key)).toBeUndefined()
   })
 
-  test('is not sent to a stand-in, though it holds an older copy for an owner: its hint goes home all the same', async () => {
+  test('is not sent to a fallback, though it holds an older copy for an owner: its hint is still delivered', async () => {
     const cluster = await clusterOf(4)
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     cluster.crash(cyd)

@@ -1,4 +1,7 @@
-/** No read misses what was acknowledged because somebody else owns the key now: an owner that has not got its copies yet does not count as one that has. */
+/**
+ * No read misses an acknowledged write because its key changed owners. An owner does not count as complete until it has received its
+ * copies.
+ */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
@@ -8,7 +11,7 @@ import { filledCluster } from './movement.ts'
 const keys = Array.from({ length: 60 }, (_, index) => `key-${index}`)
 
 interface Reading {
-  /** Keys whose read found nothing, or found no quorum, with who read. */
+  /** Keys whose read found nothing, or found no quorum, each with the reading peer. */
   readonly missed: string[]
   answered: number
 }
@@ -40,7 +43,7 @@ describe.each([
   { replicas: 2, quorum: 1 },
   { replicas: 3, quorum: 1 },
   { replicas: 3, quorum: 2 }
-])('with N=$replicas and R=$quorum no read of what all owners acknowledged is empty', ({ replicas, quorum }) => {
+])('with N=$replicas and R=$quorum no read of a write that all owners acknowledged is empty', ({ replicas, quorum }) => {
   const filled = (peers: number): Promise<Cluster> =>
     filledCluster(peers, keys, { replicas, partitions: 64, disks: slow, network: { delayMaxMs: 60 } })
 
@@ -75,8 +78,8 @@ describe.each([
     expect((await readAll(cluster, [ada, ben, cyd, dee], quorum, 10_000)).missed).toEqual([])
   })
 
-  // With one copy of each key only the evicted peer has it, and a restart forgets that evicted peers may still give something.
-  test.skipIf(replicas === 1)('when an owner restarts that was still being given what it owns', async () => {
+  // With one copy of each key only the evicted peer has it, and a restart forgets that evicted peers may still have copies to hand off.
+  test.skipIf(replicas === 1)('when an owner restarts while it is still receiving its copies', async () => {
     const cluster = await filled(5)
     cluster.peer(ada).evict(eve)
     await cluster.runUntil(() => !(cluster.peer(ben).ringPeer?.ring().isMember(eve) ?? true))
@@ -86,7 +89,7 @@ describe.each([
     expect(missed.filter(miss => !miss.endsWith('quorum'))).toEqual([])
   })
 
-  test('when an operator evicts a peer that is there', async () => {
+  test('when an operator evicts a live peer', async () => {
     const cluster = await filled(5)
     cluster.peer(ada).evict(eve)
     expect((await readAll(cluster, [ada, ben, cyd, dee, eve], quorum, 8000)).missed).toEqual([])
@@ -94,7 +97,7 @@ describe.each([
   })
 })
 
-test('an owner that was given everything by a peer that never got some of it does not say "not found"', async () => {
+test('an owner filled by a peer that was itself missing copies does not say "not found"', async () => {
   const cluster = await filledCluster(4, keys, { replicas: 1, partitions: 64 })
   const ofDee = keys.filter(key => cluster.owners(key)[0] === dee)
   const there = [ada, ben, cyd]
@@ -116,7 +119,7 @@ test('an owner that was given everything by a peer that never got some of it doe
   for (const key of ofDee) expect((await cluster.get(ada, key, { quorum: 1 })).values, key).toEqual([`value of ${key}`])
 })
 
-test('a peer that has given its copies away does not say "not found" to one that still takes it for their owner', async () => {
+test('a peer that has handed off its copies does not say "not found" to a peer that still considers it their owner', async () => {
   const cluster = await filledCluster(3, keys, { replicas: 1, partitions: 64 })
   cluster.network.block(dee, cyd)
   cluster.network.block(cyd, dee)
@@ -133,7 +136,7 @@ test('a peer that has given its copies away does not say "not found" to one that
   expect((await cluster.get(cyd, key, { quorum: 1 })).values).toEqual([`value of ${key}`])
 })
 
-test('an owner that joins goes on lacking what a member holds, though one that joined beside it has everything sooner', async () => {
+test('a pending owner stays joining while it lacks copies, even if another newcomer finishes first', async () => {
   const cluster = await filledCluster(1, keys, { replicas: 1, partitions: 64 })
   const [sooner, later] = [cluster.add(), cluster.add()]
   cluster.withholds = ({ to, message }) => to === later && message.type === 'compare'

@@ -1,4 +1,4 @@
-/** A request that is repeated counts once, whoever coordinates the repetition, and whatever has happened to its write since. */
+/** A retried request counts once, whichever peer coordinates the retry and whatever has happened to its write since. */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { supersededWritesMax } from '../../src/core/limits.ts'
@@ -18,7 +18,7 @@ async function expectValues(cluster: Cluster, key: string, values: readonly stri
   for (const { peer } of cluster.running()) expect((await cluster.get(peer, key, { quorum: 1 })).values).toEqual(values)
 }
 
-describe('a request that two coordinators carried out, who could not reach each other', () => {
+describe('a request executed by two coordinators that could not reach each other', () => {
   /** Once through the first owner, and once through the second, whose answer its caller gets. */
   async function writtenTwice(
     seed: number
@@ -32,15 +32,18 @@ describe('a request that two coordinators carried out, who could not reach each 
     return { cluster, key, second, third }
   }
 
-  test.each(['v2', undefined])('is gone once its writer has replaced it by %s through a third one, which has neither', async value => {
-    const { cluster, key, second, third } = await writtenTwice(1)
-    const { context } = await cluster.put(second, key, 'v1', { request })
-    expect((await cluster.put(third, key, value, { context })).status).toBe('ok')
-    cluster.heal()
-    await expectValues(cluster, key, value === undefined ? [] : [value])
-  })
+  test.each(['v2', undefined])(
+    'is gone once its writer has replaced it by %s through a third coordinator that has neither copy',
+    async value => {
+      const { cluster, key, second, third } = await writtenTwice(1)
+      const { context } = await cluster.put(second, key, 'v1', { request })
+      expect((await cluster.put(third, key, value, { context })).status).toBe('ok')
+      cluster.heal()
+      await expectValues(cluster, key, value === undefined ? [] : [value])
+    }
+  )
 
-  test('is gone also where somebody else had read it, and after more writes', async () => {
+  test('is gone even when somebody else had read it, and after more writes', async () => {
     const { cluster, key, second, third } = await writtenTwice(2)
     await cluster.put(second, key, 'v1', { request })
     let { context } = await cluster.get(second, key)
@@ -51,7 +54,7 @@ describe('a request that two coordinators carried out, who could not reach each 
   })
 })
 
-describe('a request repeated through another peer', () => {
+describe('a request retried through another peer', () => {
   test('after its write was superseded leaves the newer value alone', async () => {
     const cluster = await clusterOf(3)
     const first = await cluster.put(ada, 'k', 'v1', { request })
@@ -61,7 +64,7 @@ describe('a request repeated through another peer', () => {
     await expectValues(cluster, 'k', [`v${supersededWritesMax}`])
   })
 
-  test('after more writes than a value names, at another coordinator, leaves the newest alone', async () => {
+  test('after more writes than a sibling remembers, at another coordinator, leaves the newest alone', async () => {
     const cluster = await clusterOf(3)
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     const first = await cluster.put(ada, key, 'v1', { request })
@@ -123,7 +126,7 @@ describe('a request repeated through another peer', () => {
     await expectValues(cluster, key, ['v2'])
   })
 
-  test('while the first is still under way at a coordinator that cannot be reached', async () => {
+  test('while the first attempt is still in flight at a coordinator that cannot be reached', async () => {
     const cluster = await clusterOf(3)
     cluster.partition([ada], [ben, cyd])
     await cluster.run(5000)
@@ -160,7 +163,7 @@ test('one request id for several keys writes each of them', async () => {
   for (const key of keys) await expectValues(cluster, key, [`new ${key}`])
 })
 
-test('a repeated update replaces no concurrent value, also through a coordinator that has not met the first one', async () => {
+test('a retried update replaces no concurrent value, even through a coordinator that has not seen the first attempt', async () => {
   const cluster = await clusterOf(3)
   const key = cluster.keyWhere(([first]) => first === cyd)
   const add = (at: PeerId, item: string, options: UpdateOptions = {}): Promise<unknown> =>

@@ -35,7 +35,7 @@ describe('three peers', () => {
     expect((await cluster.get(ada, 'cart', { quorum: 3 })).values).toEqual([])
   })
 
-  test('a write that depends on nothing but the answer to the write before supersedes just that', async () => {
+  test('a write with the context of the previous write supersedes only that write', async () => {
     const cluster = await clusterOf(3)
     const first = await cluster.put(ada, 'cart', 'one')
     const other = await cluster.put(ben, 'cart', 'other')
@@ -55,7 +55,7 @@ describe('five peers', () => {
     for (const key of keys) expect(holders(cluster, key)).toEqual([...cluster.owners(key)].sort())
   })
 
-  test('a peer that owns nothing of a key forwards the write to one that does', async () => {
+  test('a peer that does not own a key forwards the write to one that does', async () => {
     const cluster = await clusterOf(5)
     const key = cluster.keyWhere(owners => !owners.includes(ada))
     const written = await cluster.put(ada, key, 'v')
@@ -132,7 +132,7 @@ describe('a request id', () => {
     expect((await cluster.put(cyd, 'k', 'more')).siblings).toBe(2)
   })
 
-  test('makes a retry that asks for more than the first got count anew: fewer owners do not make the first answer enough', async () => {
+  test('makes a retry with a higher W count its quorum again, instead of reusing the first answer after the ring shrank', async () => {
     const cluster = await clusterOf(2)
     const request = aRequest(2)
     cluster.partition([ada], [ben])

@@ -1,4 +1,4 @@
-/** A disk that went back to an older state of itself: what it forgot is not lost, and what comes after is not taken for it. */
+/** A disk that was rolled back. The writes that it forgot are not lost, and new writes are not mistaken for them. */
 import { describe, expect, test } from 'vitest'
 import { replicaOf } from '../../src/core/identifiers.ts'
 import { type Cluster, simulateCluster } from '../../src/simulation/cluster/cluster.ts'
@@ -8,8 +8,8 @@ async function trio(): Promise<{ readonly cluster: Cluster; readonly names: Clus
   return { cluster, names: cluster.peers }
 }
 
-describe('a storage that is an older state of itself', () => {
-  test('numbers what it writes cut off from all others unlike what it has forgotten', async () => {
+describe('a storage that was rolled back', () => {
+  test('does not reuse forgotten dots for writes made while it is cut off', async () => {
     const { cluster, names } = await trio()
     const [ada = cluster.add(), ...others] = names
     await cluster.put(ada, 'k', 'first')
@@ -29,7 +29,7 @@ describe('a storage that is an older state of itself', () => {
     for (const peer of names) expect(cluster.copyValues(peer, 'k')).toEqual(['first', 'forgotten', 'written after'])
   })
 
-  test('keeps its numbers over a restart in good order', async () => {
+  test('keeps its numbering over a clean restart', async () => {
     const { cluster, names } = await trio()
     const [ada = cluster.add()] = names
     const before = await cluster.put(ada, 'k', 'one', { quorum: 3 })
@@ -40,7 +40,7 @@ describe('a storage that is an older state of itself', () => {
     expect(after.dot?.actor).toBe(before.dot?.actor)
   })
 
-  test('numbers anew after a crash', async () => {
+  test('starts a new numbering after a crash', async () => {
     const { cluster, names } = await trio()
     const [ada = cluster.add()] = names
     const key = cluster.keyWhere(([first]) => first === ada)

@@ -7,7 +7,7 @@ import { divergences } from '../../src/simulation/checks/convergence.ts'
 import { ada, ben, clusterOf, cyd, dee } from './cast.ts'
 import { inTurn } from '../setup/in-turn.ts'
 
-describe('two peers that wrote the same key apart', () => {
+describe('two peers that wrote the same key while partitioned', () => {
   test('show two siblings after they meet, and one after a merge with the context', async () => {
     const cluster = await clusterOf(2)
     await cluster.put(ada, 'cart', 'milk')
@@ -79,7 +79,7 @@ describe('too many siblings', () => {
     expect((await cluster.get(cyd, 'k')).values).toEqual(['merged'])
   })
 
-  test('that come together by healing are kept, all of them', async () => {
+  test('that result from healing a partition are all kept', async () => {
     const cluster = await clusterOf(2)
     cluster.partition([ada], [ben])
     await cluster.run(20_000)
@@ -97,7 +97,7 @@ describe('too many siblings', () => {
 const actor = (index: number): Actor => `ffff${index.toString(16).padStart(20, '0')}` as Actor
 
 describe('a key that many peers have written', () => {
-  test('has no false sibling of a client whose second write another peer takes, which has not heard of the first', async () => {
+  test("gets no false sibling when a client's second write goes to a peer that has not seen the first", async () => {
     const cluster = await clusterOf(3)
     const writers = Array.from({ length: contextActorsMax }, (_, index) => ({ actor: actor(index), counter: 1 }))
     await cluster.put(ada, 'k', 'of all', { context: { context: withDots(emptyContext, writers, 9), writes: [] }, quorum: 3 })
@@ -111,8 +111,8 @@ describe('a key that many peers have written', () => {
   })
 })
 
-describe('a context that was made up', () => {
-  test('with any number of actors is taken, and forgotten in time', async () => {
+describe('a forged context', () => {
+  test('with any number of actors is accepted, and eventually forgotten', async () => {
     const cluster = await clusterOf(3)
     const forged = (from: number): Seen => {
       const dots = Array.from({ length: 1000 }, (_, index) => ({ actor: actor(from + index), counter: 1 }))
@@ -135,7 +135,7 @@ describe('a context that was made up', () => {
       [actor(1), ...written.map(({ dot }) => dot?.actor ?? actor(2))].map(each => ({ actor: each, counter: counterMax })),
       counterMax
     )
-    // As a caller sends it, and as another peer does that counts up the entries of everybody.
+    // Every actor's entry is at its maximum, as a caller or another peer could forge it.
     const vector = new Map([...last.vector.keys()].map(each => [each, { counter: counterMax, stamp: counterMax }]))
     expect(
       (await cluster.put(ada, 'k', 'with the forged context', { context: { context: { vector, loose: [] }, writes: [] }, quorum: 3 }))

@@ -4,7 +4,7 @@ import { ada, ben, clusterOf, eve, holders } from './cast.ts'
 
 const graceMs = 600_000
 
-test('what a device deletes after it woke up, and before it met anybody, is remembered for the whole grace', async () => {
+test('a delete made after a device wakes and before it reconnects is remembered for the whole grace period', async () => {
   const cluster = await clusterOf(5, {
     tombstoneGraceMs: graceMs,
     evictAfterMs: 20_000,

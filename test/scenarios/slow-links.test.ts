@@ -9,7 +9,7 @@ const megabyte = 'm'.repeat(1024 * 1024)
 const bothOf: unknown = expect.arrayContaining([ada, ben])
 const patient = { quorum: 2, timeoutMs: 60_000 }
 
-/** A home uplink, a slower one, a satellite: what a line of so many Mbit/s and so long a way carries. */
+/** A link with the given Mbit/s and round-trip time, such as a home uplink or a satellite link. */
 function lineOf(megabits: number, roundTripMs = 0): Line {
   return { bytesPerMs: megabits * 125, distanceMs: roundTripMs / 2 }
 }
@@ -20,8 +20,8 @@ async function clusterWith(peers: number, line: Line): Promise<Cluster> {
   return cluster
 }
 
-describe.each([4, 1])('over a line of %i Mbit/s', megabits => {
-  test('1 MiB is written, read and updated by callers who have the time', async () => {
+describe.each([4, 1])('over a link of %i Mbit/s', megabits => {
+  test('1 MiB is written, read and updated by callers with a long enough timeout', async () => {
     const cluster = await clusterWith(2, lineOf(megabits))
     for (const peer of [ada, ben]) {
       expect(await cluster.put(peer, `photo of ${peer}`, megabyte, patient)).toMatchObject({ status: 'ok', acknowledged: bothOf })
@@ -31,7 +31,7 @@ describe.each([4, 1])('over a line of %i Mbit/s', megabits => {
     }
   })
 
-  test('hints of 1 MiB go home', async () => {
+  test('hints of 1 MiB are delivered', async () => {
     const cluster = await clusterWith(3, lineOf(megabits))
     cluster.crash(ada)
     for (const name of ['one', 'two', 'three']) await cluster.put(ben, name, megabyte)
@@ -43,7 +43,7 @@ describe.each([4, 1])('over a line of %i Mbit/s', megabits => {
 })
 
 describe('over a round trip of 1.5 s', () => {
-  test('a word is written, read and updated from both ends', async () => {
+  test('a small value is written, read and updated from both ends', async () => {
     const cluster = await clusterWith(2, lineOf(100, 1500))
     for (const peer of [ada, ben]) {
       expect(await cluster.put(peer, 'word', peer, patient)).toMatchObject({ status: 'ok', acknowledged: bothOf })
@@ -54,7 +54,7 @@ describe('over a round trip of 1.5 s', () => {
   })
 })
 
-test('a large value crosses the line to its writer once, also where another peer coordinates', async () => {
+test('a large value crosses the link to its writer once, even when another peer coordinates', async () => {
   const cluster = await clusterWith(2, lineOf(4))
   let bytes = 0
   cluster.observer = { framed: (_from, _message, length) => void (bytes += length) }
@@ -99,7 +99,7 @@ describe('a device that owns nothing', () => {
   })
 })
 
-test.each([2500, 6000])('hints go home over a round trip of %i ms that no request has measured', async roundTripMs => {
+test.each([2500, 6000])('hints are delivered over a round trip of %i ms that no request has measured', async roundTripMs => {
   const cluster = await clusterWith(3, lineOf(10, roundTripMs))
   cluster.crash(ada)
   await cluster.put(ben, 'key', 'v')
@@ -117,7 +117,7 @@ test('a large value is read from the last owner that can be reached, as a small 
   expect((await cluster.ask(tab, peer => peer.get('photo'))).values[0]?.length).toBe(megabyte.length)
 })
 
-test('a list says that it is kept when a large item did not come in time', async () => {
+test('a list is marked as coming from kept copies when a large item does not arrive in time', async () => {
   const cluster = await clusterOf(3)
   const tab = await addTab(cluster, 0)
   await cluster.ask(tab, peer => peer.put(['album', 'photo'], null, 'old'))
@@ -126,7 +126,7 @@ test('a list says that it is kept when a large item did not come in time', async
   expect(await cluster.ask(tab, peer => peer.range('album'))).toMatchObject({ from: 'kept', entries: [{ texts: ['old'] }] })
 })
 
-test('the replies of a peer that stood still for minutes do not make others wait for minutes', () => {
+test('the replies of a peer that was paused for minutes do not make others wait for minutes', () => {
   const times = new ReplyTimes()
   for (let sentAtMs = 0; sentAtMs < 300_000; sentAtMs += 3000) times.replied({ ms: 300_000, wallMs: 0 }, ada, sentAtMs)
   expect(times.dueMs(ada, 0, 0)).toBeLessThan(30_000)

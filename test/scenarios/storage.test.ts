@@ -40,7 +40,7 @@ describe('a peer that restarts', () => {
 })
 
 describe('the epoch rule', () => {
-  test("a replica's copy that is deleted behind its back and written through again loses nothing", async () => {
+  test('a replica whose copy is silently deleted loses nothing when it coordinates the key again', async () => {
     const cluster = await clusterOf(3)
     const [first = ada] = cluster.owners('k')
     for (let write = 0; write < 5; write++) await cluster.put(first, 'k', `old ${write}`, { quorum: 3 })
@@ -56,7 +56,7 @@ describe('the epoch rule', () => {
     expect(divergences(cluster, ['k'])).toEqual([])
   })
 
-  test('a fallback whose copy went home and came anew mints under another actor', async () => {
+  test('a fallback that handed off its copy and gets a new one mints dots as a new actor', async () => {
     const cluster = await clusterOf(1)
     const first = (await cluster.put(ada, 'k', 'v1')).dot
     await cluster.stop(ada)
@@ -90,7 +90,7 @@ describe('a copy whose key was written by too many others since', () => {
   })
 })
 
-describe('a storage that was put back to an older state', () => {
+describe('a storage that was rolled back to an older state', () => {
   test('gets a new replica id as soon as others contradict it, and what they know is not lost', async () => {
     const cluster = await clusterOf(3)
     await cluster.put(ada, 'k', 'v1', { quorum: 3 })

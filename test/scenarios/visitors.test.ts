@@ -5,7 +5,7 @@ import { emptyRecord } from '../../src/core/versions/record.ts'
 import { divergences } from '../../src/simulation/checks/convergence.ts'
 import { ada, ben, clusterOf } from './cast.ts'
 
-test('a key that ever new peers write, each joining, reading, writing and leaving, stays small and can be written by everybody', async () => {
+test('a key that a stream of new peers writes, each joining, reading, writing and leaving, stays small and can be written by everybody', async () => {
   const cluster = await clusterOf(2, { partitions: 8, trace: false })
   const visitors = contextActorsMax + 35
   for (let number = 0; number < visitors; number++) {

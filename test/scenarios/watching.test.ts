@@ -1,4 +1,4 @@
-/** Who watches a key is told of changes by an owner, and asks nobody while there are none. */
+/** An owner notifies the watchers of a key of changes. Watchers do not poll while nothing changes. */
 import { expect, test } from 'vitest'
 import { decodeUtf8 } from '../../src/core/codec.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
@@ -48,7 +48,7 @@ test('a change is shown within the time of a few messages', async () => {
   expect((seen.atMs[1] ?? Number.POSITIVE_INFINITY) - writtenMs).toBeLessThan(100)
 })
 
-test('while nothing changes, a watched key costs less than a question every ten seconds', async () => {
+test('while nothing changes, a watched key costs less than one request every ten seconds', async () => {
   const { cluster, key } = await watched()
   let asked = 0
   cluster.observer = { sent: (from, _to, message) => from === eve && message.type === 'fetch' && (asked += 1) }
@@ -58,7 +58,7 @@ test('while nothing changes, a watched key costs less than a question every ten 
   expect(key).not.toBe('')
 })
 
-test('it goes on when the owner that tells is gone, and when the ring changes', async () => {
+test('a watch continues when the notifying owner is gone, and when the ring changes', async () => {
   const { cluster, key, seen } = await watched()
   const [first = ada] = cluster.owners(key)
   cluster.crash(first)
@@ -85,7 +85,7 @@ test('a key that changes all the time is read ten times a second, and its last v
   expect(seen.values.length - shownBefore).toBeLessThan(seconds * 12 + 3)
 })
 
-test('what an owner tells while the network is cut is told again', async () => {
+test('a notification lost in a network partition is sent again', async () => {
   const { cluster, key, seen } = await watched()
   let isTold = false
   cluster.observer = { sent: (_from, to, message) => (isTold ||= to === eve && message.type === 'fetched') }
@@ -98,7 +98,7 @@ test('what an owner tells while the network is cut is told again', async () => {
   expect(seen.values.at(-1)).toContain('two')
 })
 
-test('a stale replica does not take back what was shown', async () => {
+test('a stale replica does not revert a value already shown', async () => {
   const cluster = await clusterOf(3)
   const tab = await addTab(cluster, 0)
   await cluster.put(ada, 'key', 'old', { quorum: 3 })

@@ -1,4 +1,4 @@
-/** Weights, durable owners and zones where they matter: in where copies are, and in what a cluster survives. */
+/** How weights, durable owners and zones affect where copies are placed and which failures a cluster survives. */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
@@ -53,7 +53,7 @@ describe('one edge peer and nine tabs', () => {
       cluster.departed.add(tab)
     }
     for (const key of keys) expect((await cluster.get(edge, key, { quorum: 1 })).values).toEqual([`value of ${key}`])
-    // A peer that sees nobody evicts nobody: the next tab is what ends the absence of the others.
+    // An isolated peer evicts nobody, so the closed tabs are evicted only after a new tab connects.
     const newTab = cluster.add({ durable: false })
     const isAlone = (): boolean => cluster.peer(edge).ringPeer?.ring().members.length === 2
     expect(await cluster.runUntil(isAlone, 300_000)).toBe(true)
@@ -86,7 +86,7 @@ describe('three zones', () => {
     expect(divergences(cluster, someKeys)).toEqual([])
   })
 
-  test('may lose one of them whole: the others read and write on with R = W = 2', async () => {
+  test('survive the loss of a whole zone: the others keep reading and writing with R = W = 2', async () => {
     const cluster = await inZones(6)
     await fill(cluster, someKeys)
     const [north] = cluster.peers as [PeerId]
@@ -112,7 +112,7 @@ describe('what a ring cannot do', () => {
   test.each<[what: string, profile: (index: number) => { readonly durable?: boolean; readonly zone?: string }, warning: RegExp]>([
     ['too few zones', index => ({ zone: index % 2 === 0 ? 'north' : 'south' }), /Only 2 zones for 3 owners/],
     ['no durable peer', () => ({ durable: false }), /No member is durable/]
-  ])('with %s it takes writes all the same, and warns at every peer', async (_what, profile, warning) => {
+  ])('with %s it takes writes anyway, and warns at every peer', async (_what, profile, warning) => {
     const cluster = await clusterOf(4, { profile })
     await fill(cluster, someKeys)
     for (const key of someKeys) expect(holders(cluster, key)).toHaveLength(3)

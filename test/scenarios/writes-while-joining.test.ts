@@ -1,4 +1,7 @@
-/** No read misses what a newcomer has acknowledged because an owner that it displaced has not heard of it; and a write is taken, whoever cannot be told. */
+/**
+ * No read misses a write that a newcomer acknowledged, even if a displaced owner has not heard of the newcomer. Writes succeed even if
+ * those owners cannot be notified.
+ */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
@@ -8,7 +11,7 @@ import { filledCluster } from './movement.ts'
 const keys = Array.from({ length: 120 }, (_, index) => `key-${index}`)
 const everybody: readonly PeerId[] = [ada, ben, cyd, dee]
 
-/** Messages take their time, and disks do not: what is written is durable long before everybody has heard who joins. */
+/** Messages are slow and disks are fast, so a write is durable long before all peers have heard of the join. */
 const filled = (replicas: number, seed = 1): Promise<Cluster> =>
   filledCluster(4, keys, { seed, replicas, partitions: 64, disks: { readMs: 0, writeMs: 1 }, network: { delayMinMs: 1, delayMaxMs: 120 } })
 
@@ -47,7 +50,7 @@ describe.each([
   { replicas: 2, w: 1, r: 2 },
   { replicas: 3, w: 2, r: 2 }
 ])('with N=$replicas, W=$w and R=$r reads see at once', ({ replicas, w, r }) => {
-  test('what a peer acknowledges that has just joined', async () => {
+  test('the writes acknowledged by a peer that has just joined', async () => {
     const cluster = await filled(replicas)
     const newcomer = cluster.add()
     await cluster.runUntil(() => cluster.peer(newcomer).ringPeer?.ring().members.length === 5)
@@ -56,7 +59,7 @@ describe.each([
     expect(acknowledged).toBe(keys.length)
   })
 
-  test.each([1, 11, 24])('what two peers acknowledge that join at the same time, with seed %i', async seed => {
+  test.each([1, 11, 24])('the writes acknowledged by two peers that join at the same time, with seed %i', async seed => {
     const cluster = await filled(replicas, seed)
     const newcomers = [cluster.add(), cluster.add()]
     await cluster.runUntil(() => newcomers.every(peer => (cluster.peer(peer).ringPeer?.ring().members.length ?? 0) >= 5))
@@ -66,7 +69,7 @@ describe.each([
   })
 })
 
-test('a write is with the owners of both rings when it is acknowledged', async () => {
+test('a write has reached the owners of both rings when it is acknowledged', async () => {
   const cluster = await filled(1)
   const before = new Map(keys.map(key => [key, cluster.owners(key)[0] ?? ada]))
   const newcomer = cluster.add()
@@ -85,7 +88,7 @@ test('a write is with the owners of both rings when it is acknowledged', async (
   expect(lacking).toEqual([])
 })
 
-test('a newcomer that cannot tell the owners that it displaces takes writes all the same', async () => {
+test('a newcomer accepts writes even if it cannot announce itself to the owners that it displaces', async () => {
   const cluster = await filled(1)
   const newcomer = cluster.add()
   await cluster.runUntil(() => cluster.peer(newcomer).ringPeer?.ring().members.length === 5)

@@ -1,4 +1,4 @@
-/** What a peer takes as an owner reaches the next owners, however late it becomes durable: its copy may be the last one. */
+/** A write that a peer accepts as an owner reaches the next owners, however late it becomes durable. Its copy may be the only one. */
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { ada, ben, clusterOf, cyd, dee, eve } from './cast.ts'
@@ -6,7 +6,7 @@ import { fill } from './movement.ts'
 
 const keys = Array.from({ length: 100 }, (_, index) => `key-${index}`)
 
-test('a write that is on its way to the disk when its peer stops being an owner is not dropped with the copy that all owners have', async () => {
+test('a write that is on its way to the disk when its peer stops being an owner is not dropped with the older, confirmed copy', async () => {
   const cluster = await clusterOf(2, { replicas: 2, partitions: 64, disks: { readMs: 0, writeMs: 1 } })
   await fill(cluster, ada, keys, 2)
   const seesUp = (at: PeerId): boolean => cluster.peer(at).ringPeer?.view.get(cyd)?.status === 'up'
@@ -18,7 +18,8 @@ test('a write that is on its way to the disk when its peer stops being an owner 
   const isViewFor = (peer: PeerId, to: PeerId, type: string): boolean => to === peer && type.startsWith('view-')
   const isOfferForDee = (to: PeerId, type: string): boolean => to === dee && type === 'compare'
 
-  // Ben never hears of the newcomers, and goes on writing to ada. These have all copies, and are not told yet that it is all.
+  // Ben never hears of the newcomers and keeps writing to ada. The newcomers have all copies, but are not yet told that the handoff is
+  // done.
   for (const newcomer of [cyd, dee, eve]) {
     cluster.network.block(newcomer, ben)
     cluster.network.block(ben, newcomer)
@@ -28,7 +29,7 @@ test('a write that is on its way to the disk when its peer stops being an owner 
   cluster.add()
   expect(await cluster.runUntil(areFilled)).toBe(true)
 
-  // Another one joins, so ada compares all once more: cyd confirms it and is up, which ada does not hear yet; dee is not reached.
+  // Another peer joins, so ada compares everything again. Cyd confirms and is up, but ada does not know that yet. Dee is not reached.
   const { publish } = cluster.network
   cluster.network.publish = (from, bytes) => (from !== ada && seesUp(cyd) ? undefined : publish.call(cluster.network, from, bytes))
   cluster.withholds = ({ to, message: { type } }) =>
@@ -36,7 +37,7 @@ test('a write that is on its way to the disk when its peer stops being an owner 
   cluster.add()
   expect(await cluster.runUntil(() => seesUp(cyd))).toBe(true)
 
-  // Ada takes writes as an owner, on a slow disk. Then it hears that cyd is up, and dee confirms what it has: all but these writes.
+  // Ada accepts writes as an owner, on a slow disk. Then ada hears that cyd is up, and dee confirms everything except these writes.
   const moved = keys.filter(isMoved)
   const { storage } = cluster.peer(ada)
   storage.slowness = 10_000

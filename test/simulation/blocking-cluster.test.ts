@@ -1,4 +1,7 @@
-/** The cluster that scripts of Node.js call without `await`: the same cluster as the awaited one, with everything that can be reached from it. */
+/**
+ * The cluster that scripts of Node.js call without `await`: the same cluster as the awaited one, with everything that can be reached from
+ * it.
+ */
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { encodeUtf8 } from '../../src/core/codec.ts'
 import { StoreError } from '../../src/core/errors.ts'
@@ -49,7 +52,7 @@ test('types have no promises', () => {
   expect(answer.status).toBe('ok')
 })
 
-describe('what is reached from a cluster', () => {
+describe('an object reached through a cluster', () => {
   const cluster = new Cluster({ seed: 4, peers: 3, profile: index => ({ weight: index + 1 }) })
 
   test('can be read and assigned', () => {
@@ -65,7 +68,7 @@ describe('what is reached from a cluster', () => {
     expect(cluster.random.below(10)).toBeLessThan(10)
   })
 
-  test('stays what it is while it changes', () => {
+  test('keeps its identity and reflects changes', () => {
     const { statistics, quality } = cluster.network
     const { sent } = statistics
     cluster.network.quality = { ...quality, lossPerMille: 1000 }
@@ -77,7 +80,7 @@ describe('what is reached from a cluster', () => {
     expect(cluster.put(ada, 'k', 'v').status).toBe('ok')
   })
 
-  test('lets time pass where its answer needs time', () => {
+  test('advances time when a call needs it', () => {
     const { storage } = cluster.peer(ben)
     const rows = storage.scan({ prefix: new Uint8Array(0) })
     expect(rows.length).toBeGreaterThan(0)
@@ -91,13 +94,13 @@ describe('what is reached from a cluster', () => {
     expect(cluster.time.happened).toBe(happened + 1)
   })
 
-  test('goes to functions of the library like the awaited cluster', () => {
+  test('can be passed to functions of the library like the awaited cluster', () => {
     cluster.settle()
     cluster.run(60_000)
     expect(divergences(cluster, ['k'])).toEqual([])
   })
 
-  test('throws here what is thrown there', () => {
+  test('rethrows errors in the calling script', () => {
     const error = thrownBy(() => cluster.ask(ada, peer => peer.put('', null, 'v')))
     expect(error).toBeInstanceOf(StoreError)
     expect(error).toMatchObject({ code: 'ERR_KEY_EMPTY', name: 'InvalidArgumentError', outcome: 'none' })
@@ -105,7 +108,7 @@ describe('what is reached from a cluster', () => {
   })
 })
 
-describe('functions of the script', () => {
+describe('callbacks of the script', () => {
   const cluster = new Cluster({ seed: 5, peers: 3 })
 
   test('see everything in order before the call returns', () => {
@@ -119,7 +122,7 @@ describe('functions of the script', () => {
     cluster.observer = {}
   })
 
-  test('keep their object', () => {
+  test('keep their `this`', () => {
     class Counter {
       count = 0
       reported(): void {
@@ -155,7 +158,7 @@ describe('functions of the script', () => {
     expect(cluster.settle()).toBe(true)
   })
 
-  test('may wait themselves where they are a condition', () => {
+  test('may block when used as a condition', () => {
     cluster.startPut(ada, 'e', 'v', {}, () => undefined)
     expect(cluster.runUntil(() => cluster.get(ben, 'e').values.length === 1)).toBe(true)
     const untilMs = cluster.time.nowMs + 1000
@@ -163,7 +166,7 @@ describe('functions of the script', () => {
     expect(cluster.time.nowMs).toBeCloseTo(untilMs)
   })
 
-  test('are told that they cannot wait elsewhere', () => {
+  test('get an error if they block anywhere else', () => {
     cluster.observer = { wrote: () => expect(cluster.get(ben, 'e').values).toEqual([]) }
     expect(thrownBy(() => cluster.put(ada, 'f', 'v'))).toMatchObject({ code: 'ERR_USAGE' })
     cluster.observer = {}

@@ -1,4 +1,4 @@
-/** The checkers see what they are for: each is shown a lie. */
+/** Each checker is shown a violation that it must detect. */
 import { describe, expect, test } from 'vitest'
 import { withDot, emptyContext } from '../../src/core/versions/causal-context.ts'
 import { encodeUtf8 } from '../../src/core/codec.ts'
@@ -63,7 +63,7 @@ describe('the safety checks', () => {
     expect(checks.problems).toEqual([expect.stringContaining('LOST: k = one')])
   })
 
-  test('let a write go that a later writer had seen, directly or through others', () => {
+  test('accept a missing write that a later writer had seen, directly or transitively', () => {
     const { history, checks } = setUp()
     history.begin(request(1), 'k', 'one', new Set()).state = 'acknowledged'
     history.begin(request(2), 'k', 'two', history.pastOf([request(1)])).state = 'acknowledged'
@@ -80,7 +80,7 @@ describe('the safety checks', () => {
     expect(checks.problems).toEqual([expect.stringContaining('a false sibling: one')])
   })
 
-  test('find a value that nobody wrote, or wrote to another key, or was told that it was not written', () => {
+  test('find a value that was never written, was written to another key, or was reported as not written', () => {
     const { history, checks } = setUp()
     history.begin(request(1), 'other', 'one', new Set())
     history.begin(request(2), 'k', 'two', new Set()).state = 'refused'
@@ -110,7 +110,7 @@ describe('the safety checks', () => {
     expect(checks.problems).toEqual([])
   })
 
-  test('find acknowledgements that are too few, or of one peer twice', () => {
+  test('find too few acknowledgements, or two from the same peer', () => {
     const { checks } = setUp()
     checks.becameDurable(peer, [
       { type: 'put', key: rowKey(encodeUtf8('k')), value: encodeRow({ epoch: 1, minted: 1, record: record([1, 1, 'one']) }) }
@@ -139,7 +139,7 @@ describe('the safety checks', () => {
 })
 
 describe('the safety checks of the true history', () => {
-  test('find a read that does not know what one who replied had acknowledged', () => {
+  test('find a read that misses a write that one of the replying peers had acknowledged', () => {
     const { history, checks } = setUp()
     const write = history.begin(request(1), 'k', 'one', new Set())
     Object.assign(write, { state: 'acknowledged', acknowledgedBy: new Map([[peer, 5]]) })
@@ -151,7 +151,7 @@ describe('the safety checks of the true history', () => {
     expect(checks.problems).toEqual([expect.stringContaining('STALE: a read of k does not know of k = one')])
   })
 
-  test('let a reply go that lacks what its peer has given away since', () => {
+  test('accept a reply that lacks a copy that its peer has since handed off', () => {
     const { history, checks } = setUp()
     const write = history.begin(request(1), 'k', 'one', new Set())
     Object.assign(write, { state: 'acknowledged', acknowledgedBy: new Map([[peer, 5]]) })
@@ -160,7 +160,7 @@ describe('the safety checks of the true history', () => {
     expect(checks.problems).toEqual([])
   })
 
-  test('find a final state that shows what somebody who acknowledged had seen', () => {
+  test('find a final state with a value that an acknowledged write had superseded', () => {
     const { history, checks } = setUp()
     history.begin(request(1), 'k', 'one', new Set())
     history.begin(request(2), 'k', undefined, new Set([request(1)])).state = 'acknowledged'
@@ -171,7 +171,7 @@ describe('the safety checks of the true history', () => {
     ])
   })
 
-  test('let a delete go that was reaped, but not the value that it had seen', () => {
+  test('accept that a reaped delete is missing, but not that its value is back', () => {
     const { history, checks } = setUp()
     history.begin(request(1), 'k', 'one', new Set()).state = 'acknowledged'
     history.begin(request(2), 'k', undefined, new Set([request(1)])).state = 'acknowledged'
@@ -184,7 +184,7 @@ describe('the safety checks of the true history', () => {
     expect(checks.problems).toEqual([expect.stringContaining('RESURRECTED: k ends with one')])
   })
 
-  test('let a read show nothing of what was reaped, and of what the reaped delete had seen', () => {
+  test('accept a read that shows neither a reaped delete nor the values that it had seen', () => {
     const { history, checks } = setUp()
     const writes = [
       history.begin(request(1), 'k', 'one', new Set()),
@@ -199,7 +199,7 @@ describe('the safety checks of the true history', () => {
     expect(checks.problems).toEqual([expect.stringContaining('STALE: a read of k does not know of k = three')])
   })
 
-  test('find a peer that tells of a durable copy before it has one', () => {
+  test('find a peer that reports a durable copy before it has one', () => {
     const { checks } = setUp()
     const copy = record([1, 1, 'one'])
     const ask = { type: 'replicate', id: 7, key: encodeUtf8('k'), record: copy, hintFor: [] } as const

@@ -1,4 +1,4 @@
-/** The checks of conduct see what they are for: each is shown a peer that behaves badly. */
+/** Each conduct check is shown a misbehaving peer that it must detect. */
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../src/core/codec.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
@@ -33,7 +33,7 @@ function asked({ cluster, key, owner }: Scene, kind: 'get' | 'put', quorum: numb
   return { kind, peer: owner, key, quorum, sloppy: true, askedAtMs: cluster.time.nowMs - 1000 }
 }
 
-/** A caller at the owner is shown what the owner holds, which another owner answered without; that one is returned. */
+/** Fakes a read at the owner in which another owner replies without the value. Returns that stale owner. */
 async function showStale(scene: Scene): Promise<PeerId> {
   const { cluster, checks, key, owner } = scene
   const other = cluster.owners(key).find(peer => peer !== owner)
@@ -45,7 +45,7 @@ async function showStale(scene: Scene): Promise<PeerId> {
 }
 
 describe('the checks of conduct', () => {
-  test('find a repair of a peer that owns nothing of it', async () => {
+  test('find a repair sent to a peer that does not own the key', async () => {
     const { checks, problems, key, owner, stranger } = await setUp()
     checks.reported(owner, { type: 'repair-sent', target: stranger, key: encodeUtf8(key) })
     expect(problems).toEqual([expect.stringContaining('which does not own it')])
@@ -57,7 +57,7 @@ describe('the checks of conduct', () => {
     expect(problems).toEqual([])
   })
 
-  test('find a read that leaves an owner without what it showed', async () => {
+  test('find a read that leaves an owner stale', async () => {
     const scene = await setUp()
     const { cluster, problems, key, owner } = scene
     await cluster.put(owner, key, 'v', { quorum: 3 })
@@ -66,7 +66,7 @@ describe('the checks of conduct', () => {
     expect(problems).toEqual([expect.stringContaining('did not repair it')])
   })
 
-  test('accept that a read repairs no owner of a ring that changed while it listened', async () => {
+  test('accept a read that skips repair because the ring changed while it waited for replies', async () => {
     const scene = await setUp()
     const { cluster, problems, key, owner } = scene
     await cluster.put(owner, key, 'v', { quorum: 3 })
@@ -85,7 +85,7 @@ describe('the checks of conduct', () => {
     expect(scene.problems).toEqual([expect.stringContaining('of which none owns it')])
   })
 
-  test('accept "not found" of an owner', async () => {
+  test('accept "not found" from an owner', async () => {
     const scene = await setUp()
     scene.checks.got(asked(scene, 'get', 1), await scene.cluster.get(scene.owner, scene.key), emptyRecord)
     expect(scene.problems).toEqual([])

@@ -5,7 +5,7 @@ import { workloads, type WorkloadName } from '../crash/workloads.ts'
 import { inTurn } from '../setup/in-turn.ts'
 
 const seed = 1
-/** Of so many points one is run; a prime, so that all kinds of faults and of operations have their turn. */
+/** Only one in `stride` points is run. It is a prime, so that every kind of fault and operation is covered. */
 const stride = 11
 
 describe(`one disk fault at one operation, every ${stride}th point: nothing acknowledged is missing, nothing is invented, all converges`, () => {
@@ -35,7 +35,7 @@ describe('a point', async () => {
     expect(await pointNamed('no such workload/1/ada/0/crash-lost')).toBeUndefined()
   })
 
-  test('whose fault does not happen has failed: the run was not the one that was counted', async () => {
+  test('fails if its fault is never injected, because the run then differs from the counted one', async () => {
     if (first !== undefined) expect(await runPoint({ ...first, operation: 100_000 })).toEqual(['the fault did not happen'])
   })
 })

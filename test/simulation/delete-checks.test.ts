@@ -1,4 +1,4 @@
-/** The checks of deletes see what they are for: each is shown a delete that does not last. */
+/** Each delete check is shown a delete that does not last, which it must detect. */
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../src/core/codec.ts'
 import type { PeerId, RequestId } from '../../src/core/identifiers.ts'
@@ -58,7 +58,7 @@ function copyOf(cluster: Cluster, peer: PeerId): WholeRecord {
   return copy
 }
 
-/** Puts a record in the place of a peer's copy, behind its back. */
+/** Replaces a peer's copy without the peer knowing. */
 function replaceCopy({ cluster }: Scene, peer: PeerId, record: WholeRecord | undefined): void {
   const row = rowKey(encodeUtf8(key))
   cluster
@@ -84,7 +84,7 @@ function requestsOf({ siblings }: StoredRecord): readonly RequestId[] {
 }
 
 describe('the checks of deletes', () => {
-  test('accept a tombstone that goes while all owners hold it, or have forgotten it', async () => {
+  test('accept a tombstone that is reaped while all owners hold it, or have forgotten it', async () => {
     const scene = await setUp()
     reap(scene)
     replaceCopy(scene, scene.ada, undefined)
@@ -93,13 +93,13 @@ describe('the checks of deletes', () => {
     expect(scene.checks.counts.reaped).toBe(2)
   })
 
-  test('find a tombstone that goes before the grace is over', async () => {
+  test('find a tombstone that is reaped before the grace period is over', async () => {
     const scene = await setUp(graceMs / 2)
     reap(scene)
     expect(scene.problems).toEqual([expect.stringContaining('forgot a delete of cart after')])
   })
 
-  test('accept it where its writers had never met the others, and these had counted so far ahead', async () => {
+  test('accept early reaping if the writers had never met the other peers, whose cluster time was that far ahead', async () => {
     const found = async (aheadMs: number, haveMet: boolean): Promise<readonly string[]> => {
       const { cluster, checks, ada, cyd, problems, tombstone } = await setUp()
       const older = haveMet ? cyd : cluster.add()
@@ -124,21 +124,21 @@ describe('the checks of deletes', () => {
     expect(await found(graceMs, true)).toHaveLength(1)
   })
 
-  test('find a tombstone that goes while an owner holds what it deleted', async () => {
+  test('find a tombstone that is reaped while an owner holds the deleted value', async () => {
     const scene = await setUp()
     replaceCopy(scene, scene.cyd, scene.value)
     reap(scene)
     expect(scene.problems).toEqual([expect.stringContaining('its owner cyd holds')])
   })
 
-  test('find a tombstone that goes though it is another than the one that all agreed about', async () => {
+  test('find a reaped tombstone that differs from the one that the owners agreed on', async () => {
     const scene = await setUp()
     order(scene)
     scene.checks.reported(scene.ada, { type: 'tombstone-reaped', key: encodeUtf8(key), record: scene.value })
     expect(scene.problems).toEqual([expect.stringContaining('which nobody ordered')])
   })
 
-  test('find a tombstone that goes though an owner never had it', async () => {
+  test('find a tombstone that is reaped though an owner never had it', async () => {
     const scene = await setUp()
     const dee = scene.cluster.add()
     await scene.cluster.settle()
@@ -156,7 +156,7 @@ describe('the checks of deletes', () => {
     expect(problems).toEqual([expect.stringContaining('takes back'), expect.stringContaining('takes back')])
   })
 
-  test('accept that a peer takes what it reaped before it started again, or a write that came since', async () => {
+  test('accept that a peer stores a record that it reaped before a restart, or a newer write', async () => {
     const scene = await setUp()
     const { cluster, checks, ada, problems } = scene
     reap(scene)
@@ -194,7 +194,7 @@ describe('the checks of deletes', () => {
     expect(checks.mayReturn).toEqual(new Set(requestsOf(both)))
   })
 
-  test('know that an old tombstone is forgotten also where its peer ends before it can say so', async () => {
+  test('treat an old tombstone as reaped even if its peer goes down before reporting it', async () => {
     const scene = await setUp(0)
     const { cluster, checks, ada, forgotten, tombstone } = scene
     const [sibling] = tombstone.siblings

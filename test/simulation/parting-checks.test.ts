@@ -1,4 +1,4 @@
-/** The checks of parting see what they are for: each is shown a peer that gives up what others lack. */
+/** Each parting check is shown a peer that drops a copy that others lack, which it must detect. */
 import { describe, expect, test } from 'vitest'
 import { emptyContext, withDot, type CausalContext } from '../../src/core/versions/causal-context.ts'
 import { encodeUtf8 } from '../../src/core/codec.ts'
@@ -28,7 +28,7 @@ interface Scene {
   readonly stranger: PeerId
 }
 
-/** Four peers, of which one holds a copy that is not its own; of its owners, those for which `has` holds have had it. */
+/** Four peers, one of which holds a copy that it does not own. `has` selects the owners that have had the copy. */
 async function setUp(
   has: (owner: PeerId, place: number) => boolean,
   damaged?: (owners: readonly PeerId[]) => PeerId | undefined
@@ -59,7 +59,7 @@ describe('the checks of parting', () => {
     expect(scene.problems).toEqual([expect.stringContaining(`its owner ${scene.owners[2]} never had all of`)])
   })
 
-  test('accept a copy that is dropped once all owners had it, and one that the damaged disk alone lacks', async () => {
+  test('accept a copy that is dropped once all owners had it, and one that only an owner with a damaged disk lacks', async () => {
     const all = await setUp(() => true)
     drop(all, all.stranger)
     const damaged = await setUp(
@@ -82,7 +82,7 @@ describe('the checks of parting', () => {
     expect(scene.problems.length).toBe(1)
   })
 
-  test('find a peer that has left with a copy that its heirs lack', async () => {
+  test('find a peer that has left with a copy that the new owners lack', async () => {
     const scene = await setUp(() => false)
     const { cluster, checks, stranger } = scene
     cluster.observer = {

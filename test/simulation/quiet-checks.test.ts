@@ -1,4 +1,4 @@
-/** What a cluster still does when nobody uses it is seen. */
+/** The checks detect activity in a cluster that should be idle. */
 import { expect, test } from 'vitest'
 import { type Cluster, simulateCluster } from '../../src/simulation/cluster/cluster.ts'
 import { quietProblems } from '../../src/simulation/checks/quiet-checks.ts'
@@ -11,18 +11,18 @@ async function writtenCluster(): Promise<Cluster> {
   return cluster
 }
 
-test('a cluster at rest repairs nothing and has nothing under way', async () => {
+test('a cluster at rest repairs nothing and has nothing in flight', async () => {
   expect(await quietProblems(await writtenCluster())).toEqual([])
 })
 
-test('a copy that changes though nobody writes is seen', async () => {
+test('a copy that changes though nobody writes is detected', async () => {
   const cluster = await writtenCluster()
   const [ada = cluster.add()] = cluster.peers
   cluster.time.after(30_000, () => cluster.startPut(ada, 'a', 'on its own', {}, () => undefined))
   expect(await quietProblems(cluster)).toContain('ada still works without traffic: key-changed')
 })
 
-test('a storage operation that never answers is seen', async () => {
+test('a storage operation that never answers is detected', async () => {
   const cluster = await writtenCluster()
   const [ada = cluster.add()] = cluster.peers
   const { storage } = cluster.peer(ada)

@@ -5,8 +5,9 @@
  *   node test/simulation/run.ts --seeds 5000..9000     others
  *   node test/simulation/run.ts --report FILE          also writes { passed, failed, skipped } as JSON
  *
- * One check is: a seed that once failed; the seeds that find planted bugs; a group of 100 seeds; a kind of fault, which must have happened; a way in which a call can end, which
- * must have been seen. A seed that fails is made small, and its story is printed.
+ * Each of these counts as one check: a seed that once failed; the seeds that find planted bugs; a group of 100 seeds; a kind of fault,
+ * which must have happened; a way in which a call can end, which must have been seen. A seed that fails is shrunk, and its story is
+ * printed.
  */
 import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
@@ -21,7 +22,7 @@ import { failedSeeds } from './failed-seeds.ts'
 
 const operations = 300
 const seedsPerCheck = 100
-/** Failures after which the rest is not looked at: these say enough. */
+/** The run stops after this many failures. */
 const failuresMax = 5
 const shrinkRunsMax = 800
 const progressEveryMs = 10_000
@@ -39,7 +40,7 @@ const outcomesExpected = [
   'range ok',
   'range quorum'
 ]
-/** Of all calls, those that must succeed however bad the weather is. */
+/** The share of calls that must succeed despite the faults. */
 const okShareMin = 0.7
 
 const { seeds, report } = parseArgs({ options: { seeds: { type: 'string', default: '1..100' }, report: { type: 'string' } } }).values

@@ -22,7 +22,7 @@ describe('a cluster that grows from 30 to 100 peers', () => {
     large = await phasesOf(100)
   }, 120_000)
 
-  test('needs no more connections per peer: those who hold nothing for each other do not meet', () => {
+  test('needs no more connections per peer: peers that share no data do not connect', () => {
     expect(large.rest.connectionsMean).toBeLessThan(small.rest.connectionsMean * 1.4)
     expect(large.rest.connectionsMax).toBeLessThanOrEqual(48)
     expect(large.churn.connectionsMax).toBeLessThanOrEqual(48)

@@ -1,4 +1,4 @@
-/** A failing run is made small: shown with a cluster that is broken on purpose. */
+/** Tests the shrinking of a failing run, with a cluster that is broken on purpose. */
 import { describe, expect, test } from 'vitest'
 import { prefixes } from '../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
@@ -30,7 +30,7 @@ const broken =
   (options: SimulationOptions): Promise<SimulationResult> =>
     simulate({ ...options, prepare })
 
-/** The first seed that fails, made small. */
+/** The first seed that fails, shrunk. */
 async function shrunk(
   run: (options: SimulationOptions) => Promise<SimulationResult>
 ): Promise<{ readonly first: SimulationResult; readonly small: ShrunkRun }> {
@@ -55,7 +55,7 @@ describe('a failing run', async () => {
     expect(small.result.peers).toBeLessThanOrEqual(first.peers)
   })
 
-  test('fails in the same way with the options that are printed, and with none of its faults left out', async () => {
+  test('fails in the same way with the printed options, and passes if any one fault is left out', async () => {
     const { only = [] } = small.options
     expect((await lying(small.options)).problems).toEqual(small.result.problems)
     for (const entry of only) expect((await lying({ ...small.options, only: only.filter(other => other !== entry) })).ok).toBe(true)
@@ -65,7 +65,7 @@ describe('a failing run', async () => {
     expect((await simulate(small.options)).problems).toEqual([])
   })
 
-  test('is reduced to no fault at all when it takes none', async () => {
+  test('is reduced to no fault at all when it needs none', async () => {
     const { small: deaf } = await shrunk(broken(withDeafObserver))
     expect(deaf.result.ok).toBe(false)
     expect(deaf.result.schedule).toEqual([])
@@ -75,7 +75,7 @@ describe('a failing run', async () => {
 })
 
 describe('a schedule of faults', () => {
-  test('is the same run when all that happened is let happen again', async () => {
+  test('gives the same run when all its faults are replayed', async () => {
     const all = await simulate({ seed: 11, operations: 160, trace: true })
     const again = await simulate({ seed: 11, operations: 160, trace: true, only: all.selection })
     expect(all.schedule.length).toBeGreaterThan(3)

@@ -27,9 +27,9 @@ function rows(storage: SimulatedStorage): readonly string[] {
   return storage.rows(ALL).map(({ key, value }) => `${decodeUtf8(key)}=${decodeUtf8(value)}`)
 }
 
-/** What comes of an operation, time passing meanwhile. */
+/** Advances time until the operation settles, and returns its result. */
 async function after<Answer>({ time }: Disk, answer: Promise<Answer>): Promise<Answer> {
-  // Whoever awaits it below hears of a failure.
+  // A failure still reaches the caller, which awaits the promise below.
   answer.catch(() => undefined)
   await time.run(100)
   return answer
@@ -47,7 +47,7 @@ async function collect(storage: SimulatedStorage, range: ScanRange, found: strin
 }
 
 describe('a flipped bit', () => {
-  test('makes a row unreadable: reads and scans fail with its key, and go on behind it', async () => {
+  test('makes a row unreadable: reads and scans fail with its key, and can continue after it', async () => {
     const made = await filled()
     const { storage } = made
     expect(storage.flip(encodeUtf8('b'))).toBe(true)
@@ -126,7 +126,7 @@ describe('a crash that tears a write', async () => {
     }
   })
 
-  test('is a crash like any other when nothing was under way', async () => {
+  test('is a crash like any other when nothing was in flight', async () => {
     const { storage } = await filled()
     storage.crash('torn')
     expect(rows(storage)).toEqual(['a=old', 'b=old', 'c=old'])
@@ -134,7 +134,7 @@ describe('a crash that tears a write', async () => {
   })
 })
 
-test('a disk that is put back to an older state has forgotten what came after', async () => {
+test('a disk that is rolled back to an older state has forgotten what came after', async () => {
   const made = await filled()
   const before = made.storage.snapshot()
   await after(made, made.storage.write([put('a', 'new'), put('d', 'new')]))
@@ -161,7 +161,7 @@ describe('a disk that is taken away', () => {
     expect(rows(storage)).toContain('e=new')
   })
 
-  test('never writes what it was asked for before it was opened again', async () => {
+  test('never performs writes that were requested before it was reopened', async () => {
     const made = await filled()
     const { storage } = made
     const before = storage.write([put('a', 'before')])

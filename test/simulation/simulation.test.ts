@@ -1,12 +1,12 @@
 /**
- * Whole clusters under faults: every seed is another cluster, other clients, other faults. A few of them here; `run.ts` beside this file runs
- * hundreds on all cores, and every seed that ever failed.
+ * Whole clusters under faults: each seed gives a different cluster, clients and faults. A few seeds run here; `run.ts` beside this file
+ * runs hundreds on all cores, and every seed that ever failed.
  */
 import { describe, expect, test } from 'vitest'
 import { simulate, type SimulationOptions, type SimulationResult } from '../../src/simulation/run/simulate.ts'
 import { inTurn } from '../setup/in-turn.ts'
 
-/** Seeds and calls of clients of each. */
+/** The number of seeds, and of client calls per seed. */
 const seeds = 5
 const operations = 150
 const seedsPerTest = 5

@@ -1,9 +1,9 @@
-/** Long outages, partitions, lost disks and changes of the ring in the middle of each other: `npm run stories` tells more of them. */
+/** Overlapping long outages, partitions, lost disks and ring changes. `npm run stories` runs more of them. */
 import { describe, expect, test } from 'vitest'
 import type { Step } from '../../src/simulation/stories/steps.ts'
 import { runStory } from '../../src/simulation/stories/story.ts'
 
-/** Stories 41 and 44 have found faults. */
+/** Stories 41 and 44 have found bugs. */
 const firstSeed = 26
 const seeds = 20
 const seedsPerTest = 5
@@ -43,12 +43,12 @@ describe('a loss is found', () => {
       for (const peer of cluster.peers) cluster.start(peer)
     }
 
-  test('when all disks are emptied behind its back', async () => {
+  test('when all disks are silently wiped', async () => {
     const { problems } = await runStory({ seed: 1, steps: [restAfterWrites, loseDisks(Number.POSITIVE_INFINITY)] })
     expect(problems.filter(problem => problem.startsWith('LOST'))).not.toEqual([])
   })
 
-  test('and none where one disk is', async () => {
+  test('but not when only one disk is wiped', async () => {
     const { problems } = await runStory({ seed: 1, steps: [restAfterWrites, loseDisks(1)] })
     expect(problems.filter(problem => problem.startsWith('LOST'))).toEqual([])
   })

@@ -1,5 +1,5 @@
 /**
- * Tells stories (`src/simulation/stories/`), one seed after the other, and prints those that end badly.
+ * Runs stories (`src/simulation/stories/`), one seed after the other, and prints those that fail.
  *
  *   npm run stories                        seeds 1 to 100
  *   npm run stories -- --seeds 101..500    others
