@@ -12,7 +12,7 @@ import { runCommand } from './test-terminal.ts'
 
 const commands = await allCommands()
 
-/** Command line, and words that the complaint must have: the flag, the value, the suggestion. */
+/** Command line, and words that the error must contain: the flag, the value, the suggestion. */
 const usageMistakes: [words: string[], ...mentioned: string[]][] = [
   [['strat'], "'strat'", 'dynamesh start'],
   [['frobnicate'], "'frobnicate'", 'start, get, put'],
@@ -74,7 +74,7 @@ const usageMistakes: [words: string[], ...mentioned: string[]][] = [
 ]
 
 describe('a mistake on the command line', () => {
-  test.each(usageMistakes)('%j is told with the flag and the value, and ends with 64', async (words, ...mentioned) => {
+  test.each(usageMistakes)('%j is reported with the flag and the value, and exits with 64', async (words, ...mentioned) => {
     const { code, stderr, stdout } = await runCommand(words)
     expect(code).toBe(64)
     for (const text of mentioned) expect(stderr).toContain(text)
@@ -83,7 +83,7 @@ describe('a mistake on the command line', () => {
     expect(stdout).toHaveLength(0)
   })
 
-  test('is told as JSON when JSON was asked for', async () => {
+  test('is reported as JSON when JSON was asked for', async () => {
     const { stderr } = await runCommand(['get', 'a', '--r', 'x', '--json'])
     expect(JSON.parse(stderr)).toMatchObject({ error: { code: 'ERR_USAGE', outcome: 'none', exitCode: 64 } })
   })
@@ -93,7 +93,7 @@ describe('a mistake on the command line', () => {
     expect(stderr).toMatch(/\n\s+at /)
   })
 
-  test('prints what was typed without letting it act on the terminal', async () => {
+  test('escapes control characters when it prints the input', async () => {
     const { stderr } = await runCommand(['get', 'a', '--r', '\u001b]0;title\u0007\u202e'])
     expect(stderr).toContain(String.raw`\u001b]0;title\u0007\u202e`)
     expect(stderr).not.toMatch(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202e]/)
@@ -153,8 +153,8 @@ describe('help', () => {
   })
 })
 
-describe('starting where it cannot', () => {
-  test('on a port in use names the port and the flag, and ends with 69', async () => {
+describe('a start that fails', () => {
+  test('on a port in use names the port and the flag, and exits with 69', async () => {
     const server = createServer().listen(0, '127.0.0.1')
     await once(server, 'listening')
     const address = server.address()
@@ -177,7 +177,7 @@ describe('starting where it cannot', () => {
     expect(stderr).toContain('203.0.113.1 is not an address of this machine')
   })
 
-  test('asking a folder where no peer runs says how to start one, and ends with 69', async () => {
+  test('asking a folder where no peer runs says how to start one, and exits with 69', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'dynamesh-empty-'))
     const { code, stderr, stdout } = await runCommand(['get', 'a', '--data', folder])
     expect(code).toBe(69)
@@ -214,7 +214,7 @@ describe('a configuration file', () => {
     ['no text', Buffer.from([0xff, 0xfe, 0x00]), 'UTF-8']
   ]
 
-  test.each(broken)('with %s is refused with its place, and ends with 78', async (_, text, ...mentioned) => {
+  test.each(broken)('with %s is refused with the location of the error, and exits with 78', async (_, text, ...mentioned) => {
     const folder = await mkdtemp(join(tmpdir(), 'dynamesh-config-'))
     await writeFile(join(folder, 'c.json'), text)
     const { code, stderr } = await runCommand(['start', '--config', 'c.json'], { folder })
@@ -224,13 +224,13 @@ describe('a configuration file', () => {
     expect(Object.hasOwn(Object.prototype, 'cluster')).toBe(false)
   })
 
-  test('that is not there is named, and ends with 74', async () => {
+  test('that is not there is named, and exits with 74', async () => {
     const { code, stderr } = await runCommand(['start', '--config', 'nowhere.json'])
     expect(code).toBe(74)
     expect(stderr).toContain('nowhere.json')
   })
 
-  test('gives its fields to the command, and flags outrank it', async () => {
+  test('supplies options to the command, and flags override them', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'dynamesh-config-'))
     await writeFile(join(folder, 'c.json'), '{"cluster": "shop", "host": "203.0.113.1", "wsPort": 5}')
     expect((await runCommand(['start', '--config', 'c.json'], { folder })).stderr).toContain('203.0.113.1')

@@ -51,7 +51,7 @@ describe('put and get', () => {
     expect((await run(['get', 'c'])).stdout.equals(bytes)).toBe(true)
   })
 
-  test('put of nothing at all is refused, and an empty value that is meant is stored', async () => {
+  test('put without a value is refused, and an explicit empty value is stored', async () => {
     const nothing = { stdin: new Uint8Array(0) }
     expect(await run(['put', 'a'], nothing)).toMatchObject({ code: 64, stderr: expect.stringContaining('give --value TEXT') as string })
     await writeFile(join(folder, 'empty'), '')
@@ -92,14 +92,14 @@ describe('put and get', () => {
     [['get', 'a\uFFFD'], 'KEY', 'hex:'],
     [['keys', '--prefix', '\uFFFD'], '--prefix', 'hex:'],
     [['put', 'a', '--value', 'b\uFFFD'], '--value', 'standard input']
-  ])('%j, which may stand for other bytes, is refused with another way to say it', async (words, what, advice) => {
+  ])('%j, which may stand for other bytes, is refused with an alternative', async (words, what, advice) => {
     const { code, stderr } = await run(words)
     expect(code).toBe(64)
     expect(stderr).toContain(`${what} has characters that cannot be told apart from bytes that are not UTF-8`)
     expect(stderr).toContain(advice)
   })
 
-  test('a context file that never ends is read no further than a context is long', async () => {
+  test('an endless context file is read only up to the maximum context length', async () => {
     const { code, stderr } = await run(['put', 'a', '--value', 'b', '--context-file', '/dev/zero'])
     expect(code).toBe(64)
     expect(stderr).toContain('The context in /dev/zero is not a context')
@@ -144,8 +144,8 @@ describe('put and get', () => {
   })
 })
 
-describe('get onto a terminal', () => {
-  test('escapes what could act on it, unless --raw is given', async () => {
+describe('get to a terminal', () => {
+  test('escapes control characters, unless --raw is given', async () => {
     const value = '\u001b[31mred\u0007\nnext\u202e'
     await run(['put', 'a', '--value', value])
     expect((await run(['get', 'a'], { isTerminal: true })).text).toBe(`${String.raw`\u001b[31mred\u0007`}\nnext${String.raw`\u202e`}\n`)
@@ -163,7 +163,7 @@ describe('get onto a terminal', () => {
 })
 
 describe('siblings', () => {
-  test('are never joined: get writes nothing, lists them, and ends with 2', async () => {
+  test('are never joined: get writes nothing, lists them, and exits with 2', async () => {
     await twoSiblings('cart')
     const { code, stdout, stderr } = await run(['get', 'cart'])
     expect(code).toBe(2)
@@ -243,7 +243,7 @@ describe('delete', () => {
     expect(again.stderr).toContain('not found')
   })
 
-  test('a delete beside a value is told, and the value is written', async () => {
+  test('a delete concurrent with a value is reported, and the value is printed', async () => {
     await run(['put', 'a', '--value', 'v'])
     await run(['get', 'a', '--context-file', 'old.ctx'])
     await run(['put', 'a', '--value', 'newer', '--add-sibling'])
@@ -255,7 +255,7 @@ describe('delete', () => {
 })
 
 describe('keys', () => {
-  test('are printed one per line, those that could act on a terminal as JSON strings', async () => {
+  test('are printed one per line, as JSON strings if they contain control characters', async () => {
     for (const key of ['plain', 'two words', '\u001b[2J', 'a\nb', 'evil\u202etxt.exe', '"\\"quoted\\""', '"hex:00"', ' space '])
       await run(['put', key, '--value', 'v'])
     const { text } = await run(['keys'])

@@ -18,7 +18,7 @@ describe('the layout of a demo', () => {
     expect((await planEdges(folder, 4)).slice(0, 3)).toEqual(plans)
   })
 
-  test('gives a peer other ports when one was taken meanwhile, and leaves the others theirs', async () => {
+  test('gives a peer new ports when one was taken meanwhile, and keeps those of the other peers', async () => {
     const folder = await newFolder()
     const plans = await planEdges(folder, 2)
     await saveLayout(folder, plans)
@@ -44,7 +44,7 @@ describe('the layout of a demo', () => {
   })
 
   test.each(['', '[]', '{"peers": 7}', '{"peers": [null, {"name": "edge-1", "port": -1, "webSocketPort": 1}, {"name": 3}]}'])(
-    'starts anew from the damaged file %j',
+    'starts from scratch with the damaged file %j',
     async text => {
       const folder = await newFolder()
       await writeFile(join(folder, 'demo.json'), text)

@@ -43,7 +43,7 @@ function isAlive(pid: number): boolean {
   }
 }
 
-test('starts three peers that store together, brings one back that dies, stops cleanly, and comes back as it was', async () => {
+test('starts three peers that store together, restarts one that dies, stops cleanly, and comes back as it was', async () => {
   const demo = start()
   const peers = await peersOf(demo)
   expect(peers.map(peer => peer.name)).toEqual(['edge-1', 'edge-2', 'edge-3'])

@@ -1,4 +1,4 @@
-/** One process of the demo: what happens to it when what stands around it fails. */
+/** One process of the demo, when the demo around it fails. */
 import { EventEmitter, once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -9,7 +9,7 @@ import { EdgeProcess } from '../../src/cli/demo/edge-process.ts'
 import { createSecret } from '../../src/entry/secret.ts'
 import { choosePorts, type EdgePlan } from '../../src/cli/demo/layout.ts'
 
-test('a peer that runs again is left running when the demo cannot save where it runs', async () => {
+test('a restarted peer keeps running when the demo cannot save its layout', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'dynamesh-edge-'))
   const plan: EdgePlan = { name: 'edge-1', data: join(folder, 'edge-1'), port: 0, webSocketPort: 0, peerId: undefined }
   await choosePorts(plan)

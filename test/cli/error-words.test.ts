@@ -13,7 +13,7 @@ import { getError, putError, rangeError } from '../../src/store/results.ts'
 import { createPeer, type Peer } from '../../src/entry/nodejs.ts'
 import { runCommand } from './test-terminal.ts'
 
-/** Names in the way of JavaScript, and what else only a program can do. */
+/** Matches JavaScript names and other advice that applies only to the library. */
 const ofPrograms = /\b[a-z]+[A-Z]\w*|\bdetails\.|\boptions?\b|\b(open|force): true|\bsmaller [rw]\b|\bcreatePeer|`(secret|leave)`/
 
 function expectCommandWords(text: string, mentioned: readonly string[]): void {
@@ -44,7 +44,7 @@ const badStarts: [words: string[], ...mentioned: string[]][] = [
   [['--cluster', 'shop', '--join', '/dns4/edge.example/tcp/443/wss'], '--secret-file', '--open']
 ]
 
-describe('a start that cannot be', () => {
+describe('a start that fails', () => {
   test.each(badStarts)('%j names the flags', async (words, ...mentioned) => {
     const { code, stderr } = await runCommand([...start, ...words, '--data', join(root, 'data')], { folder: root })
     expect(code).not.toBe(0)

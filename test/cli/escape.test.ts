@@ -63,7 +63,7 @@ describe('printed keys', () => {
     )
   })
 
-  test('that were quoted are quoted again, so that one cannot pass for the other', () => {
+  test('that were quoted are quoted again, so that two keys cannot be confused', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 6 }), key => {
         const printed = keyText(key)
@@ -97,7 +97,7 @@ describe('a command to paste', () => {
     expect(invocationText(environment, script, '/srv')).toBe(expected)
   })
 
-  test('names folders from where it is typed, quoted where a shell needs it', () => {
+  test('gives folders relative to the working directory, quoted where a shell needs it', () => {
     expect(typedPath('/srv', '/srv/data/edge-1')).toBe('data/edge-1')
     expect(typedPath('/srv', '/elsewhere')).toBe('/elsewhere')
     expect(shellQuoted('data/edge-1')).toBe('data/edge-1')

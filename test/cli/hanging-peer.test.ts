@@ -51,7 +51,7 @@ test.each([
   expect(await running).toMatchObject({ code: 130, text: '' })
 })
 
-test('a long silence is an error that says what to look at, and a write may have happened', async () => {
+test('a timeout is an error that says what to check, and that a write may have happened', async () => {
   const client = await controlClient(folder, { silenceMs: 20 })
   const complaint = { code: 'ERR_NETWORK', message: expect.stringContaining('Is its process stopped') as string }
   await expect(client.members()).rejects.toMatchObject({ ...complaint, outcome: 'none' })
@@ -71,6 +71,6 @@ test.runIf(process.platform !== 'win32')('Ctrl-C ends the wait for a named pipe 
   const { code, stderr } = await running
   expect(code).toBe(130)
   expect(stderr).toContain('nothing was written')
-  // Lets the thread go that waits for a writer.
+  // Releases the thread that waits for a writer.
   await promisify(execFile)('sh', ['-c', ': > "$1"', 'sh', pipe])
 })

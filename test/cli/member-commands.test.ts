@@ -35,12 +35,12 @@ describe('plan', () => {
     [['leave', 'one', 'two'], { leave: ['one', 'two'] }],
     [['evict', 'old', 'join'], { evict: ['old'], join: [{ durable: true }] }],
     [['evict', 'a', 'leave', 'b', 'evict', 'c'], { evict: ['a', 'c'], leave: ['b'] }]
-  ])('%j asks for that', async (words, change) => {
+  ])('%j requests the matching plan', async (words, change) => {
     expect((await run(['plan', ...words])).code).toBe(0)
     expect(store.lastOptions).toEqual([{ join: [], leave: [], evict: [], ...change }])
   })
 
-  test('tells what moves, how little could, and the ring now and then, in lines of 80 columns', async () => {
+  test('prints what moves, the minimum, and the ring before and after, in 80 columns', async () => {
     const { text, stderr } = await run(['plan', 'join', '2', 'evict', 'old'])
     expect(stderr).toBe('')
     expect(text).toBe(`join      2 new peers
@@ -70,7 +70,7 @@ largest load for its weight, by the mean    1.000    1.000
     })
   })
 
-  test.each(['ERR_MEMBER_UNKNOWN', 'ERR_MEMBER_AMBIGUOUS', 'ERR_OPTIONS'] as const)('refused with %s ends with 64', async code => {
+  test.each(['ERR_MEMBER_UNKNOWN', 'ERR_MEMBER_AMBIGUOUS', 'ERR_OPTIONS'] as const)('refused with %s exits with 64', async code => {
     store.fail = new StoreError(code, 'No.')
     const { code: exit, stderr, stdout } = await run(['plan', 'leave', 'whom'])
     expect({ exit, stdout: stdout.length }).toEqual({ exit: 64, stdout: 0 })
@@ -79,7 +79,7 @@ largest load for its weight, by the mean    1.000    1.000
 })
 
 describe('evict', () => {
-  test('tells who is evicted, what moves, and how to watch it', async () => {
+  test('prints the evicted peer, what moves, and how to watch it', async () => {
     const { code, text, stderr } = await run(['evict', 'old-peer'])
     expect(code).toBe(0)
     expect(store.lastOptions).toMatchObject([{ evict: ['old-peer'] }, { peer: 'old-peer', force: false }])
@@ -89,7 +89,7 @@ describe('evict', () => {
     expect(stderr).toBe('warning: It gets worse.\n')
   })
 
-  test('by force says so to the peer, and as JSON says what moves', async () => {
+  test('passes --force to the peer, and prints what moves as JSON', async () => {
     const { text } = await run(['evict', 'old-peer', '--force', '--json'])
     expect(store.lastOptions.at(-1)).toMatchObject({ force: true })
     expect(JSON.parse(text)).toEqual({
@@ -102,7 +102,7 @@ describe('evict', () => {
   })
 
   test.each(['ERR_MEMBER_UNKNOWN', 'ERR_MEMBER_AMBIGUOUS', 'ERR_MEMBER_SELF', 'ERR_MEMBER_REACHABLE'] as const)(
-    'refused with %s ends with 64 and prints nothing else',
+    'refused with %s exits with 64 and prints nothing else',
     async code => {
       store.fail = new StoreError(code, 'No.')
       const { code: exit, stderr, stdout } = await run(['evict', 'whom'])
@@ -113,7 +113,7 @@ describe('evict', () => {
 })
 
 describe('leave', () => {
-  test('warns, waits until the peer has left, and says what it gave', async () => {
+  test('warns, waits until the peer has left, and says what it handed off', async () => {
     const { code, text, stderr } = await run(['leave'])
     expect(code).toBe(0)
     expect(text).toBe(`left  ${self}\ngave  nothing\nkept  3 keys in its folder, which nobody took\n`)
@@ -145,7 +145,7 @@ describe('leave', () => {
     expect(events.at(-1)).toBe('left')
   })
 
-  test('that is interrupted says that the peer goes on leaving, and ends with 130', async () => {
+  test('that is interrupted says that the peer goes on leaving, and exits with 130', async () => {
     store.hold = true
     const interrupt = new AbortController()
     const running = run(['leave'], { interrupted: interrupt.signal })
@@ -158,7 +158,7 @@ describe('leave', () => {
 })
 
 describe('status', () => {
-  test('tells what moves and what the ring cannot do', async () => {
+  test('prints what moves and what the ring cannot do', async () => {
     const { text } = await run(['status'])
     expect(text).toMatch(/^moves +nothing moves$/m)
     expect(text).toMatch(/^warning +Only 1 peer\.$/m)

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { ChangePlan } from '../../src/store/member-api.ts'
 import { runProcess, RunningPeer, type EventLine, type ProcessResult } from './program-process.ts'
 
-// Dozens of processes on whatever machine this is.
+// Dozens of processes, possibly on a slow machine.
 vi.setConfig({ testTimeout: 180_000 })
 
 interface Ring {
@@ -32,7 +32,7 @@ async function json<Answer>(peer: RunningPeer | undefined, ...words: readonly st
   return JSON.parse(text) as Answer
 }
 
-/** Waits until these peers, and no others, make the ring of each of them. */
+/** Waits until each of these peers sees exactly these peers in its ring. */
 async function agree(...members: readonly RunningPeer[]): Promise<void> {
   const ids = (await Promise.all(members.map(idOf))).toSorted()
   await vi.waitFor(
@@ -65,7 +65,7 @@ afterAll(async () => {
 }, 60_000)
 
 describe('a peer that leaves', () => {
-  test('gives what it has and ends with 0, and the ring is as it was planned', async () => {
+  test('hands off its data and exits with 0, and the ring is as it was planned', async () => {
     const fourth = start('4', '--join', joinAddress)
     await agree(...peers, fourth)
     const plan = await json<ChangePlan>(fourth, 'plan', 'leave')
@@ -81,7 +81,7 @@ describe('a peer that leaves', () => {
     expect((await ask(peers[0], 'members', '--all')).text).toMatch(/left/)
   })
 
-  test('is not one that is stopped: Ctrl-C keeps its place, and it is back with its data', async () => {
+  test('differs from a stopped peer, which keeps its place after Ctrl-C and returns with its data', async () => {
     const before = await json<Ring>(peers[0], 'ring')
     expect(await peers[2]?.stop('SIGINT')).toBe(0)
     await peers[0]?.event(isSuspect(await idOf(peers[2])))
@@ -91,7 +91,7 @@ describe('a peer that leaves', () => {
     await expectAllKeys(peers[2], '--r', '3')
   })
 
-  test('and is asked where none runs, is not there: 69', async () => {
+  test('must be running, or the command exits with 69', async () => {
     expect((await runProcess(['leave', '--data', join(root, 'nowhere')])).code).toBe(69)
   })
 })
@@ -102,7 +102,7 @@ describe('an eviction', () => {
     ['by what all peer ids begin with', async () => '12D3KooW', 'ERR_MEMBER_AMBIGUOUS'],
     ['of the peer that is asked', () => idOf(peers[0]), 'ERR_MEMBER_SELF'],
     ['of a peer that answers', () => idOf(peers[1]), 'ERR_MEMBER_REACHABLE']
-  ])('%s is refused, ends with 64, and changes nothing', async (_, name, code) => {
+  ])('%s is refused, exits with 64, and changes nothing', async (_, name, code) => {
     const before = await json<Ring>(peers[0], 'ring')
     const { code: exit, stderr } = await ask(peers[0], 'evict', await name())
     expect(exit, stderr).toBe(64)
@@ -110,7 +110,7 @@ describe('an eviction', () => {
     expect(await json<Ring>(peers[0], 'ring')).toEqual(before)
   })
 
-  test('of a peer that answers, by force, is refuted by it: it is a member again at once', async () => {
+  test('forced on a live peer is refuted, and the peer is a member again at once', async () => {
     const id = await idOf(peers[1])
     expect((await ask(peers[0], 'evict', id, '--force')).code).toBe(0)
     await agree(...peers)
@@ -124,7 +124,7 @@ describe('an eviction', () => {
     await expectAllKeys(peers[1], '--r', '3')
   })
 
-  test('cures a wiped data folder: the peer comes back as a new member, and the old one is taken out by the end of its id', async () => {
+  test('recovers from a wiped data folder: the peer returns as a new member, and the old one is evicted by a suffix of its id', async () => {
     const old = await idOf(peers[2])
     expect(await peers[2]?.stop('SIGKILL')).toBe('SIGKILL')
     await rm(join(root, '3'), { recursive: true })
@@ -143,7 +143,7 @@ describe('an eviction', () => {
     await agree(...peers)
     expect((await json<Ring>(peers[1], 'ring')).digest).toBe(plan.after.digest)
     expect((await ask(peers[0], 'evict', old)).text).toContain('was gone already')
-    // The reborn peer ends up with a copy of everything: with three members it owns every partition.
+    // The new peer ends up with a copy of everything: with three members it owns every partition.
     await vi.waitFor(async () => expect((await ask(reborn, 'keys')).text.trim().split('\n').toSorted()).toEqual(keys.toSorted()), {
       timeout: 60_000,
       interval: 200
@@ -165,7 +165,7 @@ describe('an eviction', () => {
 })
 
 describe('warnings', () => {
-  test('of too few members and zones are told by start, status, ring and plan, and refuse nothing', async () => {
+  test('about too few members and zones are printed by start, status, ring and plan, and block nothing', async () => {
     const alone = start('alone', '--zone', 'a')
     const warned = await alone.event(line => line.event === 'ring:warning')
     expect(JSON.stringify(warned)).toContain('Only 1 member stores data')

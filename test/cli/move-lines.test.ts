@@ -41,7 +41,7 @@ function shown(stderrIsTerminal: boolean): {
 }
 
 describe('a rate', () => {
-  test('is not known at first, then what was done per second', () => {
+  test('is unknown at first, and then is the work done per second', () => {
     const rate = new MoveRate()
     rate.saw(0, 0)
     expect([rate.perSecond, rate.leftMs(100)]).toEqual([undefined, undefined])
@@ -57,7 +57,7 @@ describe('a rate', () => {
     expect(rate.perSecond).toBe(100)
   })
 
-  test('says nothing of the time left while nothing gets done, and begins anew with something new', () => {
+  test('gives no time estimate without progress, and resets for a new change', () => {
     const rate = new MoveRate()
     rate.saw(0, 500)
     rate.saw(2000, 500)
@@ -68,7 +68,7 @@ describe('a rate', () => {
 })
 
 describe('progress', () => {
-  test('is told in words', () => {
+  test('is described in words', () => {
     expect(movesText({ give: none, take: none })).toBe('nothing moves')
     expect(movesText({ give: count(12, 3), take: count(4, 4, 1024, 1024) })).toBe(
       'giving 3 of 12 partitions; taking 4 of 4 partitions, 1.0 KiB of 1.0 KiB'
@@ -86,7 +86,7 @@ describe('progress', () => {
     expect(written.at(-1)).toBe('\r')
   })
 
-  test('is a line now and then elsewhere, and only when there is news', () => {
+  test('is an occasional line outside a terminal, printed only on change', () => {
     const { at, written } = shown(false)
     at(0, giving(0, 0))
     at(500, giving(1, 1024))

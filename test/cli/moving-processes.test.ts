@@ -1,4 +1,4 @@
-/** Processes of which each key has one owner: while peers join, writes and reads go on at all of them, and no read misses what was acknowledged. */
+/** Peer processes with one owner per key. All keep serving while peers join, and no read misses an acknowledged write. */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -51,7 +51,7 @@ async function ask(
 }
 
 describe('the page server', () => {
-  test('serves the page and its files with their types, and lets hashed files be kept', async () => {
+  test('serves the page and its files with their types, and lets hashed files be cached', async () => {
     const page = await ask('/?room=1')
     expect(page).toMatchObject({ status: 200, body: '<title>page</title>' })
     expect(page.headers['content-type']).toBe('text/html; charset=utf-8')
@@ -68,13 +68,13 @@ describe('the page server', () => {
     ['a page of another origin', { origin: 'https://evil.example' }],
     ['a page of another program on this machine', { origin: 'http://localhost:1' }],
     ['a script on another site', { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'no-cors' }]
-  ])('tells %s nothing', async (_who, headers) => {
+  ])('reveals nothing to %s', async (_who, headers) => {
     const { status, body } = await ask('/dynamesh.json', 'GET', headers)
     expect(status).toBe(403)
     expect(body).not.toContain('demo')
   })
 
-  test('answers who follows a link on another page', async () => {
+  test('serves a visitor who follows a link from another page', async () => {
     expect(await ask('/', 'GET', { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' })).toMatchObject({ status: 200 })
   })
 
@@ -121,7 +121,7 @@ describe('the page server', () => {
     expect((await ask('/', 'POST')).status).toBe(405)
   })
 
-  test('takes the next free port when none was asked for, and names the one that was', async () => {
+  test('takes the next free port by default, and names a requested port that is in use', async () => {
     const next = await openPageServer(folder, undefined, server.port, () => ({ cluster: 'demo', secret: '', join: [], peers: [] }))
     expect(next.port).toBeGreaterThan(server.port)
     await next.close()

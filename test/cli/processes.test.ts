@@ -8,14 +8,14 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { valueBytesMax } from '../../src/core/limits.ts'
 import { programWords, resultOf, runProcess, RunningPeer, type ProcessResult } from './program-process.ts'
 
-// Dozens of processes on whatever machine this is.
+// Dozens of processes, possibly on a slow machine.
 vi.setConfig({ testTimeout: 180_000 })
 
 let root: string
 let peers: RunningPeer[]
 let joinAddress: string
 const cluster = ['--cluster', 'processes']
-/** A valid address where nobody is. */
+/** A valid address where nothing listens. */
 const unreachable = '/ip4/127.0.0.1/tcp/1/p2p/12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA'
 
 beforeAll(async () => {
@@ -64,7 +64,7 @@ describe('three peers', () => {
     expect((await through(0, ['get', 'cart'])).code).toBe(1)
   })
 
-  test('agree on the ring, and say how they are as JSON', async () => {
+  test('agree on the ring, and report their status as JSON', async () => {
     const rings = await Promise.all(
       ([0, 1, 2] as const).map(
         async number => JSON.parse((await through(number, ['ring', '--json'])).text) as { digest: string; members: readonly object[] }
@@ -104,7 +104,7 @@ describe('three peers', () => {
     ).toEqual([4, 4, 4])
   })
 
-  test('let a reader stop early without a word', async () => {
+  test('let a reader close the pipe early without an error', async () => {
     const file = join(root, 'big')
     await writeFile(file, new Uint8Array(valueBytesMax))
     await through(0, ['put', 'big', file])
@@ -124,7 +124,7 @@ describe('three peers', () => {
     expect(stranger.stderr).toMatch(/"processes" and "another"/)
   })
 
-  test('do not answer while two of them hang: a put says what is known of it, and repeating it by its request id cannot count twice', async () => {
+  test('do not answer while two of them hang: a put reports its outcome, and a retry with its request id counts once', async () => {
     const hung = peers.slice(1)
     for (const peer of hung) peer.child.kill('SIGSTOP')
     try {
@@ -153,7 +153,7 @@ describe('three peers', () => {
 })
 
 describe('one peer', () => {
-  test('starts though nobody answers and one address is no address, says so, and keeps serving', async () => {
+  test('starts though nobody answers and one address is malformed, says so, and keeps serving', async () => {
     const peer = new RunningPeer(join(root, 'alone'), [...cluster, '--join', unreachable, '--join', 'nonsense'])
     await peer.event(line => line.event === 'warning' && JSON.stringify(line).includes('nonsense'))
     await peer.ready()
@@ -164,7 +164,7 @@ describe('one peer', () => {
     expect(await peer.stop('SIGINT')).toBe(0)
   })
 
-  test('is itself after a clean stop and start, with its data', async () => {
+  test('keeps its identity and data over a clean restart', async () => {
     const data = join(root, 'again')
     const before = new RunningPeer(data, cluster)
     const { peerId } = await before.ready()
@@ -177,9 +177,9 @@ describe('one peer', () => {
     await after.stop()
   })
 
-  test('keeps its folder to itself', async () => {
+  test('locks its folder', async () => {
     expect((await stat(peers[0]?.data ?? '')).mode & 0o077).toBe(0)
-    // Its port is taken as well, which is not what keeps a second one out.
+    // Its port is in use too, but the folder lock must be the reason for the refusal.
     const status = JSON.parse((await through(0, ['status', '--json'])).text) as { addresses: readonly string[] }
     const port = /\/tcp\/(\d+)\//.exec(status.addresses[0] ?? '')?.[1] ?? ''
     const { code, stderr } = await runProcess(['start', ...cluster, '--data', peers[0]?.data ?? '', '--port', port, '--ws-port', '0'])
@@ -188,7 +188,7 @@ describe('one peer', () => {
     expect((await through(0, ['status'])).code).toBe(0)
   })
 
-  test('refuses addresses to join by that cannot be used, each with its reason', async () => {
+  test('refuses join addresses that cannot be used, each with its reason', async () => {
     const words = [
       'start',
       ...cluster,
@@ -219,7 +219,7 @@ describe('one peer', () => {
     expect(code).toBe(0)
   })
 
-  test('stops when the process that forked it is gone before it looked', async () => {
+  test('stops when the process that forked it is already gone at startup', async () => {
     const [node = '', main = ''] = programWords
     const words = ['start', ...cluster, '--data', join(root, 'orphan'), '--port', '0', '--ws-port', '0']
     const child = fork(main, words, { execPath: node, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] })
@@ -228,7 +228,7 @@ describe('one peer', () => {
     expect(code).toBe(0)
   })
 
-  test('a client that finds nobody says so in time, and ends with 69', async () => {
+  test('a client that finds nobody says so in time, and exits with 69', async () => {
     const { code, stderr } = await runProcess(['get', 'a', ...cluster, '--join', unreachable, '--timeout', '500ms'])
     expect(code, stderr).toBe(69)
     expect(stderr).toContain(unreachable)
@@ -238,7 +238,7 @@ describe('one peer', () => {
 test.each([
   ['an exception that nobody caught', 'setImmediate(()=>{throw new Error("surprise")})', 70],
   ['a rejection that nobody awaited', 'setImmediate(()=>{Promise.reject(new Error("surprise"))})', 69]
-])('%s is told without a stack trace', async (_, code, expected) => {
+])('%s is reported without a stack trace', async (_, code, expected) => {
   const pretend = `data:text/javascript,process.once('newListener',function look(name){if(name==='uncaughtException'){${code}}else process.once('newListener',look)})`
   const words = ['get', 'a', ...cluster, '--join', unreachable, '--timeout', '500ms']
   const result = await runProcess(words, { nodeFlags: ['--import', pretend] })
@@ -248,7 +248,7 @@ test.each([
   expect(result.code).toBe(expected)
 })
 
-test('an old Node.js is told so before anything is imported', async () => {
+test('an old Node.js is refused before anything is imported', async () => {
   const pretend = `data:text/javascript,Object.defineProperty(process,'versions',{value:{...process.versions,node:'20.19.0'}})`
   const { code, stderr, stdout } = await runProcess(['--help'], { nodeFlags: ['--import', pretend] })
   expect(code).toBe(78)

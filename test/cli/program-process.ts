@@ -1,4 +1,4 @@
-/** The program as real processes: run to its end, or kept running with its lines as they come. */
+/** Runs the program as a real process, either to completion or in the background with its output read line by line. */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
@@ -59,7 +59,7 @@ export class RunningProgram {
     void this.ended.then(() => this.#changed())
   }
 
-  /** The first event line that `matches`, among those that came and those to come. */
+  /** The first event line that `matches`, past or future. */
   async event(matches: (line: EventLine) => boolean): Promise<EventLine> {
     await this.until(() => this.lines.some(matches))
     return this.lines.find(matches) as EventLine

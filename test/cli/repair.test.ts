@@ -33,14 +33,14 @@ async function repair(...flags: readonly string[]): Promise<Record<string, unkno
   return JSON.parse(text) as Record<string, unknown>
 }
 
-test('it tells what it would save, does it when asked to, and the peer is the same with what was saved', async () => {
+test('repair reports what it would save, applies that on request, and the peer keeps its identity and the saved rows', async () => {
   expect((await runCommand(['repair', '--data', data])).text).toContain(`nothing is wrong: ${keys} keys`)
   const running = await started()
   expect(await runCommand(['repair', '--data', data])).toMatchObject({ code: 69, stderr: expect.stringContaining('is in use') as string })
   await running.stop()
 
   const tables = (await readdir(join(data, 'rows'))).filter(name => name.endsWith('.ldb')).toSorted()
-  // The first has the key pair. Some of the others may be what a compaction made that was cut short, with the rows of the rest.
+  // The first table holds the key pair. An interrupted compaction may have duplicated rows among the others.
   for (const lost of tables.slice(1)) await rm(join(data, 'rows', lost))
   await expect(started()).rejects.toMatchObject({
     code: 'ERR_RECORD_CORRUPT',
@@ -55,7 +55,7 @@ test('it tells what it would save, does it when asked to, and the peer is the sa
   await expect(started()).rejects.toMatchObject({ code: 'ERR_RECORD_CORRUPT' })
   const { text } = await runCommand(['repair', '--data', data])
   expect(text).toContain(`can save  ${String(told['keys'])} keys`)
-  // The words by which this program was called, so that the line can be pasted.
+  // The line uses the command that started this program, so that it can be pasted.
   expect(text).toMatch(/^to do it {2}node \S+ repair --data \S+ --apply$/m)
 
   expect(await repair('--apply')).toMatchObject({ ...told, applied: true, kept: join(data, 'damaged-1') })
@@ -68,6 +68,6 @@ test('it tells what it would save, does it when asked to, and the peer is the sa
   await again.stop()
 })
 
-test('it says so when there is no such folder', async () => {
+test('repair reports a missing folder', async () => {
   expect((await runCommand(['repair', '--data', join(place, 'nope')])).stderr).toContain('There is no folder')
 })

@@ -28,7 +28,7 @@ async function start(words: readonly string[]): Promise<RunningPeer> {
 }
 
 describe('a secret on the command line', () => {
-  test('lets peers and clients in that have it, and nobody else', async () => {
+  test('admits only peers and clients that have it', async () => {
     const file = await secretFile('shop.secret')
     const first = await start(['--secret-file', file])
     const [address = ''] = await first.addresses()
@@ -47,7 +47,7 @@ describe('a secret on the command line', () => {
     for (const peer of [first, second]) expect(JSON.stringify([peer.lines, peer.notes])).not.toContain(secret)
   })
 
-  test('that is missing or another one ends start with 1 and what to do', async () => {
+  test('that is missing or wrong makes start exit with 1 and say what to do', async () => {
     const first = await start(['--secret-file', await secretFile('shop.secret')])
     const [address = ''] = await first.addresses()
     for (const words of [[], ['--secret-file', await secretFile('other.secret')]]) {
@@ -69,7 +69,7 @@ describe('a secret on the command line', () => {
     expect(refused.stderr).toMatch(/--secret-file.*--open/)
   })
 
-  test('is not told when it was given in the place of its file', async () => {
+  test('is not printed when it is passed instead of its file name', async () => {
     const secret = (await runCommand(['secret'])).text.trim()
     for (const given of [secret, secret.repeat(20)]) {
       const refused = await runCommand(['start', '--cluster', 'guarded', '--verbose', '--secret-file', given], { folder: await folder() })

@@ -31,13 +31,13 @@ describe('dynamesh simulate', () => {
     expect(text).toContain('of which 0 failed')
   })
 
-  test('takes only faults that were drawn before', async () => {
+  test('injects no faults with --only none', async () => {
     const { text } = await runCommand(['simulate', '--seed', '3', '--ops', '40', '--only', 'none', '--json'])
     const { faults } = JSON.parse(text) as { faults: Record<string, number> }
     expect(Object.values(faults).reduce((sum, count) => sum + count, 0)).toBe(0)
   })
 
-  test('says that it was interrupted, when nothing has come out yet', async () => {
+  test('reports an interruption that comes before any result', async () => {
     const ctrlC = new AbortController()
     const running = runCommand(['simulate', '--seed', '1', '--ops', '100000'], { interrupted: ctrlC.signal })
     ctrlC.abort('SIGTERM')

@@ -1,6 +1,6 @@
 /**
- * The least that can stand behind a control socket: a Map with true siblings, whose contexts are lists of dots. Tests of the command line
- * use it where the ring does not matter; tests with real processes use real peers.
+ * A minimal store behind a control socket: a Map with true siblings, whose contexts are lists of dots. Tests of the command line use it
+ * where the ring does not matter; tests with real processes use real peers.
  */
 import { compareBytes, toHex } from '../../src/core/bytes.ts'
 import { keyBytes } from '../../src/store/key-input.ts'

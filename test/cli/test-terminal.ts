@@ -1,4 +1,4 @@
-/** A {@link Terminal} for tests: what is written is kept, standard input and the wish to stop are given. */
+/** A {@link Terminal} for tests. It records output; the test supplies standard input and the stop signal. */
 import { runProgram } from '../../src/cli/program.ts'
 import { printableLines } from '../../src/cli/terminal/escape.ts'
 import type { ParentMessage, Terminal } from '../../src/cli/terminal/terminal.ts'
@@ -10,7 +10,7 @@ export interface TestTerminalOptions {
   readonly interrupted?: AbortSignal
 }
 
-/** What a program wrote and answered. */
+/** The output and exit code of a program. */
 export interface ProgramResult {
   readonly code: number
   readonly stdout: Buffer

@@ -1,4 +1,7 @@
-/** A real tab that is reloaded while nobody can be reached: it shows what it has shown before, takes changes, and gives them to their owners later. */
+/**
+ * A real tab that is reloaded offline. It still shows the data that it showed before, accepts writes, and later hands them off to the
+ * owners.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { cartCodec, itemNamed, withItem } from './fixture/cart.ts'
 import { startCluster, type TestCluster } from './fixture/cluster.ts'
@@ -25,7 +28,7 @@ afterAll(async () => {
   for (const end of ends.toReversed()) await end()
 })
 
-test('a tab reloaded offline shows and changes all that it has shown', { timeout: 180_000 }, async () => {
+test('a tab reloaded offline can read and change all the data that it showed before', { timeout: 180_000 }, async () => {
   const [edge] = cluster.edges
   const [tab, other] = cluster.tabs
   for (const id of ids) await edge.putCart(id, withItem(undefined, itemNamed('milk')))
@@ -48,7 +51,7 @@ test('a tab reloaded offline shows and changes all that it has shown', { timeout
       .toEqual([['bread', 'milk']])
 })
 
-test('what a second tab wrote offline arrives when the first one opens again without it', { timeout: 180_000 }, async () => {
+test('offline writes of a second tab are delivered when only the first tab reopens', { timeout: 180_000 }, async () => {
   const [edge] = cluster.edges
   const [tab] = cluster.tabs
   const second = await tab.another()

@@ -1,4 +1,4 @@
-/** What the page's tests stand on: the built page, a real `dynamesh demo`, and real tabs that keep a record of their complaints. */
+/** Fixtures for the page's tests: the built page, a real `dynamesh demo`, and real tabs that record their errors. */
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'

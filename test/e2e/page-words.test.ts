@@ -1,4 +1,6 @@
-/** What the page says and shows, part by part: names, invites, merges and texts from strangers. The page as a whole is in `page.test.ts`. */
+/**
+ * What the page says and shows, part by part: names, invites, merges and texts from strangers. The page as a whole is in `page.test.ts`.
+ */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { MemberInfo } from '../../src/store/member-api.ts'
@@ -20,7 +22,7 @@ describe('an invite link', () => {
     expect(parseInvite(new URL(link).hash)).toEqual({ cluster: 'shop & co', join, peers: [], secret: 'a&b' })
   })
 
-  test('is no invite when it has neither field', () => {
+  test('is not an invite when it has neither field', () => {
     expect(parseInvite('')).toBeUndefined()
     expect(parseInvite('#key-panel')).toBeUndefined()
   })
@@ -43,7 +45,7 @@ describe('an invite link', () => {
     }
   })
 
-  test('needs no question only where the server leads to the same peers with the same secret', () => {
+  test('skips confirmation only if the server names the same peers with the same secret', () => {
     const served = parseServed({
       cluster: 'shop',
       secret: 'one',
@@ -89,7 +91,7 @@ describe('the union of lines', () => {
     )
   })
 
-  test('tells lines that all have from lines that one has', () => {
+  test('distinguishes lines in all versions from lines in only one', () => {
     expect([...commonLines(['coffee\noranges', 'oranges\r\ntea'])]).toEqual(['oranges'])
   })
 })
@@ -106,7 +108,7 @@ describe('text from strangers', () => {
     )
   })
 
-  test('names what cannot be seen', () => {
+  test('has its invisible characters named', () => {
     expect(textPieces('a\u202eb\u0000', false)).toEqual([
       { text: 'a', control: false },
       { text: 'U+202E', control: true },
@@ -122,7 +124,7 @@ describe('text from strangers', () => {
     expect(cutText('ab😀', 4)).toBe('ab😀')
   })
 
-  test('that is no text is shown as bytes', () => {
+  test('that is not valid text is shown as bytes', () => {
     expect(hexPreview(Uint8Array.of(0, 255, 16), 2)).toBe('00 ff …')
   })
 })
@@ -174,7 +176,7 @@ describe('errors', () => {
     expect(errorWords(error, false).outcome).toBeUndefined()
   })
 
-  test('that are none of ours still have words', () => {
+  test('from outside dynamesh still get a message', () => {
     expect(errorWords('plain', true)).toEqual({ code: 'ERR_INTERNAL', message: 'plain', outcome: undefined, advice: undefined })
     expect(errorWords(null, true).code).toBe('ERR_INTERNAL')
   })

@@ -159,7 +159,7 @@ describe('keys and values from strangers', () => {
     }
   })
 
-  test('B112: of a whole mebibyte are cut with their length told, and the page stays usable', async () => {
+  test('B112: of a whole mebibyte are truncated with their length shown, and the page stays usable', async () => {
     const { page } = left
     await openKey(page, 'long')
     await page.getByText('Nothing is stored under this key.').waitFor(patient)
@@ -176,8 +176,8 @@ describe('keys and values from strangers', () => {
   })
 })
 
-describe('everyone can use it', () => {
-  test('every control has a name that is spoken', async () => {
+describe('accessibility', () => {
+  test('every control has an accessible name', async () => {
     const session = await context.newCDPSession(left.page)
     const { nodes } = await session.send('Accessibility.getFullAXTree')
     const controls = nodes.filter(
@@ -188,7 +188,7 @@ describe('everyone can use it', () => {
     expect(nameless.map(node => String(node.role?.value))).toEqual([])
   })
 
-  test('headings go down one level at a time and there is one first', async () => {
+  test('headings go down one level at a time and there is one top-level heading', async () => {
     const levels = await left.page
       .locator('h1, h2, h3, h4, h5, h6')
       .evaluateAll(headings =>
@@ -239,7 +239,7 @@ describe('everyone can use it', () => {
     }
   })
 
-  test('a member that has the focus is alone in colour, and its share is told', async () => {
+  test('only the focused member is in colour, and its share is shown', async () => {
     const { page } = left
     await page.getByRole('button', { name: /^edge-2: up, owns \d+ of 1024 partitions$/ }).focus()
     await page.getByText(/^edge-2 owns \d+ of 1024 partitions$/).waitFor()
@@ -248,7 +248,7 @@ describe('everyone can use it', () => {
     await expect.poll(() => page.locator('.ring.is-looking').count()).toBe(0)
   })
 
-  test('who asked for reduced motion sees activity without anything moving', async () => {
+  test('with reduced motion, activity is shown without animation', async () => {
     const { page } = left
     await page.emulateMedia({ reducedMotion: 'reduce' })
     await openKey(page, 'cart:still')
@@ -311,8 +311,8 @@ describe('a tab', () => {
     await page.getByText('From this device only').waitFor({ state: 'detached', ...patient })
   })
 
-  test('has complained about nothing in all this', () => {
-    // A WebSocket or a data channel that ends when the network is cut is told by the browser itself, not by the page.
+  test('has logged no errors during these tests', () => {
+    // The browser itself, not the page, logs a WebSocket or data channel that closes when the network is cut.
     const isOurs = (complaint: string): boolean => !/^(WebSocket connection to|Failed to load resource: net::)/.test(complaint)
     expect([...left.complaints, ...right.complaints].filter(isOurs)).toEqual([])
   })
@@ -340,7 +340,7 @@ describe('an invite', () => {
     await page.close()
   })
 
-  test('to a cluster that the server does not name joins nothing before the person agreed, and its secret leaves the address', async () => {
+  test('to a cluster that the server does not name joins nothing until the user agrees, and its secret is removed from the URL', async () => {
     const page = await context.newPage()
     await page.goto(`${demo.url}#cluster=elsewhere&secret=of-strangers&join=${join}`)
     await page.getByRole('heading', { name: 'Join the cluster “elsewhere”?' }).waitFor()
@@ -348,16 +348,16 @@ describe('an invite', () => {
     expect(await page.evaluate(async () => (await indexedDB.databases()).filter(({ name }) => name?.includes('elsewhere')))).toEqual([])
     await page.getByRole('button', { name: 'Do not join' }).click()
     await page.getByText('The invite was not followed').waitFor()
-    // Pasted into the open page, which a browser does not load again for it.
+    // Pasted into the open page: a browser does not reload when only the fragment changes.
     await page.evaluate(fragment => void (location.hash = fragment), `cluster=pasted&secret=of-strangers&join=${join}`)
     await page.getByRole('heading', { name: 'Join the cluster “pasted”?' }).waitFor()
     expect(page.url()).not.toContain('#')
     await page.close()
   })
 
-  test('with another secret than that of the cluster says who refused the tab, and what to do', async () => {
+  test('with the wrong secret says which peer refused the tab, and what to do', async () => {
     const served = (await (await fetch(new URL('dynamesh.json', demo.url))).json()) as { readonly join: readonly string[] }
-    // A tab that was a member before starts all the same.
+    // A tab that was a member before starts anyway.
     const device = await browser.newContext()
     const stranger = await device.newPage()
     const secret = 'seven amber horses carry battery staples'
@@ -371,7 +371,7 @@ describe('an invite', () => {
     await device.close()
   })
 
-  test('copied from the page brings another tab in without a question', async () => {
+  test('copied from the page brings another tab in without confirmation', async () => {
     const { page } = await openTab(context, demo.url)
     await page.evaluate(() =>
       Object.defineProperty(navigator, 'clipboard', { value: { writeText: () => Promise.reject(new Error('no')) } })
@@ -389,7 +389,7 @@ describe('a page that may not be a peer', () => {
     const insecure = await startBrowser(['--host-resolver-rules=MAP shop.test 127.0.0.1'])
     try {
       const page = await insecure.newPage()
-      // The page's own server answers to no such name.
+      // The page's own server refuses this host name.
       await page.route(/shop\.test/, async route => {
         const { pathname } = new URL(route.request().url())
         await route.fulfill({

@@ -1,4 +1,4 @@
-/** Real input through real processes: three edge peers of the command line and two Chromium tabs, with files, carts and harm. */
+/** Real input through real processes: three edge peers of the command line and two Chromium tabs, with files, carts and faults. */
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { equalBytes } from '../../src/core/bytes.ts'
@@ -13,7 +13,7 @@ import type { TestPeer } from './fixture/test-peer.ts'
 import { Workload } from './fixture/workload.ts'
 
 const patient = { timeout: 90_000 }
-/** Requests of one kind that the test has under way at a peer. */
+/** Requests of one kind that the test has in flight at a peer. */
 const requestsAtOnce = 8
 
 let cluster: TestCluster
@@ -43,7 +43,7 @@ const isOnly = ([first, ...others]: readonly Uint8Array[], expected: Uint8Array)
 const valuesOf = (record: Uint8Array): readonly Uint8Array[] =>
   maximalSiblings(decodeRecord(record)).flatMap(({ value }) => (value instanceof Uint8Array ? [value] : []))
 
-/** Waits until every peer sees every other as a member that is up and answers, in one ring, and nothing waits for anybody. */
+/** Waits until all peers see one ring with every member up and reachable, and no handoff is pending. */
 async function untilWhole(): Promise<void> {
   const look = async (peer: TestPeer): Promise<readonly unknown[]> => {
     const members = await peer.members()
@@ -84,7 +84,7 @@ async function untilThreeCopies(): Promise<void> {
   await expect.poll(others, patient).toEqual([])
 }
 
-/** Writes whose peer was harmed before it answered: nobody reads them, so that only hints and anti-entropy bring them to all their owners. */
+/** Writes whose peer failed before it answered. Nobody reads them, so that only hints and anti-entropy bring them to all their owners. */
 const interrupted = new Map<string, Uint8Array>()
 
 /** Every acknowledged write, read through every peer. */
@@ -203,8 +203,8 @@ describe('the cart of two tabs that cannot see each other', () => {
   })
 })
 
-describe('harm in the middle of writes', () => {
-  /** Writers at all peers. They stop with the test, also with one that fails: those after it count on a cluster at rest. */
+describe('faults in the middle of writes', () => {
+  /** Starts writers at all peers. They stop even if the test fails, because later tests need an idle cluster. */
   function startWorkload(name: string): Workload {
     const workload = new Workload(name, cluster.peers)
     onTestFinished(() => workload.stop())
@@ -231,7 +231,7 @@ describe('harm in the middle of writes', () => {
     await expectNothingMissing(workload)
   })
 
-  test('an edge peer that is paused and goes on costs no request of the others', async () => {
+  test('pausing and resuming an edge peer fails no request at the other peers', async () => {
     const victim = cluster.edges[0]
     const others = cluster.peers.filter(peer => peer !== victim)
     const workload = startWorkload('pause')
@@ -267,7 +267,7 @@ describe('harm in the middle of writes', () => {
     await expectNothingMissing(workload)
   })
 
-  test('a tab that vanishes without a word holds nobody up, and finds its data when it is opened again', async () => {
+  test('a tab that crashes blocks no other peer, and finds its data when it is opened again', async () => {
     const [, right] = cluster.tabs
     const others = cluster.peers.filter(peer => peer !== right)
     const workload = startWorkload('vanish')

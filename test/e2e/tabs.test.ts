@@ -75,7 +75,7 @@ async function showsCart(page: Page, ...items: readonly string[]): Promise<void>
   await expect.poll(() => page.locator('#cart li').allInnerTexts(), patient).toEqual(items)
 }
 
-/** All peers that the edge peer has met and not seen leave, but for itself. */
+/** All peers that the edge peer has met and not seen leave, except itself. */
 const tabPeers = async (): Promise<readonly string[]> =>
   (await edge.members())
     .map(({ peerId }) => peerId)
@@ -89,7 +89,7 @@ const databases = (page: Page): Promise<readonly string[]> =>
     return (await Promise.race([indexedDB.databases(), unanswered])).map(({ name }) => name ?? '').toSorted()
   })
 
-/** Which database the tab has, by its memory. */
+/** Which database the tab has, according to its sessionStorage. */
 const numberOf = (page: Page): Promise<string | null> => page.evaluate(() => sessionStorage.getItem('dynamesh:tab:shop-data'))
 
 describe('two tabs of one browser', () => {
@@ -113,7 +113,7 @@ describe('two tabs of one browser', () => {
     expect(await tabPeers()).toEqual(before)
   })
 
-  test('leave their databases to the next: a closed tab and a new one are the same peer', async () => {
+  test('leave their databases to later tabs: a closed tab and a new one are the same peer', async () => {
     const before = await tabPeers()
     await left.close()
     await right.evaluate(() => navigator.locks.request('dynamesh:shop-data', () => undefined))
@@ -124,7 +124,7 @@ describe('two tabs of one browser', () => {
     expect(await tabPeers()).toEqual(before)
   })
 
-  test('become three when one is duplicated, which copies what it remembers', async () => {
+  test('become three when one is duplicated, which copies its session', async () => {
     const before = await tabPeers()
     const [copy] = await Promise.all([context.waitForEvent('page'), left.evaluate(() => void window.open(location.href))])
     await started(copy)
@@ -147,7 +147,7 @@ describe('two tabs of one browser', () => {
     expect(await tabPeers()).toEqual(before)
   })
 
-  test('have complained about nothing', () => {
+  test('have logged no errors', () => {
     expect(complaints).toEqual([])
   })
 })

@@ -1,6 +1,6 @@
 /**
- * What callers can get wrong, one test per entry: the code they get, what is known about the write, and that nothing stored is lost. The ids are
- * those of the catalogue of bad inputs that this project keeps with its design.
+ * What callers can get wrong, one test per entry: the code they get, what is known about the write, and that nothing stored is lost. The
+ * ids are those of the catalogue of bad inputs that this project keeps with its design.
  */
 import { describe, expect, test } from 'vitest'
 import type { ErrorCode, Peer } from '../../src/entry/nodejs.ts'
@@ -237,7 +237,7 @@ describe('a call that is refused leaves everything as it was', () => {
     expect((await peer.put('k', undefined, new Uint8Array(1024 * 1024))).siblings).toBe(1)
   })
 
-  test('B043: an unknown option is told with the nearest that exists, and all problems at once', async () => {
+  test('B043: an unknown option is reported with the closest valid name, and all problems are reported together', async () => {
     const peer = await startPeer()
     const error = await errorOf(() => peer.put('k', undefined, 'v', any({ timeoutMS: 5, W: 1, w: 9, xyz: 1 })))
     expect(error.details['problems']).toEqual([

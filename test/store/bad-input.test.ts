@@ -1,4 +1,4 @@
-/** Bad inputs that need more than one call: keys, contexts, limits and peers at their end. The ids are those of the catalogue of bad inputs. */
+/** Bad inputs that need more than one call: keys, contexts, limits and stopped peers. The ids are those of the catalogue of bad inputs. */
 import { describe, expect, test } from 'vitest'
 import { crc32 } from '../../src/core/crc32.ts'
 import { requestBytesInFlightMax, requestsInFlightMax, siblingsMax, valueBytesMax } from '../../src/core/limits.ts'
@@ -47,7 +47,7 @@ describe('keys are bytes', () => {
     expect(await keyTexts(peer)).toEqual(['e\u0301', 'é'])
   })
 
-  test('B008: bytes that are no text are a key and a value too', async () => {
+  test('B008: bytes that are not text are valid as a key and as a value', async () => {
     const peer = await startPeer()
     const key = Uint8Array.of(0xff, 0, 0xfe)
     await peer.put(key, undefined, key)
@@ -55,7 +55,7 @@ describe('keys are bytes', () => {
     for await (const row of peer.keys()) expect(row).toMatchObject({ key, text: undefined })
   })
 
-  test('B014: shared memory, Buffers and views of a part are copied when they are given', async () => {
+  test('B014: shared memory, Buffers and partial views are copied when they are passed in', async () => {
     const peer = await startPeer()
     const shared = new Uint8Array(new SharedArrayBuffer(3))
     shared.set([1, 2, 3])
@@ -71,7 +71,7 @@ describe('keys are bytes', () => {
 })
 
 describe('contexts', () => {
-  test('B026: cut anywhere or with any bit flipped it is refused, and the siblings stay', async () => {
+  test('B026: a truncated context or one with a flipped bit is refused, and the siblings stay', async () => {
     const peer = await startPeer()
     await peer.put('k', undefined, 'one')
     await peer.put('k', undefined, 'two')
@@ -90,7 +90,7 @@ describe('contexts', () => {
     expect((await peer.get('k')).texts.toSorted()).toEqual(['one', 'two'])
   })
 
-  test('B028: of another key, another cluster or another version it is refused, and says to read again', async () => {
+  test('B028: a context of another key, cluster or version is refused, and the error says to read again', async () => {
     const [peer, other] = [await startPeer(), await startPeer({ cluster: 'other' })]
     const { context } = await peer.put('k', undefined, 'kept')
     const foreign = await other.put('k', undefined, 'theirs')
@@ -140,7 +140,7 @@ describe('limits', () => {
     expect(await keyTexts(peer)).toEqual(['a', 'b', 'c'])
   })
 
-  test('B031, B032: blind writes become siblings up to the bound; then the error carries what is to be merged', async () => {
+  test('B031, B032: blind writes become siblings up to the bound; then the error carries the siblings to merge', async () => {
     const peer = await startPeer()
     for (let count = 0; count < siblingsMax; count++) await peer.put('k', undefined, `${count}`)
     const error = await errorOf(() => peer.put('k', undefined, 'one too many'))
@@ -152,7 +152,7 @@ describe('limits', () => {
     expect((await peer.get('k')).texts).toEqual(['merged'])
   })
 
-  test('B040: of 100,000 puts at once as many are taken as the bound says, the others are refused at once and can be tried again', async () => {
+  test('B040: 100,000 concurrent puts are accepted up to the bound; the rest are refused at once and can be retried', async () => {
     const peer = await startPeer()
     const settled = await Promise.allSettled(
       Array.from({ length: 100_000 }, (_, index) => peer.put(`k${index}`, undefined, 'v', { timeoutMs: 600_000 }))
@@ -167,7 +167,7 @@ describe('limits', () => {
     expect((await peer.put(`k${again}`, undefined, 'v')).siblings).toBe(1)
   })
 
-  test('B040: of large puts at once no more are taken than fit the bound of bytes, the others are refused at once and can be tried again', async () => {
+  test('B040: large concurrent puts are accepted up to the byte bound; the rest are refused at once and can be retried', async () => {
     const peer = await startPeer()
     const value = new Uint8Array(valueBytesMax)
     const settled = await Promise.allSettled(Array.from({ length: 200 }, (_, index) => peer.put(`k${index}`, undefined, value)))

@@ -1,6 +1,6 @@
 /**
- * What other peers can get wrong, one test per entry: the code by which it is told, and that nothing stored is lost. The ids are those of the catalogue of bad
- * inputs that this project keeps with its design.
+ * What other peers can get wrong, one test per entry: the error code reported, and that nothing stored is lost. The ids are those of the
+ * catalogue of bad inputs that this project keeps with its design.
  */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { FrameKind } from '../../src/adapters/libp2p/frame.ts'
@@ -43,7 +43,7 @@ async function said({ guest }: Visit, greeting: Uint8Array, key = keys.own): Pro
 const hello = async (visit: Visit, record = member(visit), key = keys.own): Promise<Uint8Array> =>
   said(visit, greetingOf(await record, cluster), key)
 
-/** Bytes in place of a greeting's first ones, which say the versions of the protocol: a tag and a number each. */
+/** Replaces the first bytes of a greeting, which hold the protocol versions: a tag and a number each. */
 async function altered(visit: Visit, start: readonly number[]): Promise<Uint8Array> {
   const greeting = greetingOf(await member(visit), cluster)
   return said(visit, Uint8Array.from([...start, ...greeting.subarray(4)]))
@@ -58,7 +58,7 @@ function pingTwice(): Uint8Array {
   return bytesFrame(...ping, ...ping)
 }
 
-/** A peer's mistake: what it says, and the code that the host's log has; `undefined` where it is let pass. */
+/** A peer's mistake: what it sends, and the code in the host's log (`undefined` if the mistake is tolerated). */
 type BadPeer = readonly [id: string, input: string, code: ErrorCode | undefined, says: (visit: Visit) => unknown, told?: RegExp]
 
 const beforeAdmission: readonly BadPeer[] = [
@@ -214,7 +214,7 @@ const write = {
   request: 'cd'.repeat(16) as RequestId
 }
 
-/** Sends a copy until the host answers with `status`: one that has just started says that it is busy until it knows how long it was away. */
+/** Sends a copy until the host answers with `status`. A host that has just started reports busy until it knows how long it was away. */
 async function replicate(guest: RudeGuest, record: WholeRecord, status: string, hintFor: readonly PeerId[] = []): Promise<void> {
   const ask = async (): Promise<void> => {
     asked += 1

@@ -27,7 +27,7 @@ class Callers {
     if (place !== undefined) this.queue.leave(place, true)
   }
 
-  /** Serves so many calls, one after the other, each `tookMs` after it began. */
+  /** Serves `count` calls, one after the other, each `tookMs` after it began. */
   async serve(count: number, tookMs: number): Promise<void> {
     for (let served = 0; served < count; served++) {
       const open = this.begun.length
@@ -49,7 +49,7 @@ describe('calls that wait for their turn', () => {
     expect(callers.begun.slice(before)).toContain(`flood ${before}`)
   })
 
-  test('fewer go on at once while they take long, and more while they are quick', async () => {
+  test('concurrency falls while calls are slow, and rises while they are fast', async () => {
     const callers = new Callers()
     callers.flood(20_000, { timeoutMs: 600_000 })
     await callers.serve(5, 10)
@@ -60,7 +60,7 @@ describe('calls that wait for their turn', () => {
     expect([slow, slow < quick, callers.queue.atOnce > slow]).toEqual([callsAtOnceMin, true, true])
   })
 
-  test('those that wait for peers that are away leave their places to others', async () => {
+  test('calls that wait for unreachable peers release their slots', async () => {
     const callers = new Callers()
     callers.flood(200)
     const before = callers.begun.length
@@ -68,7 +68,7 @@ describe('calls that wait for their turn', () => {
     expect(callers.begun.length).toBe(Math.min(before * 2, 200))
   })
 
-  test('whoever cannot be served in time is refused, and not begun', async () => {
+  test('a call that cannot be served in time is refused before it starts', async () => {
     const callers = new Callers()
     callers.flood(100, { timeoutMs: 500 })
     const before = callers.begun.length

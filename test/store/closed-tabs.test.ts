@@ -9,7 +9,7 @@ import { addressOf, reachableMembers, startCluster, startPeer, until } from './p
 
 const keys = Array.from({ length: 20 }, (_, index) => `key-${index}`)
 
-test('what closed tabs wrote offline reaches its owners when another tab is connected', async () => {
+test('offline writes of closed tabs reach their owners when another tab is connected', async () => {
   const [edge] = await startCluster(3)
   if (edge === undefined) return
   const tab = { durable: false, weight: 1, join: [addressOf(edge)] }
@@ -40,7 +40,7 @@ test('what closed tabs wrote offline reaches its owners when another tab is conn
   expect(started).toBe(2)
 })
 
-test('a device that is slow to count its keys sends them all the same', async () => {
+test('a device that is slow to count its keys still sends them', async () => {
   const [edge] = await startCluster(3)
   if (edge === undefined) return
   const tab = { durable: false, weight: 1, join: [addressOf(edge)] }
@@ -50,7 +50,7 @@ test('a device that is slow to count its keys sends them all the same', async ()
   closed.cutNetwork(true)
   for (const key of keys) await closed.put(key, null, 'offline')
   await closed.stop()
-  // As a tab leaves it that had no time for a goodbye.
+  // The state that a tab leaves when it closes without a clean stop.
   await left.open()
   await left.write([{ type: 'delete', key: summedKey }])
   await left.close()
@@ -62,7 +62,7 @@ test('a device that is slow to count its keys sends them all the same', async ()
     status: () => left.status(),
     read: names => left.read(names),
     write: batch => left.write(batch),
-    // Only the index is walked from one end to the other.
+    // Only the index is scanned in full.
     scan: async function* (range: ScanRange) {
       if (range.prefix[0] === prefixes.index[0]) await counted.promise
       yield* left.scan(range)
@@ -85,7 +85,7 @@ test('a device that is slow to count its keys sends them all the same', async ()
   for (const key of keys) expect((await edge.get(key)).texts, key).toEqual(['offline'])
 })
 
-test('a peer that was to send them is stopped when its storage goes away', async () => {
+test('a peer started to send the writes of a closed tab is stopped when its storage goes away', async () => {
   const [edge] = await startCluster(1)
   if (edge === undefined) return
   const tab = { durable: false, weight: 1, join: [addressOf(edge)] }

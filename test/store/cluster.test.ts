@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { addressOf, errorOf, keyTexts, nextEvent, reachableMembers, startCluster, startPeer, temporaryFolder, until } from './peers.ts'
 
 describe('a cut network', () => {
-  test('both sides go on writing with w: 1, and what they wrote is siblings until somebody merges', async () => {
+  test('both sides go on writing with w: 1, and their writes are siblings until somebody merges', async () => {
     const [first, second] = await startCluster(2)
     if (first === undefined || second === undefined) return
     await first.put('cart', undefined, 'milk', { w: 2 })
@@ -56,7 +56,7 @@ describe('a restart', () => {
     await Promise.all(after.map(peer => until(peer, () => reachableMembers(peer) === 2)))
   })
 
-  test('of the last one that was left finds those who went on without it, before it answers for them', async () => {
+  test('of the last remaining member finds the peers that continued without it before it serves requests', async () => {
     const [own, other] = [await temporaryFolder(), await temporaryFolder()]
     const last = await startPeer({ storage: own })
     const leaver = await startPeer({ storage: other, join: [addressOf(last)] })
@@ -72,7 +72,7 @@ describe('a restart', () => {
     expect((await back.get('cart')).texts).toEqual(['bread'])
   })
 
-  test('takes another port where the one before is taken', async () => {
+  test('uses another port if its previous one is taken', async () => {
     const storage = await temporaryFolder()
     const before = await startPeer({ storage })
     const address = addressOf(before)
@@ -83,7 +83,7 @@ describe('a restart', () => {
     expect(addressOf(after)).not.toBe(address)
   })
 
-  test('reads what others have written meanwhile, and not what is kept of before', async () => {
+  test('reads what others have written meanwhile, and not its stale kept copies', async () => {
     const folder = await temporaryFolder()
     const peers = await startCluster(3, index => (index === 2 ? { storage: folder } : {}))
     await peers[0]?.put('price', undefined, 'old', { w: 3 })
@@ -169,7 +169,7 @@ describe('peers of different configurations', () => {
 })
 
 describe('leaving', () => {
-  test('a leaving peer gives its keys away, keeps no row, and the others forget none', async () => {
+  test('a leaving peer hands off its keys, keeps no row, and the others lose none', async () => {
     const [first, second, third] = await startCluster(3, { replicas: 1, r: 1, w: 1 })
     if (first === undefined || second === undefined || third === undefined) return
     const keys = Array.from({ length: 40 }, (_, index) => `k${index}`)
@@ -190,7 +190,7 @@ describe('leaving', () => {
     expect([...(await keyTexts(first)), ...(await keyTexts(second))].toSorted()).toEqual(keys.toSorted())
   })
 
-  test('leaving can be given up; the peer then goes on giving its copies away', async () => {
+  test('the wait for a leave can be aborted, and the peer keeps handing off its copies', async () => {
     const [first, second] = await startCluster(2, { replicas: 1, r: 1, w: 1 })
     if (first === undefined || second === undefined) return
     for (let index = 0; index < 20; index++) await second.put(`k${index}`, undefined, 'v')
@@ -232,7 +232,7 @@ describe('joining', () => {
     expect(second.status().keys).toBe(30)
   })
 
-  test('a peer whose addresses answer nobody starts isolated, and works', async () => {
+  test('a peer whose join addresses do not answer starts isolated, and works', async () => {
     const gone = await startPeer()
     const address = addressOf(gone)
     await gone.stop()
@@ -259,7 +259,7 @@ describe('stopping', () => {
     expect(settled.some(({ status }) => status === 'fulfilled')).toBe(true)
   })
 
-  test('a write that nobody acknowledges ends with the peer, indeterminate and with its request id', async () => {
+  test('a write that nobody acknowledges fails as indeterminate when the peer stops, with its request id', async () => {
     const [first] = await startCluster(3)
     if (first === undefined) return
     first.cutNetwork(true)

@@ -112,7 +112,7 @@ describe('a collection', () => {
     expect((await settings.get('theme')).values).toEqual(['new'])
   })
 
-  test("with 'last-write-wins' one of two writes made apart is lost, the same one on both peers", async () => {
+  test("with 'last-write-wins' one of two concurrent writes is lost, the same one on both peers", async () => {
     const [first, second] = await startCluster(2)
     if (first === undefined || second === undefined) throw new Error('no cluster')
     const settingsOf = (peer: Peer): Collection<string> => peer.collection('settings', { codec: json<string>(), merge: 'last-write-wins' })
@@ -152,7 +152,7 @@ describe('a collection', () => {
     })
   })
 
-  test.each([[undefined], [null], [1], [Symbol('id')], [{}]])('an id that is no text is refused: %s', async id => {
+  test.each([[undefined], [null], [1], [Symbol('id')], [{}]])('an id that is not a string is refused: %s', async id => {
     const peer = await startPeer()
     const carts = cartsOf(peer)
     for (const call of [

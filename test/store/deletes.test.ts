@@ -4,7 +4,7 @@ import { errorOf, nextEvent, reachableMembers, startCluster, until } from './pee
 
 const text = { codec: json<string>(), merge: (values: readonly string[]) => values.join() }
 
-/** Deletes what only a peer that is cut off has, and tells what is left once the network is whole again. */
+/** Deletes a value that only an unreachable peer has. Returns what is left after the network heals. */
 async function deleteUnmet(remove: (peer: Peer, context: Uint8Array) => Promise<{ readonly existed: boolean }>): Promise<unknown> {
   const [ada, ben] = await startCluster(3)
   if (ada === undefined || ben === undefined) return undefined
@@ -19,12 +19,12 @@ async function deleteUnmet(remove: (peer: Peer, context: Uint8Array) => Promise<
   return { existed, left: (await ben.get('notes:a', { r: 3 })).texts }
 }
 
-describe('a delete of a value that nobody who can be reached has', () => {
-  test('is written when its context has the value, which does not come back', async () => {
+describe('a delete of a value that no reachable peer has', () => {
+  test('is written when its context covers the value, which does not come back', async () => {
     expect(await deleteUnmet((peer, context) => peer.delete('notes:a', context))).toEqual({ existed: true, left: [] })
   })
 
-  test('the same through a collection, and with force', async () => {
+  test('works the same through a collection, and with force', async () => {
     const removed = { existed: true, left: [] }
     expect(await deleteUnmet((peer, context) => peer.collection('notes', text).delete('a', context))).toEqual(removed)
     expect(await deleteUnmet((peer, context) => peer.delete('notes:a', context, { force: true }))).toEqual(removed)
@@ -32,7 +32,7 @@ describe('a delete of a value that nobody who can be reached has', () => {
 })
 
 describe('a delete', () => {
-  test('that is repeated with its request id says the same again, through every peer', async () => {
+  test('retried with its request id gives the same result through every peer', async () => {
     const [ada, ben] = await startCluster(3)
     if (ada === undefined || ben === undefined) return
     const requestId = 'ab'.repeat(16)
@@ -43,7 +43,7 @@ describe('a delete', () => {
     expect((await ben.get('k')).siblings).toMatchObject([{ value: undefined }])
   })
 
-  test('of what is deleted already, or never was, writes nothing', async () => {
+  test('of a key that is already deleted or never existed writes nothing', async () => {
     const [ada, ben] = await startCluster(2)
     if (ada === undefined || ben === undefined) return
     await ada.put('k', undefined, 'v')

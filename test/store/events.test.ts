@@ -31,7 +31,7 @@ describe('listeners', () => {
     expect((await reported).message).toMatch(/later/)
   })
 
-  test('one of error that throws does not call itself', async () => {
+  test('an error listener that throws is not called for its own error', async () => {
     const peer = await startPeer()
     let calls = 0
     peer.addEventListener('error', () => {
@@ -55,7 +55,7 @@ describe('listeners', () => {
     expect((await peer.get('echo')).texts).toEqual(['v'])
   })
 
-  test('once means once; removed and aborted ones hear nothing', async () => {
+  test('a once listener is called once, and removed or aborted listeners are not called', async () => {
     const peer = await startPeer()
     const heard: string[] = []
     const removed = (): void => void heard.push('removed')

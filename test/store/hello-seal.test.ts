@@ -17,7 +17,7 @@ const sealed = (...keys: readonly (typeof older)[]): ReturnType<typeof helloSeal
   )
 
 describe('a sealed hello', () => {
-  test('is read by who has one of its keys, and shows nothing to others', async () => {
+  test('can be read only by a peer that has one of its keys', async () => {
     const bytes = sealed(newer, older).close(ada, hello)
     expect(sealed(older).open(ada, bytes)).toEqual(hello)
     expect(Buffer.from(bytes).includes('hello')).toBe(false)
@@ -25,7 +25,7 @@ describe('a sealed hello', () => {
       expect(await errorOf(() => seal.open(ada, bytes))).toMatchObject({ code: 'ERR_NOT_ADMITTED' })
   })
 
-  test('is worth nothing when another peer says it, or when it was altered', async () => {
+  test('is invalid when another peer replays it, or when it was altered', async () => {
     const bytes = sealed(newer).close(ada, hello)
     expect(await errorOf(() => sealed(newer).open(ben, bytes))).toMatchObject({ code: 'ERR_NOT_ADMITTED' })
     for (let place = 0; place < bytes.length; place++) {

@@ -39,7 +39,7 @@ async function known(kept: KeptCopies, keys: readonly string[]): Promise<readonl
 const five = ['a', 'b', 'c', 'd', 'e']
 
 describe('kept copies', () => {
-  test('past the bound, the one used longest ago goes first, also after a restart', async () => {
+  test('are evicted past the bound, least recently used first, even after a restart', async () => {
     const storage = await opened(memoryStorage())
     const clock = virtualClock()
     const kept = new KeptCopies(storage, clock, 11_000)
@@ -75,7 +75,7 @@ describe('kept copies', () => {
     expect(await known(kept, five)).toEqual([])
   })
 
-  test('keep what was not there apart from what is not known, and forget what is damaged', async () => {
+  test('distinguish absent keys from unknown keys, and discard damaged rows', async () => {
     const storage = rottingStorage()
     await storage.open()
     const kept = new KeptCopies(storage, virtualClock(), 1_000_000)
@@ -92,7 +92,7 @@ describe('kept copies', () => {
     expect(await known(again, ['a', 'empty'])).toEqual(['empty'])
   })
 
-  test('take what the replica gives up where there is room, and deletes of what was shown', async () => {
+  test('take over records that the replica drops if there is room, and deletes of keys already shown', async () => {
     const storage = await opened(memoryStorage())
     const kept = new KeptCopies(storage, virtualClock(), 5500)
     await kept.load()
@@ -121,7 +121,7 @@ describe('kept copies', () => {
     expect(await known(kept, ['a'])).toEqual([])
   })
 
-  test('lose nothing of what owners say while a write is added', async () => {
+  test('lose no record from the owners that arrives while a write is being added', async () => {
     const kept = new KeptCopies(await opened(memoryStorage()), virtualClock(), 1_000_000)
     kept.keep(bytes('a'), written(1))
     await kept.stop()

@@ -14,7 +14,7 @@ const owes = (peer: Peer): boolean => peer.status().hints.length > 0
 
 /** Siblings of 35 MiB, over libp2p and from LevelDB folders: more than a message, a row and a queue take. */
 test(
-  'siblings that peers wrote apart are all read after they meet, and by an owner alone after its restart',
+  'siblings that peers wrote while partitioned are all read after they meet, and by an owner alone after its restart',
   { timeout: 180_000 },
   async () => {
     const folders = await Promise.all(Array.from({ length: 5 }, () => temporaryFolder()))
@@ -43,7 +43,7 @@ test(
   }
 )
 
-/** Gives a storage a copy of `key` with so many values of the largest size. */
+/** Gives a storage a copy of `key` with `count` values of the largest size. */
 async function storeValues(storage: Storage, key: string, count: number): Promise<void> {
   const actor = actorOf('0123456789abcdef' as ReplicaId, 1)
   const siblings = Array.from({ length: count }, (_, index) => ({
@@ -61,7 +61,7 @@ async function storeValues(storage: Storage, key: string, count: number): Promis
   await storage.close()
 }
 
-test('of a key with more values than a read returns, the first can be merged, and then the others are read', async () => {
+test('if a key has more values than a read returns, the first can be merged and the rest read afterwards', async () => {
   const readable = readBytesMax / valueBytesMax
   const storage = memoryStorage()
   await storeValues(storage, 'album', readable + 2)

@@ -20,7 +20,7 @@ describe('the sibling that was written last', () => {
     expect(lastWritten([b, a])).toBe(b)
   })
 
-  test('is none of none', () => {
+  test('does not exist if there are no siblings', () => {
     expect(lastWritten([])).toBeUndefined()
   })
 })

@@ -5,7 +5,7 @@ import { addressOf, errorOf, nextEvent, reachableMembers, startCluster, startPee
 const statusOf = (peer: Peer, of: Peer): string | undefined => peer.members().find(({ peerId }) => peerId === of.peerId)?.status
 
 describe('an eviction', () => {
-  test('of a peer that is gone gives its partitions to the others, and is told by an event', async () => {
+  test('of a peer that is gone gives its partitions to the others, and is reported by an event', async () => {
     const [first, second, third] = await startCluster(3, { replicas: 2, partitions: 64 })
     if (first === undefined || second === undefined || third === undefined) return
     for (let index = 0; index < 30; index++) await first.put(`k${index}`, undefined, 'v', { w: 2 })
@@ -21,7 +21,7 @@ describe('an eviction', () => {
     expect(first.status().members).toBe(2)
   })
 
-  test('of a peer that comes back is over: it is a member again', async () => {
+  test('ends when the peer comes back: it is a member again', async () => {
     const first = await startPeer({ partitions: 64 })
     const second = await startPeer({ partitions: 64, join: [addressOf(first)] })
     await until(first, () => reachableMembers(first) === 2)
@@ -52,7 +52,7 @@ describe('an eviction', () => {
 })
 
 describe('leaving', () => {
-  test('twice is leaving once: both wait for the same', async () => {
+  test('twice is leaving once: both calls wait for the same leave', async () => {
     const [first, second] = await startCluster(2, { replicas: 1, r: 1, w: 1, partitions: 64 })
     if (first === undefined || second === undefined) return
     let times = 0
@@ -63,7 +63,7 @@ describe('leaving', () => {
     expect(await errorOf(() => second.leave())).toMatchObject({ code: 'ERR_CLOSED' })
   })
 
-  test('is given up by one of two who wait, and goes on for the other', async () => {
+  test('continues for one caller when the other aborts', async () => {
     const [first, second] = await startCluster(2, { replicas: 1, r: 1, w: 1, partitions: 64 })
     if (first === undefined || second === undefined) return
     second.cutNetwork(true)
@@ -78,13 +78,13 @@ describe('leaving', () => {
     expect(second.status().state).toBe('stopped')
   })
 
-  test('does not begin when it is given up before', async () => {
+  test('does not begin if it is already aborted', async () => {
     const peer = await startPeer()
     expect(await errorOf(() => peer.leave({ signal: AbortSignal.abort() }))).toMatchObject({ code: 'ERR_ABORTED' })
     expect(peer.status().state).toBe('up')
   })
 
-  test('ends with ERR_CLOSED for those who wait when the peer is stopped before', async () => {
+  test('rejects waiting callers with ERR_CLOSED if the peer is stopped first', async () => {
     const [first, second] = await startCluster(2, { partitions: 64 })
     if (first === undefined || second === undefined) return
     second.cutNetwork(true)
@@ -96,7 +96,7 @@ describe('leaving', () => {
 })
 
 describe('a planned change', () => {
-  test('is what happens then: the ring of the plan is the ring of those who stay', async () => {
+  test('matches the actual change: the planned ring is the ring of the remaining peers', async () => {
     const peers = await startCluster(4, { partitions: 64 })
     const [first, second, , fourth] = peers
     if (first === undefined || second === undefined || fourth === undefined) return
@@ -137,7 +137,7 @@ describe('a planned change', () => {
     expect(client.planChange({ leave: [second.peerId] }).size).toBeUndefined()
   })
 
-  test('warns of what becomes worse: the last durable owner goes, nobody is left to give, zones are too few', async () => {
+  test('warns when the last durable owner goes, no source is left for a copy, or zones are too few', async () => {
     const first = await startPeer({ partitions: 64 })
     const tab = await startPeer({ partitions: 64, durable: false, weight: 1, join: [addressOf(first)] })
     await until(tab, () => reachableMembers(tab) === 2)

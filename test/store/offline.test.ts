@@ -33,14 +33,14 @@ describe('a device that was cut off', () => {
     const { context } = await lists(device).get('0')
     await lists(device).delete('0', context)
     expect(await lists(device).get('0')).toMatchObject({ value: undefined, from: 'kept' })
-    // What was not there when it was read last is still not there; what was never read is not known.
+    // A key that was absent at its last read is still absent. A key that was never read is unknown.
     expect(await device.get('nothing here')).toMatchObject({ values: [], from: 'kept' })
     const unknown = await errorOf(() => device.get('never read'))
     expect(unknown).toMatchObject({ code: 'ERR_NOT_KNOWN_YET', retryable: true, outcome: 'none' })
     expect(await errorOf(() => device.update('never read', () => 'x'))).toMatchObject({ code: 'ERR_NOT_KNOWN_YET', outcome: 'none' })
     device.cutNetwork(false)
     await until(device, () => reachableMembers(device) === 5)
-    // At once, its own edits not having reached anybody perhaps: what it wrote is there all the same.
+    // The device sees its own edits at once, even if they have not reached another peer yet.
     for (const id of ids.slice(1)) await lists(device).update(id, (list = []) => [...list, 'eggs'])
     await until(device, () => device.status().hints.length === 0)
     for (const id of ids.slice(1)) expect((await lists(edge).get(id, { r: 3 })).values).toEqual([['bread', 'milk', 'eggs']])
@@ -60,7 +60,7 @@ describe('a device that was cut off', () => {
     for (const id of ids) expect((await lists(edge).get(id)).value).toBeUndefined()
   })
 
-  test('still has what it owned when it was read and others own by now', async () => {
+  test('still has keys that it read as an owner and that other peers own now', async () => {
     const [device] = await startCluster(3, { weight: 1 })
     if (device === undefined) return
     for (const id of ids) await lists(device).put(id, undefined, ['milk'])
@@ -71,7 +71,7 @@ describe('a device that was cut off', () => {
     for (const id of ids) expect((await lists(device).get(id)).value).toEqual(['milk'])
   })
 
-  test('meets or refuses what a call asks for by name', async () => {
+  test('meets an explicitly requested quorum or refuses the call', async () => {
     const { device } = await startHome()
     device.cutNetwork(true)
     expect(await errorOf(() => device.get('list:1', { r: 2 }))).toMatchObject({ code: 'ERR_READ_QUORUM' })
@@ -87,7 +87,7 @@ describe('a device that was cut off', () => {
     const storage = await temporaryFolder()
     const { edge, device } = await startHome({ storage })
     await device.stop()
-    // Where the others were, nobody listens for this one.
+    // Nothing listens at this join address.
     const again = await startPeer({ storage, durable: false, weight: 1, join: ['/ip4/127.0.0.1/tcp/1/p2p/' + edge.peerId], listen: [] })
     again.cutNetwork(true)
     const results = await Promise.all(ids.map(async id => lists(again).get(id)))
@@ -107,7 +107,7 @@ describe('a device that was cut off', () => {
     expect(await device.get('list:1')).toMatchObject({ texts: ['mine'], from: 'kept' })
   })
 
-  test('watches what it keeps, says nothing of what it does not know, and goes on with what the owners say', async () => {
+  test('watches its kept copies, emits nothing for unknown keys, and continues with updates from the owners', async () => {
     const { edge, device } = await startHome()
     device.cutNetwork(true)
     const known = device.watch('list:1')[Symbol.asyncIterator]()

@@ -100,7 +100,7 @@ describe('options of createPeer', () => {
     expect(await errorOf(() => create({ ...good, ...options }))).toMatchObject({ code })
   })
 
-  test('all problems are told at once, the code is that of the first', async () => {
+  test('all problems are reported together, with the code of the first', async () => {
     const error = await errorOf(() =>
       create({ clustr: 'x', storage: 5, r: 9, timeoutMs: -1, weight: 'heavy', join: ['nonsense'], relay: null })
     )
@@ -117,7 +117,7 @@ describe('options of createPeer', () => {
     ])
   })
 
-  test('unusable addresses to join by are listed each with its reason; beside a usable one they are only logged', async () => {
+  test('unusable join addresses are listed with their reasons, and are only logged if another address is usable', async () => {
     const bad = ['nonsense', '/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/udp/1', `/ip4/999.0.0.1/tcp/1${peerPart}`]
     const error = await errorOf(() => create({ ...good, join: bad }))
     expect(error.code).toBe('ERR_BOOTSTRAP_ADDR')
@@ -129,14 +129,17 @@ describe('options of createPeer', () => {
     expect(JSON.stringify(warnings)).toContain('nonsense')
   })
 
-  test.each(['join', 'listen', 'announce'])('an invite link in the place of an address to %s is refused without its secret', async name => {
-    const told: unknown[] = []
-    const tell = (...words: readonly unknown[]): void => void told.push(words)
-    const logger = { debug: tell, info: tell, warn: tell }
-    const error = await errorOf(() => create({ ...good, logger, [name]: ['https://me:hidden@shop.example/?a=hidden#secret=hidden'] }))
-    expect(error.message).toContain('https://shop.example/…')
-    expect(JSON.stringify([error.message, error.details, told])).not.toContain('hidden')
-  })
+  test.each(['join', 'listen', 'announce'])(
+    'an invite link in the place of an address to %s is refused without revealing its secret',
+    async name => {
+      const told: unknown[] = []
+      const tell = (...words: readonly unknown[]): void => void told.push(words)
+      const logger = { debug: tell, info: tell, warn: tell }
+      const error = await errorOf(() => create({ ...good, logger, [name]: ['https://me:hidden@shop.example/?a=hidden#secret=hidden'] }))
+      expect(error.message).toContain('https://shop.example/…')
+      expect(JSON.stringify([error.message, error.details, told])).not.toContain('hidden')
+    }
+  )
 
   test('an address in use is refused by name, and the folder can be used again at once', async () => {
     const storage = await temporaryFolder()
@@ -163,7 +166,7 @@ describe('options of createPeer', () => {
     expect((await peer.get('k')).texts).toEqual(['v'])
   })
 
-  test('what the caller does with its options afterwards changes nothing', async () => {
+  test('changing the options object afterwards has no effect', async () => {
     const options = { ...good, replicas: 1, r: 1, w: 1 }
     const peer = await startPeer(options)
     Object.assign(options, { cluster: 'other', r: 5, replicas: 9 })
@@ -203,7 +206,7 @@ describe('folders', () => {
   })
 })
 
-test('a peer that keeps its data in memory is nobody to wait for, unless it says so', async () => {
+test('a peer with memory storage is not durable unless configured so', async () => {
   for (const [options, expected] of [
     [{}, { weight: 1, durable: false }],
     [

@@ -1,4 +1,4 @@
-/** Real peers for tests of the store: on loopback, stopped and swept away after each test. */
+/** Real peers for tests of the store: on loopback, stopped and cleaned up after each test. */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -32,7 +32,7 @@ export async function temporaryFolder(): Promise<string> {
   return folder
 }
 
-/** Peers of one cluster, all up and known to each other. Options may be by number of the peer. */
+/** Peers of one cluster, all up and known to each other. Options may depend on the peer's index. */
 export async function startCluster(
   count: number,
   options: Partial<PeerOptions> | ((index: number) => Partial<PeerOptions>) = {}
@@ -76,7 +76,7 @@ const EVENTS: readonly (keyof PeerEvents)[] = [
   'error'
 ]
 
-/** Resolves once the condition holds; looks after every event of the peer. */
+/** Resolves once the condition holds; checks after every event of the peer. */
 export async function until(peer: Peer, condition: () => boolean): Promise<void> {
   const listening = new AbortController()
   await new Promise<void>(resolve => {

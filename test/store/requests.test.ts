@@ -26,7 +26,7 @@ describe('a peer alone', () => {
     expect((await peer.get('empty')).values).toEqual([new Uint8Array(0)])
   })
 
-  test('writes without having read become siblings, and a write with the context supersedes what was read', async () => {
+  test('blind writes become siblings, and a write with the context supersedes what was read', async () => {
     const peer = await startPeer()
     await peer.put('k', undefined, 'one')
     expect((await peer.put('k', undefined, 'two')).siblings).toBe(2)
@@ -52,7 +52,7 @@ describe('a peer alone', () => {
     expect((await peer.get('k')).texts).toEqual(['3'])
   })
 
-  test('deletes with the context of a read, tells a deleted key from one that never was, and leaves no value behind', async () => {
+  test('deletes with the context of a read, tells a deleted key from one that never existed, and leaves no value behind', async () => {
     const peer = await startPeer()
     await peer.put('k', undefined, 'one')
     const { context } = await peer.get('k')
@@ -99,7 +99,7 @@ describe('a peer alone', () => {
     expect((await peer.get('k')).values).toHaveLength(1)
   })
 
-  test('what the caller does with its bytes afterwards changes nothing', async () => {
+  test('is unaffected if the caller changes its bytes afterwards', async () => {
     const peer = await startPeer()
     const key = bytes('key')
     const value = bytes('value')
@@ -120,7 +120,7 @@ describe('a peer alone', () => {
     expect(await keyTexts(peer)).toEqual(['key'])
   })
 
-  test('lists its keys in byte order, by prefix, behind a key and up to a limit', async () => {
+  test('lists its keys in byte order, by prefix, after a key and up to a limit', async () => {
     const peer = await startPeer()
     for (const key of ['b:2', 'a', 'b:10', 'b:1', 'c']) await peer.put(key, undefined, 'v')
     const list = async (options?: Parameters<typeof peer.keys>[0]): Promise<unknown[]> => {
@@ -194,7 +194,7 @@ describe('three peers', () => {
     )
   })
 
-  test('a peer of weight 0 stores nothing and reads and writes all the same', async () => {
+  test('a peer of weight 0 stores nothing but can read and write', async () => {
     const [first] = await startCluster(3)
     const client = await startPeer({ weight: 0, join: [first?.status().addresses[0] ?? ''] })
     await until(client, () => client.ring().owners[0]?.length === 3)
@@ -206,7 +206,7 @@ describe('three peers', () => {
   })
 })
 
-describe('giving up', () => {
+describe('aborting', () => {
   test('a signal that was aborted before stops the call before anything happens', async () => {
     const peer = await startPeer()
     const signal = AbortSignal.abort(new Error('mine'))
@@ -241,7 +241,7 @@ describe('giving up', () => {
   })
 })
 
-describe('quorums that do not meet', () => {
+describe('quorums that do not overlap', () => {
   test.each([
     ['of the peer', { r: 1, w: 2 }, {}],
     ['of a call', {}, { r: 1 }]

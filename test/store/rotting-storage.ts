@@ -1,14 +1,14 @@
-/** A storage in memory whose rows can rot: they answer as damaged until they are written again, as a checksummed row on a disk does. */
+/** A memory storage whose rows can be corrupted. They read as damaged until rewritten, like checksummed rows on a disk. */
 import { toMapKey } from '../../src/core/bytes.ts'
 import { memoryStorage, StoreError, type Storage } from '../../src/entry/nodejs.ts'
 import type { ScanRange, StorageRow } from '../../src/ports/storage.ts'
 
 export interface RottingStorage extends Storage {
-  /** Lets the row at a storage key rot. */
+  /** Corrupts the row at a storage key. */
   rot(key: Uint8Array): void
-  /** How many rows are rotten. */
+  /** The number of corrupt rows. */
   readonly rotten: number
-  /** Resolves once no row is. */
+  /** Resolves once no row is corrupt. */
   mended(): Promise<void>
 }
 

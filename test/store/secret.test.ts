@@ -35,7 +35,7 @@ function refusal(peer: Peer): Promise<string> {
 const addresses = (peer: Peer): readonly string[] => peer.status().addresses
 
 describe('a cluster with a secret', () => {
-  test('lets in who knows it', async () => {
+  test('admits a peer that knows it', async () => {
     const ada = await start({ secret })
     const ben = await start({ secret, join: addresses(ada) })
     await ben.put('list', null, 'milk', { w: 2 })
@@ -46,7 +46,7 @@ describe('a cluster with a secret', () => {
     ['knows another one', { secret: newSecret }, /another secret/],
     ['knows none', {}, /secret/],
     ['means another cluster', { secret, cluster: 'store' }, /another cluster name/]
-  ])('refuses who %s, and keeps nothing of it', async (_who, options, reason) => {
+  ])('refuses a peer that %s, and stores nothing about that peer', async (_who, options, reason) => {
     const ada = await start({ secret })
     const refused = refusal(ada)
     const stranger = await start({ ...options })
@@ -57,7 +57,7 @@ describe('a cluster with a secret', () => {
     expect(stranger.members().map(({ peerId }) => peerId)).toEqual([stranger.peerId])
   })
 
-  test('changes it while it runs: both are accepted by who knows both', async () => {
+  test('rotates the secret while it runs: a peer that knows both secrets accepts both', async () => {
     const ada = await start({ secret })
     const ben = await start({ secret: [newSecret, secret], join: addresses(ada) })
     const { context } = await ada.put('list', null, 'milk', { w: 2 })
@@ -115,7 +115,7 @@ describe('a peer that nobody lets in', () => {
     expect((await again.get('list')).texts).toEqual(['milk'])
   })
 
-  test('says why it is alone when it runs on while the others start again with another secret', async () => {
+  test('says why it is alone when it keeps running while the others start again with another secret', async () => {
     const storage = await folder()
     const before = await start({ secret, storage })
     const ben = await start({ secret, join: addresses(before) })
@@ -125,7 +125,7 @@ describe('a peer that nobody lets in', () => {
     expect(ben.status()).toMatchObject({ state: 'isolated', refusal: { peer: ada.peerId, code: 'ERR_NOT_ADMITTED' } })
   })
 
-  test('tells it in an event, and those whom it refuses in another', async () => {
+  test('emits join:refused, and the refusing peer emits peer:refused', async () => {
     const [ada, ben] = [await start({ secret }), await start()]
     const told: string[] = []
     for (const name of ['join:refused', 'peer:refused'] as const) {
@@ -139,7 +139,7 @@ describe('a peer that nobody lets in', () => {
   })
 })
 
-describe('a cluster whose peers all start again with another secret alone', () => {
+describe('a cluster whose peers all restart with only a new secret', () => {
   test('has the same members and data', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'dynamesh-secret-'))
     onTestFinished(() => rm(folder, { recursive: true, force: true }))
@@ -161,7 +161,7 @@ describe('a cluster whose peers all start again with another secret alone', () =
     for (const peer of after) expect((await peer.get('list', { r: 3 })).texts).toEqual(['milk'])
   })
 
-  test('is not opened without one by mistake', async () => {
+  test('is not opened without a secret by mistake', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'dynamesh-secret-'))
     onTestFinished(() => rm(folder, { recursive: true, force: true }))
     await (await start({ storage: folder, secret })).stop()
@@ -179,7 +179,7 @@ describe('a cluster without a secret', () => {
   })
 
   test.each([{ listen: ['/ip4/0.0.0.0/tcp/0'] }, { join: ['/dns4/edge.example/tcp/443/wss'] }])(
-    'refuses %o with the ways out, unless it is open',
+    'refuses %o and lists the alternatives, unless it is open',
     async options => {
       await expect(start(options)).rejects.toMatchObject({
         code: 'ERR_SECRET_REQUIRED',
@@ -196,7 +196,7 @@ describe('a cluster without a secret', () => {
 })
 
 describe('a secret', () => {
-  test('that is made is strong, and another one each time', () => {
+  test('that is generated is strong, and different each time', () => {
     expect(createSecret()).toMatch(/^([2-9a-z]{5}-){4}[2-9a-z]{5}$/)
     expect(new Set(Array.from({ length: 100 }, createSecret)).size).toBe(100)
     for (let i = 0; i < 1000; i++) expect(secretProblem(createSecret())).toBeUndefined()
@@ -228,11 +228,11 @@ describe('a secret', () => {
   })
 
   test.each(['paper-tiger-makes-seven-cakes', '45aa10ef77cb3290dd65bc88fe2143a7', 'KyfoQabzeWuxhiJopveMaw=='])(
-    'like %s, which chance made look orderly, is taken',
+    'like %s, which looks regular by chance, is accepted',
     strong => expect(secretProblem(strong)).toBeUndefined()
   )
 
-  test('of random digits and letters, or of several words, is taken', () => {
+  test('of random digits and letters, or of several words, is accepted', () => {
     for (const strong of ['9f86d081884c7d659a2feaa0c55ad015', '7 amber horses CARRY battery staples', crypto.randomUUID()])
       expect(secretProblem(strong)).toBeUndefined()
   })

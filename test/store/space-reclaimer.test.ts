@@ -8,7 +8,7 @@ interface Asked {
   readonly rowsMax: number
 }
 
-/** A storage of three stretches, each of which takes 100 ms. */
+/** A storage with three ranges, each of which takes 100 ms to compact. */
 function stretched(
   clock: VirtualClock,
   asked: Asked[]
@@ -28,7 +28,7 @@ function dropMany(reclaimer: SpaceReclaimer, rows: number): void {
   for (let row = 0; row < rows; row++) reclaimer.dropped()
 }
 
-test('few dropped rows are not worth the work', async () => {
+test('a few dropped rows do not trigger compaction', async () => {
   const clock = virtualClock()
   const asked: Asked[] = []
   const reclaimer = new SpaceReclaimer(stretched(clock, asked), clock, () => undefined)
@@ -38,7 +38,7 @@ test('few dropped rows are not worth the work', async () => {
   expect(clock.pending).toBe(0)
 })
 
-test('after many the storage is rewritten stretch by stretch, and rests three times as long as each took', async () => {
+test('after many dropped rows the storage is compacted range by range, with pauses three times as long as each range took', async () => {
   const clock = virtualClock()
   const asked: Asked[] = []
   let times = 0
@@ -69,7 +69,7 @@ test('a storage that gives space back by itself is not asked, and one that is cl
   expect(clock.pending).toBe(0)
 })
 
-test('stopping ends it', async () => {
+test('stopping the reclaimer ends compaction', async () => {
   const clock = virtualClock()
   const asked: Asked[] = []
   const reclaimer = new SpaceReclaimer(stretched(clock, asked), clock, () => undefined)

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { sparingLogger } from '../../src/store/sparing-logger.ts'
 
-test('of a thousand warnings of one kind a few are told, and how many there were', () => {
+test('only a few of a thousand warnings of one kind are logged, with their count', () => {
   let nowMs = 0
   const told: string[] = []
   const tell = (message: string, details?: object): void => void told.push(`${message} ${JSON.stringify(details ?? {})}`)

@@ -1,11 +1,11 @@
-/** What a peer does whose storage is taken away from under it. */
+/** How a running peer handles the loss of its storage. */
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { memoryStorage, StoreError, type Peer, type PeerEvents, type Storage } from '../../src/entry/nodejs.ts'
 import { addressOf, errorOf, keyTexts, nextEvent, reachableMembers, startPeer, temporaryFolder, until } from './peers.ts'
 
-/** What the peer tells of its storage, in order. */
+/** The peer's storage events, in order. */
 function told(peer: Peer): string[] {
   const names: string[] = []
   for (const name of ['storage:lost', 'storage:reopened'] satisfies (keyof PeerEvents)[])
@@ -14,7 +14,7 @@ function told(peer: Peer): string[] {
 }
 
 describe('a folder that is deleted under a running peer', () => {
-  test('no write is acknowledged by it; the peer says so, and is a member again as a new replica, which the others fill', async () => {
+  test('acknowledges no more writes; the peer reports the loss and rejoins as a new replica, which the others fill', async () => {
     const folder = await temporaryFolder()
     const edge = await startPeer()
     const peer = await startPeer({ storage: join(folder, 'data'), join: [addressOf(edge)] })
@@ -33,14 +33,14 @@ describe('a folder that is deleted under a running peer', () => {
     expect((await reopened).replicaId).not.toBe(replicaId)
     expect(peer.peerId).toBe(peerId)
     await until(edge, () => reachableMembers(edge) === 2)
-    // The other peer has the late one, too: its outcome was not known.
+    // The other peer also has the late write, whose outcome was indeterminate.
     await expect.poll(() => keyTexts(peer), { timeout: 20_000 }).toHaveLength(21)
     expect((await peer.put('again', undefined, 'x', { w: 2 })).acknowledged).toHaveLength(2)
     expect(events).toEqual(['storage:lost', 'storage:reopened'])
     expect(edge.members().map(member => member.status)).toEqual(['up', 'up'])
   })
 
-  test('with no other member it is up again at once, and empty', async () => {
+  test('with no other member the peer is up again at once, and empty', async () => {
     const folder = await temporaryFolder()
     const peer = await startPeer({ storage: join(folder, 'data') })
     await peer.put('k', undefined, 'gone')
@@ -68,7 +68,7 @@ describe('a storage that goes and comes back', () => {
       for await (const { siblings } of peer.watch('k', { signal: watching.signal })) seen.push(siblings.at(-1)?.text)
     })()
     disk.isThere = false
-    // Nobody calls: the peer looks at its storage all the time.
+    // No call is needed: the peer checks its storage periodically.
     await lost
     expect(peer.status().state).toBe('storage-lost')
     for (const call of [() => peer.put('k2', undefined, 'x'), () => peer.get('k'), () => peer.update('k', () => 'x'), () => keyTexts(peer)])
@@ -83,7 +83,7 @@ describe('a storage that goes and comes back', () => {
     await watched
   })
 
-  test('though it could not be closed, and a peer that was cut off is so still', async () => {
+  test('is reopened even if closing it failed, and a peer that was cut off stays cut off', async () => {
     const edge = await startPeer()
     const disk = unpluggableStorage()
     const peer = await startPeer({ storage: disk, join: [addressOf(edge)] })

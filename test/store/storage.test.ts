@@ -43,7 +43,7 @@ const failing =
   }
 
 describe('a storage that fails', () => {
-  test('B086: writes are refused with its error and its outcome, reads of what is known go on, and so does everything once it works again', async () => {
+  test('B086: writes fail with its error and outcome, cached reads continue, and everything resumes when it recovers', async () => {
     const state = brokenStorage()
     const peer = await startPeer({ storage: state.storage })
     await peer.put('k', undefined, 'kept')
@@ -72,7 +72,7 @@ describe('a storage that fails', () => {
     expect(await errorOf(() => peer.put('k2', undefined, 'v'))).toMatchObject({ code: 'ERR_IO' })
   })
 
-  test('B085: a full storage is told, refuses growth, and takes writes again after a delete', async () => {
+  test('B085: a full storage is reported, refuses growth, and takes writes again after a delete', async () => {
     const peer = await startPeer({ storageBytesMax: 20_000 })
     const full = nextEvent(peer, 'storage:full')
     await peer.put('k', undefined, new Uint8Array(12_000))
@@ -98,7 +98,7 @@ describe('a storage that fails', () => {
     expect((await third.get('k')).values[0]).toHaveLength(10_000)
   })
 
-  test('B080: a damaged row is told, counts as lost, and is refilled from the other owners', async () => {
+  test('B080: a damaged row is reported, counts as lost, and is refilled from the other owners', async () => {
     const storage = rottingStorage()
     const first = await startPeer({ storage })
     const second = await startPeer({ join: [addressOf(first)] })
@@ -115,7 +115,7 @@ describe('a storage that fails', () => {
     expect(again.metrics()['storage.damaged-rows']).toBe(1)
   })
 
-  test('B080: a damaged row that a listing of keys comes upon is left out, told, and does not stay', async () => {
+  test('B080: a damaged row found while listing keys is skipped, reported and removed', async () => {
     const storage = rottingStorage()
     const first = await startPeer({ storage })
     await first.put('a', undefined, 'lost')
@@ -127,11 +127,11 @@ describe('a storage that fails', () => {
     expect(await keyTexts(again)).toEqual(['b'])
     await corrupt
     await storage.mended()
-    // What the damaged row was is not known any more, so the keys of its partition are counted anew.
+    // The contents of the damaged row are unknown, so the keys of its partition are recounted.
     await expect.poll(() => again.status().keys).toBe(1)
   })
 
-  test.each(['seed', 'cluster'])('B080: the row %s lies there twice: one that is damaged is copied back', async name => {
+  test.each(['seed', 'cluster'])('B080: the row %s is stored twice, and a damaged copy is restored from the other', async name => {
     const storage = rottingStorage()
     const first = await startPeer({ storage })
     const { peerId } = first
@@ -153,7 +153,7 @@ describe('a storage that fails', () => {
     ['replica', false],
     ['epoch-lease', false],
     ['indexed', true]
-  ])('B080: a damaged row %s is told at the start; the replica id stays: %s', async (name, isKept) => {
+  ])('B080: a damaged row %s is reported at the start; the replica id stays: %s', async (name, isKept) => {
     const storage = rottingStorage()
     const first = await startPeer({ storage })
     const { replicaId } = first
@@ -198,7 +198,7 @@ describe('a storage that fails', () => {
     expect((await restored.get('and another life later', { r: 2 })).texts).toEqual(['and another life later'])
   })
 
-  test('one that cannot be opened, or read at the start, is the error of createPeer, and is closed again', async () => {
+  test('to open or to read at startup makes createPeer fail with its error, and is closed again', async () => {
     const state = brokenStorage()
     state.broken = { open: failing(new StoreError('ERR_STORE_VERSION', 'newer')) }
     expect(await errorOf(() => startPeer({ storage: state.storage }))).toMatchObject({ code: 'ERR_STORE_VERSION' })
@@ -209,7 +209,7 @@ describe('a storage that fails', () => {
     await peer.put('k', undefined, 'v')
   })
 
-  test('a Storage of the caller works like one by name', async () => {
+  test('a Storage object from the caller works like a storage chosen by name', async () => {
     const storage = memoryStorage()
     const first = await startPeer({ storage })
     expect(await errorOf(() => startPeer({ storage }))).toMatchObject({ code: 'ERR_STORE_LOCKED' })
@@ -221,12 +221,12 @@ describe('a storage that fails', () => {
   })
 })
 
-describe('a mistake inside', () => {
+describe('an internal error', () => {
   test.each([
     ['too few values', () => Promise.resolve([])],
     ['no values', () => Promise.resolve(undefined as never)],
     ['values that are no bytes', () => Promise.resolve(['text' as never])]
-  ])('a storage that reads %s costs that read, not the peer', async (_what, read) => {
+  ])('a storage that reads %s fails that read, not the peer', async (_what, read) => {
     const state = brokenStorage()
     const peer = await startPeer({ storage: state.storage })
     await peer.put('k', undefined, 'kept')

@@ -16,7 +16,7 @@ describe('updates of one key through one peer', () => {
     expect(await counters.get('x')).toMatchObject({ value: 100, values: [100] })
   })
 
-  test('see each other also where one replica answers and one acknowledges', async () => {
+  test('see each other even when one replica answers and one acknowledges', async () => {
     const [first] = await startCluster(5, { r: 1, w: 1 })
     if (first === undefined) return
     const keys = Array.from({ length: 10 }, (_, index) => `n${index}`)
@@ -25,7 +25,7 @@ describe('updates of one key through one peer', () => {
     for (const key of keys) expect((await first.get(key)).texts).toEqual(['15'])
   })
 
-  test('go on after one that throws, answers what cannot be stored, or updates the same key again', async () => {
+  test('go on after one that throws, returns a value that cannot be stored, or updates the same key again', async () => {
     const peer = await startPeer()
     const inner: Promise<unknown>[] = []
     const results = await Promise.allSettled([
@@ -45,7 +45,7 @@ describe('updates of one key through one peer', () => {
     expect((await peer.get('n')).texts).toEqual(['51'])
   })
 
-  test('repeated by the request id of an earlier one count once, also after a later write, and through another peer', async () => {
+  test('retried with the request id of an earlier one count once, even after a later write, and through another peer', async () => {
     const [first, second] = await startCluster(2)
     if (first === undefined || second === undefined) return
     const requestId = 'ab'.repeat(16)
@@ -59,7 +59,7 @@ describe('updates of one key through one peer', () => {
     expect((await second.get('n')).texts).toEqual(['3'])
   })
 
-  test('may be given up while they wait for their turn; then nothing was done', async () => {
+  test('can be aborted while queued, and then have no effect', async () => {
     const [first, second, third] = await startCluster(3)
     if (first === undefined || second === undefined || third === undefined) return
     await first.put('n', undefined, '0')
@@ -76,7 +76,7 @@ describe('updates of one key through one peer', () => {
     expect((await first.get('n', { r: 1 })).texts).toEqual(['0'])
   })
 
-  test('are refused at once past the most that a peer takes, and all others count', async () => {
+  test('are refused at once beyond the limit of the peer, and all accepted ones count', async () => {
     const peer = await startPeer()
     const results = await Promise.allSettled(Array.from({ length: requestsInFlightMax + 4 }, () => increment(peer, 'n')))
     const refused = results.flatMap(result => (result.status === 'rejected' ? [result.reason as unknown] : []))

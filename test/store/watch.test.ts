@@ -10,7 +10,7 @@ async function next(changes: AsyncIterator<WatchChange>): Promise<readonly strin
 }
 
 describe('watching a key', () => {
-  test('begins with what there is, nothing included, and goes on with every change', async () => {
+  test('begins with the current state, even if empty, and continues with every change', async () => {
     const peer = await startPeer()
     const changes = peer.watch('k')[Symbol.asyncIterator]()
     expect(await next(changes)).toEqual([])
@@ -38,7 +38,7 @@ describe('watching a key', () => {
     expect((await peer.get('k')).texts).toEqual(['merged'])
   })
 
-  test('sees what other peers write, also where this peer is no owner', async () => {
+  test('sees what other peers write, even when this peer is not an owner', async () => {
     const [first, second] = await startCluster(2, { replicas: 1, r: 1, w: 1 })
     if (first === undefined || second === undefined) return
     const key = Array.from({ length: 50 }, (_, index) => `k${index}`).find(each => second.place(each).owners[0] === second.peerId) ?? ''
@@ -72,7 +72,7 @@ describe('watching a key', () => {
     await changes.return?.()
   })
 
-  test('ends when its signal aborts, also one that was aborted before', async () => {
+  test('ends when its signal aborts, or was already aborted', async () => {
     const peer = await startPeer()
     const ending = new AbortController()
     const changes = peer.watch('k', { signal: ending.signal })[Symbol.asyncIterator]()
