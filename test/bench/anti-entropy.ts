@@ -1,10 +1,11 @@
 /**
- * What it costs two replicas to find where they differ, and to be able to: `npm run bench -- anti-entropy [--sizes 10000,100000,1000000]
- * [--start 1000000]`.
+ * The cost of finding the differences between two replicas, and of maintaining the index for it:
+ * `npm run bench -- anti-entropy [--sizes 10000,100000,1000000] [--start 1000000]`.
  *
- * Differences are random: a third of the keys is missing here, a third there, a third is there in two versions. Bytes are those of all encoded
- * messages with their frames, in both directions, as each side asks the other what it lacks. The records themselves come on top, here as for any other method. Beside it range-based reconciliation (negentropy, fan-out 16), measured in
- * the same run and as others published it; it compares once, and its requests are not counted.
+ * Differences are random: a third of the keys is missing here, a third there, a third is there in two versions. Bytes are those of all
+ * encoded messages with their frames, in both directions, as each side asks the other what it lacks. The records themselves are not counted
+ * for any method. The baseline is range-based reconciliation (negentropy, fan-out 16), measured in the same run and as others published it;
+ * it compares once, and its requests are not counted.
  */
 import { parseArgs } from 'node:util'
 import { exchangeCost } from './anti-entropy/exchange-cost.ts'
@@ -32,7 +33,7 @@ function kilobytes(bytes: number): string {
   return bytes < 1000 ? `${bytes} B` : `${(bytes / 1000).toFixed(1)} KB`
 }
 
-/** Answers how many points took more bytes than the rival's. */
+/** Returns the number of data points that took more bytes than the baseline. */
 function printExchanges(size: number): number {
   console.log(`\n## ${size.toLocaleString('en')} keys\n`)
   console.log(

@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- browser [--ms 4000]`: puts and gets of a tab that makes a ring with two edge processes, and of one among three tabs that reach each other over WebRTC,
- * beside what they are made of, a raw data channel and IndexedDB alone. The share is that of the slower of the two.
+ * `npm run bench -- browser [--ms 4000]`: puts and gets of a tab that makes a ring with two edge processes, and of one among three tabs
+ * that reach each other over WebRTC. The baselines are a raw data channel and IndexedDB alone. The share is relative to the slower
+ * baseline.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

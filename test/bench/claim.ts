@@ -1,5 +1,6 @@
 /**
- * `npm run bench -- claim [seeds]`: what Riak's claim problems move, beside the minimum, and what other bounds of a peer's capacity would cost.
+ * `npm run bench -- claim [seeds]`: what Riak's claim problems move, compared with the minimum, and what other bounds of a peer's capacity
+ * would cost.
  *
  * Sums and worst cases are over sets of peer names (12 unless told otherwise). Q=1024, N=3.
  */

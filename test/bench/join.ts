@@ -1,11 +1,12 @@
 /**
- * What a joining peer costs those who use the others meanwhile.
+ * How much a join slows down the clients of the other peers.
  *
  *     npm run bench -- join [--keys 20000] [--value 1000] [--in-flight 16]
  *
- * Three peers, each a process of its own with a folder of its own; one of them writes and reads all the time, half a second each in turn. Then a fourth joins,
- * with an empty folder. Printed are the times of puts and gets before, during and after it, and what they are of those before. All processes share
- * the machine's cores: where these are few, what the join needs is taken from the requests, and the question is only how much.
+ * Three peers, each a process of its own with a folder of its own; one of them writes and reads all the time, half a second each in turn.
+ * Then a fourth joins, with an empty folder. Prints put and get latencies before, during and after the join, and their ratio to those
+ * before. All processes share the machine's cores: with few cores the join takes CPU time from the requests, and the question is only how
+ * much.
  */
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,10 +1,11 @@
 /**
- * `npm run bench -- moves [--peers 8] [--keys 4000] [--value 400] [--seeds 4]`: what a change of the ring costs, in virtual time, without faults.
+ * `npm run bench -- moves [--peers 8] [--keys 4000] [--value 400] [--seeds 4]`: what a change of the ring costs, in virtual time, without
+ * faults.
  *
  * Each seed is another cluster, and the table has their sum.
  *
- * A copy that moves is one that an owner of the new ring did not have. Beside these, the records that were sent: 1 is the least. Everything
- * else that peers say about moving (offers and what answers them) is beside it, per byte of what moved.
+ * A copy that moves is one that an owner of the new ring did not have. The table shows records sent per moved copy (1 is the minimum), and
+ * the other handoff traffic (offers and their replies) per byte moved.
  */
 import { parseArgs } from 'node:util'
 import { Writer } from '../../src/core/codec.ts'

@@ -1,11 +1,12 @@
 /**
- * What is left of three peers' work when more is asked of them than they can do.
+ * The goodput of three peers under overload.
  *
  *     node test/bench/overload.ts [--seconds 2] [--rounds 9] [--timeout 1000]
  *
- * Three peers, each a process of its own with a folder of its own; N = 3, W = 2. What all three take together with 512 puts in flight each is the capacity: with fewer, batches are not full. Then
- * puts arrive at 1, 2, 5 and 10 times that rate, whether or not earlier ones were answered. Goodput are those that succeed within their time, for each second of
- * processor time of all peers, which includes asking and refusing. Read its share of the best of the run.
+ * Three peers, each a process of its own with a folder of its own; N = 3, W = 2. Capacity is their total throughput with 512 puts in flight
+ * each: with fewer, batches are not full. Then puts arrive at 1, 2, 5 and 10 times that rate, whether or not earlier ones were answered.
+ * Goodput is the number of puts that succeed before their timeout, per second of processor time of all peers, which includes issuing and
+ * refusing puts. Compare it with the best goodput of the run.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

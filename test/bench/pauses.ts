@@ -1,8 +1,9 @@
 /**
- * `npm run bench -- pauses [--members 60] [--joining 5]`: how long a peer keeps its thread at a time, as a browser tab has it: signatures are checked in JavaScript.
+ * `npm run bench -- pauses [--members 60] [--joining 5]`: how long a peer blocks its thread. As in a browser tab, signatures are checked in
+ * JavaScript.
  *
- * A new peer meets a cluster, learns its members, is asked for and asks; then others join. Each call into the protocol is one step. Nothing is shared or remembered
- * between peers, as it is in the simulator. A page that is to stay smooth has 50 ms for a step.
+ * A new peer meets a cluster, learns its members, serves and sends requests; then others join. Each call into the protocol is one step.
+ * Unlike in the simulator, peers share no caches. A page that is to stay smooth has 50 ms for a step.
  */
 import { parseArgs } from 'node:util'
 import { ed25519Identity, ed25519Verifier } from '../../src/adapters/identity/ed25519-identity.ts'
@@ -66,7 +67,7 @@ const peer = new RingPeer({
 const longestMs = new Map<string, number>()
 let nowMs = 1000
 
-/** Does one thing, and all that the storage answers to it; each call is a step of its own. */
+/** Runs one action and all the storage callbacks that follow. Each call is a separate step. */
 function step(name: string, act: (effects: Effect[]) => void): void {
   const effects: Effect[] = []
   timed(name, () => act(effects))

@@ -1,8 +1,9 @@
 /**
- * `npm run bench -- ring [seeds]`: how even the ring is and how little moves when it changes, beside other functions and the paper's Figure 8.
+ * `npm run bench -- ring [seeds]`: how even the ring is and how little moves when it changes, compared with other functions and the paper's
+ * Figure 8.
  *
- * Every figure is a mean over sets of peer names (5 unless told otherwise). A join is compared with the newcomer's fair share, a leave with what the leaver
- * held: less cannot be moved. Milliseconds are for this machine and only to be compared within one table.
+ * Every figure is a mean over sets of peer names (5 unless told otherwise). A join is compared with the newcomer's fair share, a leave with
+ * what the leaver held: less cannot be moved. Milliseconds are for this machine and only to be compared within one table.
  */
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { createRing, type RingMember } from '../../src/core/ring/ring.ts'
@@ -32,7 +33,7 @@ function rival(owners: (peers: readonly string[]) => rivals.Owners): Candidate {
   return { compute: peers => owners(peers).map(indices => indices.map(index => peers[index] ?? '')) }
 }
 
-/** Rivals at Q = 1024, all with N = 3 and equal peers. */
+/** Alternative functions at Q = 1024, all with N = 3 and equal peers. */
 function rivalsAt(partitions: number): [string, Candidate][] {
   const capacity = (peers: readonly string[], percent: number): number =>
     Math.ceil(((partitions * REPLICAS) / peers.length) * (1 + percent / 100))

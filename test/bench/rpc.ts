@@ -1,12 +1,12 @@
 /**
- * Requests per second of the network adapter, beside what carries it.
+ * Requests per second of the network adapter, compared with its underlying transports.
  *
  *     node test/bench/rpc.ts [--seconds 0.5] [--rounds 3]
  *
  * Two processes on this machine exchange 100-byte requests and replies with 1, 16 and 128 in flight, in turn over
  *
  *     node:net           a bare TCP socket, the messages of a turn in one write: the limit of the runtime
- *     libp2p stream      one libp2p stream (noise, yamux), batched the same way: the limit of what carries us
+ *     libp2p stream      one libp2p stream (noise, yamux), batched the same way: the limit of our transport
  *     dynamesh           our network: frames, hello, credit, queues
  *
  * Read the ratios: absolute figures are those of this machine at this moment. The target is 50 % of the batched libp2p stream at 128.
@@ -45,7 +45,7 @@ async function startServer(way: Way): Promise<{ way: Way; address: string; child
   return { way, address, child }
 }
 
-/** Every way in every round, so that other load on the machine hits all alike; the median of the rounds counts. */
+/** Runs every transport in every round, so that other load on the machine affects all alike. The median round counts. */
 async function measure(clients: readonly Client[], seconds: number, rounds: number): Promise<ReadonlyMap<string, number>> {
   const samples = new Map<string, number[]>()
   for (const client of clients) await client.run(128, seconds * 500)

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- scale [peers ...]`: what it costs a peer to know the others in clusters of 100, 300 and 1,000 peers, at rest and while 5 % of them a
- * minute come, go or crash; under virtual time. Then who is taken for gone though it is there. `--all` keeps everybody connected to everybody, for comparison.
+ * `npm run bench -- scale [peers ...]`: what it costs a peer to know the others in clusters of 100, 300 and 1,000 peers, at rest and while
+ * 5 % of them a minute come, go or crash; under virtual time. It then counts false suspicions. `--all` keeps a full mesh, for comparison.
  */
 import { once } from 'node:events'
 import { isMainThread, Worker, workerData } from 'node:worker_threads'
@@ -84,14 +84,17 @@ async function measure(peers: number): Promise<void> {
   )
 }
 
-/** One size in a thread of its own, with room for the garbage of a thousand peers: by default much of it would be moved about before it is dropped. */
+/**
+ * Runs one size in its own thread, with heap room for the garbage of a thousand peers. By default the collector would copy much of it
+ * before freeing it.
+ */
 async function measureInThread(peers: number): Promise<void> {
   const resourceLimits = { maxYoungGenerationSizeMb: 384, maxOldGenerationSizeMb: 8192 }
   const worker = new Worker(new URL(import.meta.url), { argv: process.argv.slice(2), workerData: { peers }, resourceLimits })
   await once(worker, 'exit')
 }
 
-/** Who is taken for gone that is there: before anybody looked again, and after. */
+/** Counts live peers that are falsely suspected, before and after they are probed again. */
 async function measureSuspicions(): Promise<void> {
   const [peers, minutes] = [16, 2]
   const { false: wrong, true: right } = await countSuspicions({ seed: 1, peers, minutes })

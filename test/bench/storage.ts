@@ -2,8 +2,8 @@
  * Durable writes per second of the filesystem storage beside the engine underneath it, in one run: `node test/bench/storage.ts`.
  *
  * Writers at 1, 64 and 1024 concurrent each wait for their write before the next one, with values of 200 bytes. The raw engine gets the
- * same rows as batches of exactly that many, flushed each: as good as perfect group commit without checksums, accounting and quotas.
- * Rounds alternate between the two, so that both meet the same disk and the same neighbours; the ratio is the figure to compare.
+ * same rows as batches of exactly that many, flushed each: as good as perfect group commit without checksums, accounting and quotas. Rounds
+ * alternate between the two, so that both see the same disk and the same background load; the ratio is the figure to compare.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

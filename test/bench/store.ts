@@ -1,5 +1,5 @@
 /**
- * Puts and gets per second of three peers, beside what limits them.
+ * Puts and gets per second of three peers, compared with what limits them.
  *
  *     node test/bench/store.ts [--seconds 1] [--rounds 3] [--values 100] [--in-flight 1,16,128] [--only put,get,engine,network] [--profile folder]
  *
@@ -33,7 +33,7 @@ const { values: options } = parseArgs({
 
 const inFlight = options['in-flight'].split(',').map(Number)
 
-/** Runs for a while with so many in flight. */
+/** Runs for a given time at a given concurrency. */
 interface Contender {
   readonly name: string
   run(concurrency: number, durationMs: number): Promise<Sample>

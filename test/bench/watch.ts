@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- watch [--peers 5] [--keys 1000] [--writes 300]`: the time from a put at one peer to the callback of whoever watches the key at another that does
- * not own it, beside the time of the put alone; and what watched keys cost while nothing changes. Real peers in one process, over loopback.
+ * `npm run bench -- watch [--peers 5] [--keys 1000] [--writes 300]`: the time from a put at one peer to the watch callback at another peer
+ * that does not own the key, compared with the time of the put alone; and what watched keys cost while nothing changes. Real peers in one
+ * process, over loopback.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

@@ -18,7 +18,7 @@ export interface ClusterShape {
 
 const host = '127.0.0.1'
 const tabScript = new URL('tab-script.ts', import.meta.url)
-/** Peers that a process joins by when it starts again. */
+/** The number of peers that a restarting process joins through. */
 const joinPeers = 3
 
 export class ChaosCluster {
@@ -33,7 +33,7 @@ export class ChaosCluster {
     this.#ends.push(() => this.proxy.close())
   }
 
-  /** Starts all peers of a cluster in `folder`. What was started is ended also when the start fails half-way. */
+  /** Starts all peers of a cluster in `folder`. If the start fails half-way, the peers already started are stopped. */
   static async start(folder: string, shape: ClusterShape): Promise<ChaosCluster> {
     const cluster = new ChaosCluster()
     try {
@@ -50,18 +50,18 @@ export class ChaosCluster {
     return [...this.processes, ...this.tabs]
   }
 
-  /** Everybody that the proxy can tell apart. */
+  /** All parties that the proxy can tell apart. */
   get parties(): readonly Party[] {
     return [...this.processes.map(({ name }) => name), ...(this.tabs.length > 0 ? [browserParty] : [])]
   }
 
-  /** Starts a process that is down: it joins by some of the others, as if nothing of its disk were left. */
+  /** Starts a process that is down: it joins through some of the others, in case its disk is empty. */
   async restart(peer: PeerProcess): Promise<void> {
     const others = this.processes.filter(other => other !== peer).slice(0, joinPeers)
     await peer.start(others.flatMap(other => this.#addresses.get(other)?.slice(0, 1) ?? []))
   }
 
-  /** Leaves nothing behind that runs. */
+  /** Stops everything that is still running. */
   async end(): Promise<void> {
     for (const end of this.#ends.toReversed()) await end()
     this.#ends.length = 0

@@ -1,4 +1,4 @@
-/** What the load and the checks do with a peer, whether it is a process or a tab. */
+/** The interface that the load and the checks use for a peer, whether process or tab. */
 import type { DeleteOptions, GetOptions, PeerStatus, PutOptions } from '../../src/entry/nodejs.ts'
 import type { StorageRow } from '../../src/ports/storage.ts'
 
@@ -26,9 +26,9 @@ export interface ChaosPeer {
   /** False while it is known to be away. */
   readonly isServing: boolean
   readonly peerId: string
-  /** Everything that should not have happened to it. */
+  /** Unexpected errors at this peer. */
   readonly complaints: readonly string[]
-  /** Errors are `StoreError`s; one of a peer that went away says `indeterminate`. */
+  /** Errors are `StoreError`s. If the peer went away, the outcome is `indeterminate`. */
   get(key: string, options: GetOptions): Promise<ReadAnswer>
   put(key: string, context: Uint8Array | undefined, value: string, options: PutOptions): Promise<WriteAnswer>
   delete(key: string, context: Uint8Array | undefined, options: DeleteOptions): Promise<DeleteAnswer>
@@ -43,7 +43,7 @@ export interface ChaosPeer {
 }
 
 export interface MemorySample {
-  /** Which life of the peer was measured: it changes with every start. */
+  /** Which run of the peer was measured: it changes with every start. */
   readonly life: number
   readonly ageMs: number
   readonly heapBytes: number

@@ -1,6 +1,6 @@
 /**
- * What must follow once everything is healed and nobody writes: all peers see one ring, no hint waits, and of each key all owners hold equal copies
- * and nobody else holds any. It is asked without reading a key, because a read repairs.
+ * The state required once all faults are healed and writes have stopped: all peers see one ring, no hints remain, and each key has equal
+ * copies at its owners and none elsewhere. The check reads no key, because that would trigger read repair.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { encodeUtf8 } from '../../src/core/codec.ts'
@@ -16,11 +16,11 @@ const answerMs = 10_000
 export interface Convergence {
   /** Time it took. */
   readonly tookMs: number
-  /** What was still different when patience ended; empty when all converged. */
+  /** The differences left at the timeout; empty if the cluster converged. */
   readonly differences: readonly string[]
 }
 
-/** Waits until the cluster has converged, for `patienceMs` at most; tells every few seconds what it still waits for. */
+/** Waits up to `patienceMs` for the cluster to converge. Reports the remaining differences every few seconds. */
 export async function untilConverged(cluster: ChaosCluster, patienceMs: number, tell: (text: string) => void): Promise<Convergence> {
   const startedAt = performance.now()
   for (let toldMs = 0; ;) {
@@ -35,7 +35,7 @@ export async function untilConverged(cluster: ChaosCluster, patienceMs: number, 
   }
 }
 
-/** A sentence for everything in which the peers differ; of the keys only once the rings agree. */
+/** One sentence per difference between the peers. Keys are compared only once the rings agree. */
 async function differencesOf(cluster: ChaosCluster): Promise<readonly string[]> {
   const [first] = cluster.processes
   if (first === undefined) return []
@@ -51,7 +51,7 @@ async function differencesOf(cluster: ChaosCluster): Promise<readonly string[]> 
   }
 }
 
-/** An answer, or an error that names who did not give it in time. */
+/** The answer, or a timeout error that names the peer. */
 async function answerOf<Answer>(peer: ChaosPeer, answer: Promise<Answer>): Promise<Answer> {
   const over = new AbortController()
   const silence = sleep(answerMs, undefined, { signal: over.signal }).then(() => {

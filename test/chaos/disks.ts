@@ -1,4 +1,4 @@
-/** The disks of peers that have stopped: equal byte for byte where they must be, and the records that are on them. */
+/** Reads the records on the disks of stopped peers, and checks that replicas are equal byte for byte. */
 import { equalBytes, toHex } from '../../src/core/bytes.ts'
 import { decodeUtf8 } from '../../src/core/codec.ts'
 import { mergeRecords, type WholeRecord } from '../../src/core/versions/record.ts'

@@ -1,4 +1,4 @@
-/** When which kind of harm is done, for how long: drawn from a seed, each kind at least once. */
+/** The time, kind and duration of each fault, drawn from a seed. Each kind occurs at least once. */
 import type { Prng } from '../../src/core/prng.ts'
 import { faultKinds, type FaultKind } from './faults.ts'
 
@@ -8,7 +8,7 @@ export interface PlannedFault {
   readonly lastsMs: number
 }
 
-/** At most one disk is lost in a run with W = 2: two of them are more than it promises to survive, until the first is whole again. */
+/** At most one disk is lost per run: W = 2 does not promise to survive a second loss before the first disk is refilled. */
 const once: ReadonlySet<FaultKind> = new Set(['wipe'])
 /** Time before the first fault, and share of the run after which none begins. */
 const marginMs = 2000

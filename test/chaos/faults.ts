@@ -1,4 +1,4 @@
-/** The kinds of harm that a run does. Each begins, says what it did to whom, and is undone by the function that it answers. */
+/** The kinds of fault that a run injects. Each one describes what it did to which peer, and returns a function that undoes it. */
 import type { Prng } from '../../src/core/prng.ts'
 import type { ChaosCluster } from './chaos-cluster.ts'
 import type { Party } from './loopback-proxy.ts'
@@ -15,7 +15,7 @@ export interface Fault {
 interface FaultKindInfo {
   /** Shortest and longest time until it is undone. */
   readonly lastsMs: readonly [least: number, most: number]
-  /** Answers `undefined` when there is nobody to do it to. */
+  /** Returns `undefined` when there is no suitable target. */
   begin(cluster: ChaosCluster, random: Prng): Promise<Fault | undefined>
 }
 

@@ -1,8 +1,8 @@
 /**
  * One direction of a proxied connection: bytes in order, held back while the direction is blocked, late while it is delayed.
  *
- * A blocked direction is what TCP makes of lost packets: nothing arrives, not even the news that the other end is gone, and what was sent meanwhile
- * arrives afterwards. What waits is bounded: past the bound the sender is not read, so its own buffers fill as they would.
+ * A blocked direction behaves like TCP under packet loss: nothing arrives, not even the news that the other end is gone, and what was sent
+ * meanwhile arrives afterwards. The queue is bounded: past the bound the sender is not read, so its own buffers fill as on a real network.
  */
 import type { Socket } from 'node:net'
 
@@ -40,7 +40,7 @@ export class Flow {
     this.review()
   }
 
-  /** Goes on by what holds now. */
+  /** Applies the current network conditions. */
   review(): void {
     const { isBlocked } = this.#passage()
     if (!isBlocked) this.#pass()
@@ -75,7 +75,7 @@ export class Flow {
     else this.#to.resetAndDestroy()
   }
 
-  /** Never before what came earlier. */
+  /** Bytes never overtake earlier ones. */
   #dueMs(): number {
     return Math.max(performance.now() + this.#passage().delayMs, this.#waiting.at(-1)?.dueMs ?? 0)
   }

@@ -1,4 +1,4 @@
-/** The debugger's protocol, as far as it is needed to measure memory: what is alive once the garbage is gone. */
+/** Just enough of the debugger protocol to measure the live heap after a garbage collection. */
 
 /** Bytes alive in a JavaScript heap, through any connection that speaks the protocol. */
 export async function liveBytes(send: (method: string) => Promise<unknown>): Promise<number> {

@@ -1,4 +1,4 @@
-/** The ledger of the chaos run must find what is missing, and must not find what is not. */
+/** The ledger of the chaos run must detect lost writes and raise no false alarms. */
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../src/core/codec.ts'
 import type { Actor, RequestId } from '../../src/core/identifiers.ts'
@@ -65,7 +65,7 @@ class Book {
 }
 
 describe('the ledger', () => {
-  test('is content when every acknowledged write is there, or was seen by a later one that is', () => {
+  test('reports nothing when every acknowledged write is there, or was seen by a later one that is', () => {
     const book = new Book()
     const first = book.write()
     const second = book.write(book.read(first))
@@ -73,7 +73,7 @@ describe('the ledger', () => {
     expect([book.ledger.acknowledged, book.ledger.lost]).toEqual([3, 0])
   })
 
-  test('misses an acknowledged write that nobody had seen, and none in doubt', () => {
+  test('reports a missing acknowledged write that no writer had seen, but not an indeterminate one', () => {
     const book = new Book()
     book.write()
     book.write(none, 'uncertain')
@@ -81,14 +81,14 @@ describe('the ledger', () => {
     expect(book.ledger.lost).toBe(1)
   })
 
-  test('knows that a delete took what it had seen, also when the key was written again by somebody who saw nothing there', () => {
+  test('accepts that a delete removed the values it had seen, even if a client that read nothing wrote the key again', () => {
     const book = new Book()
     const first = book.write()
     book.delete(book.read(first))
     expect(book.end(book.write(book.read()))).toEqual([])
   })
 
-  test('finds what is back though an acknowledged delete, or a later write, had seen it', () => {
+  test('finds a value that is back though an acknowledged delete, or a later write, had seen it', () => {
     const deleted = new Book()
     const first = deleted.write()
     deleted.delete(deleted.read(first))
@@ -100,7 +100,7 @@ describe('the ledger', () => {
     expect(overwritten.end(old)).toEqual(['BACK', 'BACK'])
   })
 
-  test('counts apart what only a delete in doubt can have taken', () => {
+  test('counts separately the writes that only an indeterminate delete can have removed', () => {
     const book = new Book()
     const first = book.write()
     book.delete(book.read(first), 'uncertain')
@@ -108,14 +108,14 @@ describe('the ledger', () => {
     expect([book.ledger.unknowable, book.ledger.lost]).toEqual([1, 0])
   })
 
-  test('finds a value of which its writer was told that it was not written, and one that nobody wrote', () => {
+  test('finds a value whose write was reported as failed, and a value that nobody wrote', () => {
     const book = new Book()
     expect(book.end(book.write(none, 'refused'))).toEqual(['k'])
     const other = new Book()
     expect(new Book().end(other.write())).toEqual(['k'])
   })
 
-  test('finds a sibling that the writer of the other had seen', () => {
+  test('finds a false sibling, which the writer of the other sibling had seen', () => {
     const book = new Book()
     const first = book.write()
     const second = book.write(book.read(first))

@@ -1,9 +1,9 @@
 /**
- * What was written and acknowledged, and what each write had seen: the truth that the cluster is held against at the end.
+ * What was written and acknowledged, and what each write had seen: the ground truth that the cluster is checked against at the end.
  *
- * A read names the writes that it shows, because each value begins with the name of its write; so what a write has seen follows from values that were shown,
- * never from a context. Deletes are different: who reads a deleted key is not shown which delete it was. So a delete is checked by what it does: nothing
- * that it had seen may be there at the end.
+ * A read names the writes that it shows, because each value begins with the name of its write; so what a write has seen follows from values
+ * that were shown, never from a context. Deletes are different: a read of a deleted key does not show which delete it was. So a delete is
+ * checked by its effect: nothing that it had seen may be there at the end.
  */
 import { randomBytes } from 'node:crypto'
 import { emptyContext } from '../../src/core/versions/causal-context.ts'
@@ -15,7 +15,7 @@ import { CausalHistory, type TrueWrite } from '../../src/simulation/checks/causa
 import { SafetyChecks } from '../../src/simulation/checks/safety-checks.ts'
 import type { ReadAnswer } from './chaos-peer.ts'
 
-/** Digits at the start of a value that name its write. The others of a request id follow from the value. */
+/** Digits at the start of a value that name its write. The other digits of the request id are derived from the value. */
 const nameDigits = 24
 
 export class Ledger {
@@ -32,10 +32,10 @@ export class Ledger {
   acknowledged = 0
   /** Acknowledged writes that are missing, and deletes whose values are back. */
   lost = 0
-  /** Acknowledged writes that are gone, and that only a delete without an answer had seen: it cannot be told whether that is right. */
+  /** Missing acknowledged writes that only an unanswered delete had seen. The ledger cannot tell whether they were lost or deleted. */
   unknowable = 0
 
-  /** `found` hears of each problem. */
+  /** `found` is called for each problem. */
   constructor(found: (problem: string) => void) {
     this.#found = found
     this.#checks = new SafetyChecks(this.#history, found)
@@ -59,7 +59,7 @@ export class Ledger {
   succeeded(write: TrueWrite, dot: string | undefined): void {
     if (write.value === undefined) {
       this.#answeredDeletes.add(write)
-      // Nobody will be shown it by name, so nobody will have seen it.
+      // Reads never name a delete, so no later write counts as having seen it.
       write.state = 'uncertain'
     } else write.state = 'acknowledged'
     this.acknowledged++
@@ -98,7 +98,7 @@ export class Ledger {
     for (const write of answered) this.#checkResurrected(write, present)
   }
 
-  /** What an acknowledged write had seen must be gone; but for a value whose request was coordinated twice, and seen once. */
+  /** Values that an acknowledged write had seen must be gone, unless their request was coordinated twice and only one dot was seen. */
   #checkResurrected(write: TrueWrite, present: readonly RequestId[]): void {
     for (const request of present) {
       if (!write.seen.has(request) || (this.#dots.get(request)?.size ?? 0) > 1) continue

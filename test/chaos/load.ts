@@ -1,6 +1,6 @@
 /**
- * Clients that read and write all along, one call at a time each, through whatever peer serves: reads, read-modify-writes, chains of writes, blind
- * writes, deletes, and retries with the same request id after an answer that left doubt. No value is written twice.
+ * Clients that read and write continuously, one call at a time each, through whatever peer serves: reads, read-modify-writes, chains of
+ * writes, blind writes, deletes, and retries with the same request id after an indeterminate outcome. No value is written twice.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isStoreError } from '../../src/core/errors.ts'
@@ -15,7 +15,7 @@ export interface LoadProfile {
   readonly keys: number
   /** Longest pause between two operations of a client. */
   readonly thinkMs: number
-  /** Longest wait of a request. */
+  /** The request timeout. */
   readonly timeoutMs: number
 }
 
@@ -37,7 +37,7 @@ interface Knowledge {
 
 const NOTHING: Knowledge = { context: undefined, seen: new Set() }
 const retriesMax = 5
-/** A call without an answer after this time will have none. */
+/** A call with no answer after this time counts as hung. */
 const endlessMs = 30_000
 const fillerCharactersMax = 600
 /** Owners of a key. */
@@ -61,7 +61,7 @@ export class Load {
     )
   }
 
-  /** Lets every client come to the end of its operation; answers calls that have no end. */
+  /** Lets every client finish its operation. Returns the calls that hung. */
   async stop(): Promise<readonly string[]> {
     this.#over.abort()
     const patience = new AbortController()
@@ -144,7 +144,7 @@ class Client {
     return known
   }
 
-  /** A delete of what was just read: without a context there is none. */
+  /** Deletes the value just read, because a delete needs a context. */
   async #delete(peer: ChaosPeer, key: string): Promise<void> {
     const known = await this.#read(peer, key)
     if (known !== undefined && known.seen.size > 0) await this.#write(peer, key, known, undefined)
@@ -155,7 +155,7 @@ class Client {
     const w = 2 + this.#random.below(replicas - 1)
     let isDone = await this.#attempt(peer, write, known, w)
     for (let retry = 0; !isDone && write.state === 'uncertain' && retry < retriesMax; retry++) {
-      // A value in doubt is given up half of the time; a delete in doubt would leave us without a judgement.
+      // Half of the indeterminate puts are abandoned. Deletes are always retried, or the ledger could not judge the key.
       if (filler !== undefined && this.#random.below(2) === 0) return
       await sleep(this.#random.below(1000))
       const other = this.#load.peer(undefined, this.#random)
@@ -196,7 +196,7 @@ class Client {
     )
     if (answer === undefined) return false
     this.#knowledge.delete(write.key)
-    // Nothing is there: somebody else, or an earlier try, has deleted it. Nothing was written for this one.
+    // If the key is absent, another client or an earlier attempt deleted it, and this attempt wrote nothing.
     if (answer.existed) ledger.succeeded(write, undefined)
     else ledger.failed(write, false)
     return true

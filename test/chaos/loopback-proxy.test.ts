@@ -1,4 +1,4 @@
-/** The network of the chaos run must do the harm that it says, and no other. */
+/** The proxy of the chaos run must inject exactly the faults that it is asked for. */
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -43,7 +43,7 @@ async function connected(prepare: (proxy: LoopbackProxy) => void = () => {}): Pr
 
 const through = (pair: Pair): Promise<boolean> => vi.waitUntil(() => pair.server !== undefined)
 
-/** Sends a word to `cyd` and waits for it to come back: by then, what was written before has arrived where it was let through. */
+/** Waits for an echo from `cyd`. By then, all earlier bytes that were not blocked have arrived. */
 async function echoed(proxy: LoopbackProxy): Promise<void> {
   const listener = createServer(socket => socket.pipe(socket))
   listener.listen(0, '127.0.0.1')
@@ -56,7 +56,7 @@ async function echoed(proxy: LoopbackProxy): Promise<void> {
   listener.close()
 }
 
-test('bytes pass both ways, and so does the end', async () => {
+test('bytes pass both ways, and so does a close', async () => {
   const pair = await connected()
   await through(pair)
   pair.client.end('hello')
@@ -80,7 +80,7 @@ test('a direction that is blocked holds everything back, and the other passes', 
   await vi.waitUntil(() => pair.heard.server === 'lost? no, late')
 })
 
-test('nobody gets through who dials while nothing passes, and everybody afterwards', async () => {
+test('dials do not get through while the link is blocked, and all get through afterwards', async () => {
   let heal: () => void = () => {}
   const pair = await connected(proxy => (heal = proxy.interfere({ isBlocked: (_from, to) => to === 'ben' })))
   pair.client.write('anybody there?')

@@ -1,9 +1,9 @@
 /**
- * The network between the processes. Each peer announces addresses of this proxy instead of its own, so every connection to it passes here, and
- * the proxy can do to each pair of parties what a network does: block both directions or one, delay, reset.
+ * The network between the processes. Each peer announces addresses of this proxy instead of its own, so every connection to it passes here,
+ * and the proxy can do to each pair of parties what a network does: block both directions or one, delay, reset.
  *
- * A party is a peer process, or the browser with all its tabs, which share one network process. What tabs tell each other directly (WebRTC) does not
- * pass here.
+ * A party is a peer process, or the browser with all its tabs, which share one network process. What tabs tell each other directly (WebRTC)
+ * does not pass here.
  */
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
@@ -12,7 +12,7 @@ import { Flow, type Passage } from './flow.ts'
 /** Name of a peer process, or {@link browserParty}. */
 export type Party = string
 
-/** Whoever is no peer process. */
+/** Any party that is not a peer process. */
 export const browserParty: Party = 'tabs'
 
 /** What is wrong with the network. */
@@ -41,12 +41,12 @@ export class LoopbackProxy {
   readonly #links = new Set<Link>()
   readonly #interferences = new Set<Interference>()
 
-  /** `sourceOf` tells who holds the other end of a connection, by its two ports. */
+  /** `sourceOf` identifies the party at the other end of a connection, by its two ports. */
   constructor(sourceOf: (port: number, toPort: number) => Party) {
     this.#sourceOf = sourceOf
   }
 
-  /** Opens a port that leads to `port` of `target`, and answers it. */
+  /** Opens a port that leads to `port` of `target`, and returns it. */
   async expose(target: Party, port: number): Promise<number> {
     const server = createServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true }, client => this.#accept(client, target, port))
     this.#servers.push(server)
@@ -55,7 +55,7 @@ export class LoopbackProxy {
     return portOf(server)
   }
 
-  /** Lets something be wrong until the returned function is called. */
+  /** Applies a fault until the returned function is called. */
   interfere(interference: Interference): () => void {
     this.#interferences.add(interference)
     this.#review()
@@ -65,7 +65,7 @@ export class LoopbackProxy {
     }
   }
 
-  /** Resets the connections between two parties, whoever opened them; answers how many. */
+  /** Resets the connections between two parties, whichever of them opened them; returns how many. */
   reset(matches: (one: Party, other: Party) => boolean): number {
     const hit = [...this.#links].filter(({ source, target }) => matches(source, target) || matches(target, source))
     for (const { client, server } of hit) {
@@ -89,7 +89,7 @@ export class LoopbackProxy {
     this.#reviewLink(link)
   }
 
-  /** Connects through as soon as something may pass: until then its first packet is on the way. */
+  /** Connects to the target once the link is unblocked. Until then, its first packet counts as in transit. */
   #reviewLink(link: Link): void {
     const { source, target, port, client, flows } = link
     if (link.server === undefined && !this.#passage(source, target).isBlocked) {
@@ -126,7 +126,7 @@ export class LoopbackProxy {
 }
 
 function ignore(): void {
-  // The end of a socket is told to the other side by its flow.
+  // The flow passes the close on to the other side.
 }
 
 function portOf(server: Server): number {

@@ -1,11 +1,11 @@
-/** Memory of every peer over a run: what is alive after a garbage collection, again and again. */
+/** Samples the live heap of every peer throughout a run, after a garbage collection. */
 import type { ChaosPeer, MemorySample } from './chaos-peer.ts'
 
 const everyMs = 10_000
 /** A peer that has just started fills its caches. */
 const settledMs = 5000
 
-/** First and last sample of a peer's last life. */
+/** First and last sample of a peer's last run. */
 export interface MemoryOfPeer {
   readonly name: string
   readonly first: MemorySample

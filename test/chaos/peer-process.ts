@@ -37,7 +37,7 @@ export interface PeerSettings {
   /** Addresses of the proxy that lead here. */
   readonly announce: readonly string[]
   readonly logFile: string
-  /** Flags of `dynamesh start` beside those that follow from the rest. @default ['--verbose'] */
+  /** Extra flags for `dynamesh start`. @default ['--verbose'] */
   readonly flags?: readonly string[]
   /** Secrets of the cluster at the next start, the newest first. @default none */
   readonly secrets?: () => readonly string[]
@@ -45,7 +45,7 @@ export interface PeerSettings {
 
 const readyWaitMs = 60_000
 const pageBytes = 4096
-/** What a peer says on standard error when something went wrong that nobody had thought of. */
+/** Matches unexpected errors on a peer's standard error. */
 const surprise = /^dynamesh|inside dynamesh failed|^\s*\w*Error: /
 
 export class PeerProcess implements ChaosPeer {
@@ -103,7 +103,7 @@ export class PeerProcess implements ChaosPeer {
       ...ports,
       ...lists
     ]
-    // The channel is for its end alone: the peer stops when this process is gone.
+    // The IPC channel exists only so that the peer stops when this process is gone.
     const env = { ...process.env, [secretVariable]: secrets?.().join('\n') ?? '' }
     const child = spawn(process.execPath, words, { env, stdio: ['ignore', 'pipe', 'pipe', 'ipc'] })
     endWithThisProcess(child)
@@ -124,7 +124,7 @@ export class PeerProcess implements ChaosPeer {
     this.#state = 'up'
   }
 
-  /** Takes the process away in the middle of what it does. */
+  /** Kills the process without warning. */
   async kill(): Promise<void> {
     await this.#end('SIGKILL')
   }
@@ -189,7 +189,7 @@ export class PeerProcess implements ChaosPeer {
   async memory(): Promise<MemorySample> {
     const ageMs = performance.now() - this.#startedAtMs
     const life = this.#life
-    // Not for longer than it takes: a process that ends waits for its debuggers to leave.
+    // Attach only briefly: an exiting process waits for its debuggers to disconnect.
     const inspector = new Inspector(this.#debuggerUrl)
     const heapBytes = await liveBytes(method => inspector.send(method)).finally(() => inspector.close())
     const statm = await readFile(`/proc/${this.#child?.pid}/statm`, 'utf8')
@@ -240,7 +240,7 @@ export class PeerProcess implements ChaosPeer {
     this.complaints.push(`ended by itself with ${String(how)}`)
   }
 
-  /** Reads what the process says, for as long as it lives; resolves when it serves. */
+  /** Reads the output of the process until it exits. Resolves once it serves. */
   #ready(child: ChildProcess): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => reject(new Error(`${this.name} did not become ready`)), readyWaitMs)

@@ -1,11 +1,12 @@
 /**
- * `npm run chaos`: real processes and real tabs under load, with real harm. No seed makes processes deterministic, but it decides which harm is done when.
+ * `npm run chaos`: real processes and real tabs under load, with real faults. The processes are not deterministic, but the seed fixes the
+ * fault schedule.
  *
  *   npm run chaos                                  all scenarios, 60 s each
  *   npm run chaos -- --scenario network --seconds 20 --seed 7
  *
- * Ends with exit code 1 when an acknowledged write is missing, a peer does not converge in time, a process breaks, or memory grows; the folder with the
- * logs is kept then.
+ * Exits with 1 when an acknowledged write is missing, a peer does not converge in time, a process breaks, or memory grows; the folder with
+ * the logs is kept then.
  */
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-/** One scenario from the start of its cluster to the judgement: load, harm, healing, convergence, and what is on the disks. */
+/** One scenario from the start of its cluster to the verdict: load, faults, healing, convergence, and what is on the disks. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -37,13 +37,13 @@ export interface ScenarioResult {
   readonly connections: number
   readonly convergence: Convergence
   readonly memory: readonly MemoryOfPeer[]
-  /** Everything that must not be. */
+  /** All violations found. */
   readonly problems: readonly string[]
 }
 
 /** Longest time from healing to convergence. */
 export const convergenceMsMax = 20_000
-/** How long is waited to see whether it converges at all. */
+/** How long to wait before giving up on convergence. */
 const patienceMs = 60_000
 const retryFaultMs = 500
 /** Growth of live memory that the bounded caches explain. */
@@ -111,7 +111,7 @@ class ScenarioRun {
     if (differences.length > 0) throw new Error(`the peers did not find together: ${differences.join('; ')}`)
   }
 
-  /** Does all planned harm, and undoes what is left of it when the time is over. */
+  /** Injects all scheduled faults, and undoes those still active when the time is up. */
   async #harm(durationMs: number): Promise<void> {
     const { kinds } = this.#scenario
     const plan = faultSchedule(kinds, this.#settings.faults, durationMs, this.#random.fork('faults'))

@@ -1,4 +1,4 @@
-/** The scenarios of a run: which kinds of harm belong together. */
+/** The scenarios of a run: which kinds of fault belong together. */
 import type { FaultKind } from './faults.ts'
 
 export interface Scenario {

@@ -1,6 +1,6 @@
 /**
- * Who opened a connection to us: the kernel says in /proc which process holds the other end. So the proxy can tell connections apart from
- * their first byte on, and the processes under test are not touched. Linux only.
+ * Finds the source of a connection: /proc shows which process holds the other end. So the proxy can tell connections apart from their first
+ * byte on, and the processes under test are not touched. Linux only.
  */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 

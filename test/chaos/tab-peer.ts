@@ -45,7 +45,7 @@ export class TabPeer implements ChaosPeer {
     return this.#peerId
   }
 
-  /** Opens a tab, also after the last one went away: a new tab takes the lowest database that is free, so first the browser must have noticed. */
+  /** Opens or reopens the tab. A new tab takes the lowest free database, so the browser must first notice that the old tab is gone. */
   async open(): Promise<void> {
     const page = await this.#browser.newPage()
     this.#page = page
@@ -56,7 +56,7 @@ export class TabPeer implements ChaosPeer {
     await this.#start()
   }
 
-  /** As the user's reload button. */
+  /** Reloads the tab as a user would. */
   async reload(): Promise<void> {
     this.#isServing = false
     await this.#collectErrors()
@@ -64,14 +64,14 @@ export class TabPeer implements ChaosPeer {
     await this.#start()
   }
 
-  /** As the cross on the tab. */
+  /** Closes the tab as a user would. */
   async close(): Promise<void> {
     this.#isServing = false
     await this.#collectErrors()
     await this.#shown().close()
   }
 
-  /** Ends the tab's process without a goodbye, then closes what is left of it. */
+  /** Kills the tab's process, then closes the crashed tab. */
   async crash(): Promise<void> {
     this.#isServing = false
     const page = this.#shown()
@@ -143,7 +143,7 @@ export class TabPeer implements ChaosPeer {
     return this.#page
   }
 
-  /** A call that a caller of the peer makes: the tab may go away under it. */
+  /** A client call. The tab may go away while it is in flight. */
   async #request<Name extends 'get' | 'put' | 'delete'>(
     name: Name,
     ...words: Parameters<TabFunctions[Name]>

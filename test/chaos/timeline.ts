@@ -1,4 +1,4 @@
-/** What happened when: on the terminal and in a file. */
+/** Logs timestamped events to the terminal and to a file. */
 import { createWriteStream, type WriteStream } from 'node:fs'
 
 export class Timeline {

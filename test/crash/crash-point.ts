@@ -1,9 +1,9 @@
 /**
- * One point: a workload in which one disk does one thing wrong at one moment. First the workload runs without faults and every disk operation of
- * every peer is counted; then it runs again for each of them and each kind of fault, and must end well: nothing acknowledged is missing,
+ * A crash point is a workload with one fault at one operation of one disk. First the workload runs without faults and every disk operation
+ * of every peer is counted; then it runs again for each of them and each kind of fault, and must end well: nothing acknowledged is missing,
  * nothing is invented, the owners agree, no hint and no damaged row is left.
  *
- * The same seed gives the same run up to the fault, so a point is a name: `hints stored and delivered/1/ben/17/crash-torn`.
+ * The same seed gives the same run up to the fault, so a name identifies a point: `hints stored and delivered/1/ben/17/crash-torn`.
  */
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { BatchOperation } from '../../src/protocol/machine/effect.ts'
@@ -52,7 +52,7 @@ const READ_FAULTS = [
   ['crash-lost', 1]
 ] as const
 
-/** Which kinds there are for an operation, and for how many rows of it. */
+/** The fault kinds that apply to an operation, each with its number of rows. */
 function faultsOf({ isFragile = false }: Workload, asked: AskedOperation): readonly (readonly [kind: FaultKind, rows: number])[] {
   if (asked.kind !== 'write') return READ_FAULTS
   const puts = asked.batch.filter(({ type }) => type === 'put').length
@@ -69,7 +69,7 @@ function faultsOf({ isFragile = false }: Workload, asked: AskedOperation): reado
   ]
 }
 
-/** Runs a point; answers what is wrong in the end. `told` gets the lines of the trace. */
+/** Runs a point; returns the problems found. `told` gets the lines of the trace. */
 export async function runPoint(point: CrashPoint, told?: (line: string) => void): Promise<readonly string[]> {
   let next = 0
   let written: readonly BatchOperation[] | undefined
@@ -130,14 +130,14 @@ async function play(name: WorkloadName, seed: number, watch: Watch, told?: (line
   return problems
 }
 
-/** Lets the operation that is being asked for go wrong. */
+/** Injects the fault into the current operation. */
 function strike(script: Script, { peer, kind }: CrashPoint): void {
   const { storage } = script.cluster.peer(peer)
   if (kind === 'error-once') storage.failuresLeft = 1
   else if (kind === 'error-for-ever') storage.failuresLeft = Number.POSITIVE_INFINITY
   else if (kind === 'full') storage.isFull = true
   else {
-    // At the end of the step that asks: the operation is then on its way to the disk.
+    // Crash at the end of the current step, when the operation is on its way to the disk.
     script.cluster.time.after(0, () => crash(script, peer, kind === 'crash-kept' ? 'kept' : kind === 'crash-torn' ? 'torn' : 'lost'))
   }
 }

@@ -1,5 +1,6 @@
 /**
- * `npm run crash`: everything that a disk can do wrong, at every operation of short workloads; then real disks and real browsers that are killed.
+ * `npm run crash`: everything that a disk can do wrong, at every operation of short workloads; then real disks and real browsers that are
+ * killed.
  *
  *   npm run crash                                      all three
  *   npm run crash -- --only disks                      the simulated disk: more than 20,000 points, on all cores
@@ -8,7 +9,7 @@
  *   npm run crash -- --only disks --seeds 20..25       other moments and owners
  *   npm run crash -- --point NAME                      one point of the simulated disk again
  *
- * Ends with 1 when anything acknowledged is missing, anything is there that nobody wrote, or a cluster does not come to rest.
+ * Exits with 1 when anything acknowledged is missing, anything is there that nobody wrote, or a cluster does not come to rest.
  */
 import { spawn } from 'node:child_process'
 import { availableParallelism } from 'node:os'

@@ -1,8 +1,8 @@
 /**
- * A script of calls on a small simulated cluster, one after the other, by one client that knows what it has read. Where the peer that it
- * would ask does not run, it asks the next one; a call that fails is left at that.
+ * A script of calls on a small simulated cluster, one after the other, by one client that knows what it has read. If its peer is down, it
+ * asks the next one; a call that fails is not retried.
  *
- * What the client was told goes into the true history beside the cluster, and everything that happens past the safety checks.
+ * The client's results are recorded in the true history, and all events go through the safety checks.
  */
 import { encodeUtf8 } from '../../src/core/codec.ts'
 import { requestOf, type PeerId, type RequestId } from '../../src/core/identifiers.ts'
@@ -19,7 +19,7 @@ interface Knowledge {
 
 const NOTHING: Knowledge = { context: nothingSeen, seen: new Set() }
 const EVERYTHING = new Uint8Array()
-/** Virtual time within which all must be well again once faults have stopped, and how often that is looked at. */
+/** Virtual time allowed for recovery after faults stop, and the interval between checks. */
 const restWithinMs = 300_000
 const lookEveryMs = 1000
 
@@ -83,7 +83,7 @@ export class Script {
     await this.#put(asked, key, undefined, this.#knowledge.get(key) ?? NOTHING, w)
   }
 
-  /** The deletes of a key may be forgotten from now on, and with them that they ever were; what an acknowledged one deleted must not come back. */
+  /** Allows the tombstones of a key to be reaped from now on. Values removed by an acknowledged delete must still not come back. */
   forgetDeletes(key: string): void {
     for (const { value, state, request } of this.#history.of(key)) {
       if (value !== undefined || state === 'refused') continue
@@ -95,7 +95,7 @@ export class Script {
     }
   }
 
-  /** Ends the peer's run in good order, if it runs. */
+  /** Ends the peer's run cleanly, if it runs. */
   async stop(peer: PeerId): Promise<void> {
     await this.cluster.stop(peer)
   }
@@ -108,7 +108,7 @@ export class Script {
     this.cluster.peer(peer).leave()
   }
 
-  /** Takes the peer's whole disk away; it does not run then. */
+  /** Wipes the peer's disk and leaves the peer stopped. */
   lose(peer: PeerId): void {
     this.cluster.crash(peer)
     this.cluster.peer(peer).storage.wipe()
@@ -123,7 +123,7 @@ export class Script {
     await this.cluster.settle(20_000)
   }
 
-  /** Ends all faults, lets the cluster come to rest, and answers everything that is wrong. */
+  /** Ends all faults, lets the cluster come to rest, and returns all problems. */
   async finish(): Promise<readonly string[]> {
     const { cluster } = this
     cluster.heal()

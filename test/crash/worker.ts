@@ -1,4 +1,4 @@
-/** A thread that runs crash points: all of its share of a seed, told one after the other. */
+/** A thread that runs its share of a seed's crash points and reports each result. */
 import { parentPort, workerData } from 'node:worker_threads'
 import { nameOf, pointsOf, runPoint, type FaultKind } from './crash-point.ts'
 import { workloads, type WorkloadName } from './workloads.ts'
@@ -10,7 +10,7 @@ export interface WorkerShare {
   readonly shares: number
 }
 
-/** What a thread tells of a point. */
+/** The result that a thread reports for a point. */
 export interface PointResult {
   readonly workload: WorkloadName
   readonly kind: FaultKind
@@ -30,7 +30,7 @@ for (const seed of seeds) {
   }
 }
 
-/** An assertion inside is a problem like any other. */
+/** Reports a failed assertion as an ordinary problem. */
 async function attempt(run: () => Promise<readonly string[]>): Promise<readonly string[]> {
   try {
     return await run()

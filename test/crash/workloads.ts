@@ -1,4 +1,4 @@
-/** What the exhaustive runs do: short scripts that between them write every kind of row, read it back and take it away. */
+/** The workloads of the exhaustive runs: short scripts that together write, read and delete every kind of row. */
 import type { ClusterOptions } from '../../src/simulation/cluster/cluster.ts'
 import { peerName } from '../../src/simulation/cluster/simulated-identity.ts'
 import type { Script } from './script.ts'

@@ -6,7 +6,7 @@ import { shoppingCart } from './shopping-cart.ts'
 import { siblingsWithDots, siblingsWithVector } from './sibling-explosion.ts'
 import { shareOf, versionDivergence } from './version-divergence.ts'
 
-/** Virtual time costs little, but on a busy machine it takes its time. */
+/** Simulations are cheap, but can be slow on a busy machine. */
 const timeout = 120_000
 
 describe("Jepsen's one-key set", { timeout }, () => {
@@ -82,7 +82,7 @@ describe('versions that a request sees', { timeout }, () => {
     expect(shareOf(versions, 3, Infinity)).toBe(0)
   })
 
-  test('become three and more by robots, who write one cart at once', async () => {
+  test('are three or more when robots write one cart concurrently', async () => {
     const versions = await versionDivergence({ ...people, robotCarts: 4, failures: false })
     expect(shareOf(versions, 3, Infinity)).toBeGreaterThan(0)
   })

@@ -1,7 +1,7 @@
 /**
- * Joins and leaves under causal read-modify-write load (basho/riak_kv issue 1754, 2020): forty clients update ten keys with what they have read, R
- * and W a quorum, while two further peers join a cluster of five, receive what they own, and leave again. Riak lost acknowledged writes here
- * until an acknowledgement could no longer be counted twice.
+ * Joins and leaves under causal read-modify-write load (basho/riak_kv issue 1754, 2020): forty clients update ten keys with what they have
+ * read, R and W a quorum, while two further peers join a cluster of five, receive what they own, and leave again. Riak lost acknowledged
+ * writes here until an acknowledgement could no longer be counted twice.
  *
  * Each key holds the set of all updates made to it, siblings are joined by union, so an update that is missing at the end was lost.
  */
@@ -29,7 +29,7 @@ export interface JoinsAndLeavesOutcome {
   readonly left: number
   /** Keys whose owners were different after a join or leave, summed over all changes. */
   readonly keysMoved: number
-  /** Virtual time from the first update until no other began. */
+  /** Virtual time from the first update until the last one began. */
   readonly loadMs: number
   readonly divergences: readonly string[]
 }

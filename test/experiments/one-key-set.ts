@@ -1,9 +1,10 @@
 /**
- * Jepsen's one-key set on Riak (Kyle Kingsbury, "Call me maybe: Riak", 2013): five peers, five clients, one key that holds a set, 2,000 adds.
+ * Jepsen's one-key set on Riak (Kyle Kingsbury, "Call me maybe: Riak", 2013): five peers, five clients, one key that holds a set, 2,000
+ * adds.
  *
- * A client reads the set at its own peer, adds an element, and writes it back with the context of its read. Clients do this at the same time, so
- * reads show siblings. What a client makes of siblings decides what survives: their union loses nothing, whatever R, W and the network;
- * last-write-wins loses what was written at the same time, also without any fault and with quorums.
+ * A client reads the set at its own peer, adds an element, and writes it back with the context of its read. Clients do this at the same
+ * time, so reads show siblings. How a client resolves siblings decides what survives: their union loses nothing, whatever R, W and the
+ * network; last-write-wins loses what was written at the same time, even without any fault and with quorums.
  */
 import { formatDot } from '../../src/core/versions/dot.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
@@ -29,7 +30,7 @@ export interface OneKeySetOutcome {
   readonly lost: number
   /** Most siblings that one read saw. */
   readonly siblingsMost: number
-  /** Adds that had to be made again because their put was not acknowledged. */
+  /** Adds that had to be retried because their put was not acknowledged. */
   readonly repeated: number
   /** Whether the partition was seen by both sides: each acknowledged adds during it. */
   readonly bothSidesWrote: boolean
@@ -114,7 +115,7 @@ class OneKeySet {
     this.#cluster.time.after(thinkMs, () => this.#add(peer, element))
   }
 
-  /** What a client makes of the siblings that it read. */
+  /** Resolves the siblings that a client read. */
   #read(record: WholeRecord): Elements {
     const siblings = maximalSiblings(record)
     this.#siblingsMost = Math.max(this.#siblingsMost, siblings.length)

@@ -1,6 +1,7 @@
 /**
- * `npm run experiments [-- <name>]`: what others published about Dynamo and its descendants, repeated on this code under virtual time, with the
- * published numbers beside. Each file here is one experiment and says what it models; `experiments.test.ts` asserts what they show.
+ * `npm run experiments [-- <name>]`: what others published about Dynamo and its descendants, repeated on this code under virtual time, with
+ * the published numbers for comparison. Each file here is one experiment and says what it models; `experiments.test.ts` asserts what they
+ * show.
  */
 import { printJoinsAndLeaves } from './joins-and-leaves.ts'
 import { printOneKeySet } from './one-key-set.ts'

@@ -1,10 +1,12 @@
 /**
- * The paper's shopping cart, section 4.4: an "add to cart" is never forgotten or rejected, through partitions, and deleted items can resurface.
+ * The paper's shopping cart, section 4.4: an "add to cart" is never forgotten or rejected, through partitions, and deleted items can
+ * resurface.
  *
- * Each cart has two devices at different peers, which add new items and remove some they see; both are a put of the whole cart, with the context of
- * the read before. Where the cart cannot be read, because all its owners are on the other side, an item is added to what can be: perhaps nothing.
- * Divergent carts are merged by union, as the paper's application does. The union cannot tell "not added yet" from "removed there", so an item
- * removed on one side of a partition is back when the sides meet: how often is counted, because it is the price.
+ * Each cart has two devices at different peers, which add new items and remove some they see; both are a put of the whole cart, with the
+ * context of the read before. Where the cart cannot be read, because all its owners are on the other side, an item is added to whatever can
+ * be read, which may be an empty cart. Divergent carts are merged by union, as the paper's application does. The union cannot tell "not
+ * added yet" from "removed there", so an item removed on one side of a partition is back when the sides meet. The experiment counts how
+ * often that happens.
  */
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { Cluster } from '../../src/simulation/cluster/cluster.ts'
@@ -89,7 +91,7 @@ class Shop {
     }
   }
 
-  /** Another cut each time. */
+  /** A different network partition each time. */
   #cut(): void {
     this.#cuts += 1
     const { peers: all, random } = this.#cluster

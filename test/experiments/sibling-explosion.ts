@@ -1,9 +1,9 @@
 /**
- * Sibling explosion (Almeida et al., "Dotted version vectors", 2012, and many a user of Riak): two clients write one key in turn, each with what
- * the answer to its own write before told it. Two values are current at any time: the last one of each client.
+ * Sibling explosion (Almeida et al., "Dotted version vectors", 2012, and many a user of Riak): two clients write one key in turn, each with
+ * the context returned by its own previous write. Two values are current at any time: the last one of each client.
  *
- * With one version vector for the whole record, a server cannot say that. It sees a context that lacks the other client's write, keeps all it has,
- * and every write adds a sibling. Dots name each write, so exactly the client's own value before goes.
+ * With one version vector for the whole record, a server cannot say that. It sees a context that lacks the other client's write, keeps all
+ * it has, and every write adds a sibling. Dots name each write, so only the client's own previous value is superseded.
  */
 import { nothingSeen, type Seen } from '../../src/core/versions/record.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
@@ -13,7 +13,7 @@ import { printTable } from './table.ts'
 
 const key = 'k'
 
-/** Siblings that `writes` of two clients in turn leave here. They write through the same peer, or each through one of its own. */
+/** The number of siblings left after two clients alternate for `writes` writes, through the same peer or one peer each. */
 export async function siblingsWithDots(writes: number, through: 'one peer' | 'two peers'): Promise<number> {
   const cluster = await simulateCluster({ peers: 3, trace: false })
   const [ada, ben] = cluster.peers as [PeerId, PeerId]

@@ -1,12 +1,12 @@
 /**
- * How many versions a request sees, beside the paper's section 6.3: over 24 hours of the shopping cart 99.94 % of requests saw exactly one version,
- * 0.00057 % two, 0.00047 % three, 0.00009 % four; and what makes versions diverge was less failures than many writers at once: robots.
+ * How many versions a request sees, beside the paper's section 6.3: over 24 hours of the shopping cart 99.94 % of requests saw exactly one
+ * version, 0.00057 % two, 0.00047 % three, 0.00009 % four. The main cause of divergence was not failures but concurrent writers (robots).
  *
- * The model: a person has a cart of their own and changes it every half a minute or so; robots come in threes to one cart and change it several
- * times a second. Each request goes through any peer, as through a load balancer: it reads the cart, merges what it sees, and writes. Failures are,
- * in turn every ten minutes, a partition of half a minute and a peer that is away for a minute. How often the paper's peers failed and how many of
- * its writers were robots is not known, so the two causes are shown apart, each beside the same people: shares are those of the model, and what
- * they say is which cause makes more of two, and which makes more than two.
+ * The model: a person has a cart of their own and changes it every half a minute or so; robots come in threes to one cart and change it
+ * several times a second. Each request goes through any peer, as through a load balancer: it reads the cart, merges what it sees, and
+ * writes. Failures are, in turn every ten minutes, a partition of half a minute and a peer that is away for a minute. How often the paper's
+ * peers failed and how many of its writers were robots is not known, so the two causes are shown separately, each with the same human load.
+ * The percentages apply only to the model. They show which cause gives two versions more often, and which gives more than two.
  */
 import { nothingSeen } from '../../src/core/versions/record.ts'
 import { Cluster } from '../../src/simulation/cluster/cluster.ts'
@@ -92,7 +92,7 @@ class Shop {
     if (peer === undefined) throw new Error('a peer always runs')
     cluster.startGet(peer, cart, { quorum }, ({ status, values, context }) => {
       if (status === 'ok') this.#versions.set(values.length, (this.#versions.get(values.length) ?? 0) + 1)
-      // A robot and a person alike keep a few items: the cart does not grow for ever.
+      // A robot and a person alike keep a few items: the cart does not grow forever.
       const items = [...unionOf(values), `${(this.#items += 1)}`].slice(-10)
       const seen = status === 'ok' ? context : nothingSeen
       cluster.startPut(peer, cart, setText(new Set(items)), { quorum, context: seen }, done)

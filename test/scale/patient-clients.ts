@@ -1,6 +1,6 @@
 /**
- * Clients that count: each reads its own key and writes the next number with what it has read, one call at a time, and tries a call that failed again
- * through another peer until it succeeds or its patience ends. So the last number that was acknowledged to a client must be there afterwards.
+ * Clients that increment counters. Each reads its own key and writes the next number with that context, one call at a time. A failed call
+ * is retried through another peer until it succeeds or times out. Each client's last acknowledged number must be stored at the end.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isStoreError } from '../../src/core/errors.ts'
@@ -45,7 +45,7 @@ export class PatientClients {
     this.#running = Array.from({ length: settings.count }, (_, index) => this.#count(`${name}-${index}`, index))
   }
 
-  /** What was done since the last call of this. */
+  /** The figures since the previous call. */
   take(): ClientFigures {
     const times = this.#times.splice(0)
     const figures = { calls: times.length, triedAgain: this.#triedAgain, failed: this.#failed.splice(0), times }
@@ -53,13 +53,13 @@ export class PatientClients {
     return figures
   }
 
-  /** Lets every client come to the end of its call. */
+  /** Lets every client finish its call. */
   async stop(): Promise<void> {
     this.#over.abort()
     await Promise.all(this.#running)
   }
 
-  /** Counters of which the last number that was acknowledged is not there. */
+  /** Counters whose last acknowledged number is missing. */
   async lost(): Promise<readonly string[]> {
     const found: string[] = []
     for (const [key, number] of this.#acknowledged) {

@@ -6,7 +6,7 @@ import { freePorts } from '../../src/cli/start/listen.ts'
 import { PeerProcess, type PeerSettings } from '../chaos/peer-process.ts'
 
 const host = '127.0.0.1'
-/** Peers that one joins by, when there are so many. */
+/** The maximum number of peers to join through. */
 const joinPeers = 3
 const pollMs = 100
 const patienceMs = 120_000
@@ -26,7 +26,7 @@ export class ProcessRing {
     this.#settings = settings
   }
 
-  /** Starts so many more peers, all at the same time; the very first alone starts the ring. */
+  /** Starts `count` more peers at once. The very first peer starts the ring alone. */
   async grow(count: number): Promise<readonly PeerProcess[]> {
     const grown: PeerProcess[] = []
     await mkdir(this.#folder, { recursive: true })

@@ -4,9 +4,9 @@
  *   npm run scale                                  20 peers
  *   npm run scale -- --peers 8 --seconds 3
  *
- * They start at the same time from nothing and must be one ring; then each is restarted in turn while clients read and write with R = W = 2, and no
- * call may fail after its retries; then one more joins; and a second ring grows from 1 peer, to show what distinct clients get done. Ends with
- * exit code 1 when a bound is missed or an acknowledged write is not there.
+ * They start at the same time from nothing and must be one ring; then each is restarted in turn while clients read and write with R = W =
+ * 2, and no call may fail after its retries; then one more joins; and a second ring grows from 1 peer, to show the throughput of
+ * independent clients. Exits with 1 when a bound is missed or an acknowledged write is not there.
  */
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'

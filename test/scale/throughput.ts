@@ -1,4 +1,4 @@
-/** How much distinct clients get done by how many peers there are, until the cores of the machine are full. */
+/** The throughput of independent clients by number of peers, until the machine's cores are saturated. */
 import { availableParallelism, cpus } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { printTable } from '../experiments/table.ts'
@@ -10,15 +10,15 @@ export interface CurvePoint {
   readonly callsPerSecond: number
   readonly p50Ms: number
   readonly p99Ms: number
-  /** Cores that the peers kept busy; this script comes on top. */
+  /** Cores that the peers kept busy, excluding this script. */
   readonly peerCores: number
   readonly ownCores: number
-  /** Cores of the machine that were busy with anything: where these are all, more peers cannot get more done. */
+  /** Busy cores on the whole machine. Once all are busy, more peers cannot add throughput. */
   readonly busyCores: number
   readonly failed: readonly string[]
 }
 
-/** Each peer brings so many clients of its own, which pause between calls: they ask for more as the ring grows. */
+/** Clients pause between calls and each peer has its own, so the offered load grows with the ring. */
 const clientsPerPeer = 10
 const thinkMs = 50
 /** Time in which the clients connect and the peers' code is compiled. */

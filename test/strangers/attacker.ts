@@ -1,4 +1,4 @@
-/** The process of the strangers: makes attacks at random, and says each second what it did and found. */
+/** The attacker process. It runs random attacks, and reports its actions and findings every second. */
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { prng } from '../../src/core/prng.ts'
@@ -37,7 +37,7 @@ const world: World = {
   }
 }
 
-// Half of all come from this machine's own address, as honest newcomers do.
+// Half of the connections come from this machine's own address, as honest newcomers do.
 const sources = random.fork('sources')
 connectFrom(() => (sources.below(2) === 0 ? '127.0.0.1' : `127.1.${sources.below(sourcesMax) % 200}.${1 + sources.below(2)}`))
 

@@ -1,4 +1,4 @@
-/** What a peer process takes of its machine, before and after: nothing may grow with what strangers do. */
+/** The resource use of a peer process before and after the attack. Strangers must not be able to make it grow. */
 import { readdir, readFile } from 'node:fs/promises'
 import type { PeerProcess } from '../chaos/peer-process.ts'
 
@@ -24,7 +24,7 @@ export async function footprint(peer: PeerProcess, logFile: string): Promise<Foo
   }
 }
 
-/** Kinds of warnings times what is let through of each. */
+/** The number of warning kinds times the rate limit of each. */
 const logLinesPerMinuteMax = 60
 
 /** All memory of the process now. */

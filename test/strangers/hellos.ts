@@ -1,4 +1,4 @@
-/** Attacks at the door itself: hellos that lie, are broken, or show somebody else's ticket; and whole peers that know another secret. */
+/** Attacks on admission: hellos that lie, are broken, or show somebody else's ticket; and whole peers that know another secret. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { FrameKind, laneProtocols } from '../../src/adapters/libp2p/frame.ts'
 import { clusterKey } from '../../src/adapters/identity/cluster-key.ts'
@@ -45,7 +45,7 @@ function recordsOf(world: World): readonly MemberRecord[] {
   return world.records.map(text => readMember(new Reader(Buffer.from(text, 'base64'))))
 }
 
-/** Whatever is said, nothing but a refusal may be the answer. */
+/** The only acceptable answer to any of these hellos is a refusal. */
 async function greet(world: World, words: (intruder: Intruder) => Promise<readonly Uint8Array[]>): Promise<void> {
   await intrude(world, async intruder => {
     const stream = await intruder.open(laneProtocols.request)
@@ -100,7 +100,7 @@ async function slowHello(world: World): Promise<void> {
   await intrude(world, async intruder => {
     const stream = await intruder.open(laneProtocols.request)
     const bytes = helloFrame(await greeting(world, intruder))
-    // A stream that takes nothing for the moment is open all the same.
+    // A stream under backpressure still counts as open.
     for (let place = 0; place < 30 && isOpen(stream); place++) {
       push(stream, bytes.subarray(place, place + 1))
       await sleep(1000)
@@ -121,7 +121,7 @@ async function afterRefusal(world: World): Promise<void> {
   })
 }
 
-/** A whole peer that means well, and knows the wrong secret. */
+/** A real, well-behaved peer with the wrong secret. */
 async function wholePeer(world: World, storage: string, secret: string): Promise<void> {
   const join = world.targets.map(({ tcpPort }) => `/ip4/127.0.0.1/tcp/${tcpPort}`)
   const listen = ['/ip4/127.0.0.1/tcp/0']
@@ -140,7 +140,7 @@ async function wholePeer(world: World, storage: string, secret: string): Promise
 
 let isExMemberBusy = false
 
-/** It still has its disk, its identity, and the addresses of all. */
+/** A former member that still has its disk, its identity and the addresses of all peers. */
 async function exMember(world: World): Promise<void> {
   if (isExMemberBusy) return
   isExMemberBusy = true

@@ -11,7 +11,7 @@ export interface NewcomerSettings {
 }
 
 const everyMs = 8000
-/** Seconds, also where all work of the test shares one busy machine. */
+/** A join must take only seconds, even when the whole test shares one busy machine. */
 const joinMsMax = 30_000
 
 export class Newcomers {

@@ -4,8 +4,9 @@
  *   npm run strangers -- --minutes 10
  *   npm run strangers -- --minutes 1 --seed 7 --only 'silent sockets' --only 'false tickets'
  *
- * Three peer processes serve clients and newcomers, while another process attacks them at random. Ends with exit code 1 when an honest call fails or takes
- * much longer than before, a newcomer cannot join, a stranger's byte is stored, a stranger is told anything, listed, or obeyed, or a peer grows.
+ * Three peer processes serve clients and newcomers, while another process attacks them at random. Exits with 1 when an honest call fails or
+ * takes much longer than before, a newcomer cannot join, a stranger's byte is stored, a stranger is told anything, listed, or obeyed, or a
+ * peer's resource use grows.
  */
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'

@@ -27,10 +27,10 @@ export interface SiegeSettings {
 const cluster = 'besieged'
 const peersCount = 3
 const calmMs = 15_000
-/** After the attack: what is under way may end, and what was kept for strangers is let go. */
+/** Time after the attack for pending work to finish and for state held for strangers to be released. */
 const restMs = 40_000
 const lookEveryMs = 2000
-/** Of this process, in which one member listens for WebRTC. */
+/** The thread limit for this process, in which one member listens for WebRTC. */
 const threadsMax = 100
 /** Nine of ten newcomers can read after this time. */
 const usualJoinMsMax = 10_000
@@ -101,7 +101,9 @@ export class Siege {
     await guest.stop()
   }
 
-  /** As the documentation says: restart all with both, evict who is to be out, and restart all with the new one. */
+  /**
+   * Rotates the secret as documented: restart all peers with both secrets, evict the unwanted member, and restart all with the new secret.
+   */
   async #changeSecret(): Promise<void> {
     await this.#restartWith([this.#secret, this.#oldSecret])
     await this.#ring.peers[0]?.evict(this.#exMember)
@@ -180,7 +182,7 @@ export class Siege {
     return child
   }
 
-  /** Nobody is a member who was not invited. */
+  /** Checks that every member was invited. */
   async #look(newcomers: Newcomers): Promise<void> {
     const invited = new Set([...this.#ring.peers.map(({ peerId }) => peerId), ...this.#guests, ...newcomers.ids])
     for (const peer of this.#ring.peers) {
@@ -192,7 +194,7 @@ export class Siege {
     if (threads > threadsMax) this.#problem(`requests over WebRTC made more than ${threadsMax} threads`)
   }
 
-  /** The machine may have other work, so the slower of the times before and after is what is usual. */
+  /** The machine may have other load, so the baseline is the slower of the periods before and after the attack. */
   #judge(calm: readonly ClientFigures[], busy: ClientFigures): void {
     for (const failed of busy.failed) this.#problem(`an honest call failed: ${failed}`)
     for (const [share, addedMs] of [
@@ -218,7 +220,7 @@ export class Siege {
     }
   }
 
-  /** No stranger's byte is on a disk, nobody was sent where a stranger wanted, and no secret is in a log. */
+  /** No stranger's byte is on a disk, no peer dialled a stranger's address, and no secret is in a log. */
   async #afterwards(trap: Trap): Promise<void> {
     if (trap.caught.length > 0) this.#problem(`an address that only strangers name was dialled ${trap.caught.length} times`)
     for (const peer of this.#ring.peers) {

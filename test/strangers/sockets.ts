@@ -39,7 +39,7 @@ async function hold(world: World, words: Uint8Array): Promise<void> {
   for (const socket of opened) socket?.destroy()
 }
 
-/** Says `words` to a port and listens for a while. */
+/** Sends `words` to a port and listens for a while. */
 async function say(world: World, port: number, words: Uint8Array, waitMs = 1000): Promise<void> {
   const socket = await open(world, port)
   socket?.write(words)
@@ -92,7 +92,7 @@ async function webSocketNonsense(world: World): Promise<void> {
   socket.destroy()
 }
 
-/** Sends `head` and then so many MiB, as fast as the other end takes them. */
+/** Sends `head` and then `mebibytes` MiB, as fast as the other end takes them. */
 async function pour(socket: Socket, head: Uint8Array, mebibytes: number): Promise<void> {
   socket.write(head)
   const part = Buffer.alloc(1024 * 1024, strangerMark)
@@ -101,7 +101,7 @@ async function pour(socket: Socket, head: Uint8Array, mebibytes: number): Promis
   }
 }
 
-/** Many small questions: each costs the other end more than this one. */
+/** Many small requests: each costs the other end more than this one. */
 async function askWithoutEnd(world: World): Promise<void> {
   const { tcpPort, webSocketPort } = pick(world.random, world.targets)
   const [port, start, question] = pick<readonly [number, Uint8Array, Uint8Array]>(world.random, [
@@ -135,7 +135,7 @@ function requests(world: World): readonly string[] {
   ]
 }
 
-/** Asks the demo's page server in the name of other pages: nobody of them may read the secret. */
+/** Sends requests to the demo's page server on behalf of other origins. None of them may read the secret. */
 async function askPage(world: World): Promise<void> {
   const { pagePort: port } = world
   const heads = [

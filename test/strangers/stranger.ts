@@ -13,7 +13,7 @@ import type { Identity } from '../../src/ports/identity.ts'
 import { pick, randomBytes, type Target, type World } from './world.ts'
 
 const dialMs = 15_000
-/** What libp2p's parts begin to speak with whoever connects, unless they are kept from it. */
+/** Protocols that libp2p services open to any peer that connects, unless prevented. */
 const talkative = ['/ipfs/id/1.0.0', '/ipfs/id/push/1.0.0', '/meshsub/1.2.0', '/meshsub/1.1.0', '/libp2p/circuit/relay/0.2.0/hop']
 
 export interface Intruder {
@@ -23,11 +23,11 @@ export interface Intruder {
   readonly target: Target
   /** Sends bytes through the encryption, under the muxer. */
   raw(bytes: Uint8Array): void
-  /** Opens a stream; `undefined` where the other end does not speak the protocol. What comes back is judged. */
+  /** Opens a stream; `undefined` where the other end does not speak the protocol. Replies are checked for leaks. */
   open(protocol: string): Promise<Stream | undefined>
 }
 
-/** Connects to some peer with a new identity, lets `act` do what it wants, and is gone. */
+/** Connects to some peer with a new identity, runs `act`, and disconnects. */
 export async function intrude(world: World, act: (intruder: Intruder) => Promise<void>): Promise<void> {
   let under: MessageStream | undefined
   const muxer = (): StreamMuxerFactory => {
@@ -69,12 +69,12 @@ export function isOpen(stream: Stream | undefined): stream is Stream {
   return stream?.status === 'open'
 }
 
-/** Waits until the stream ends, but not for ever. */
+/** Waits until the stream ends, but not forever. */
 export async function ended(stream: Stream | undefined, waitMs: number): Promise<void> {
   for (let waited = 0; isOpen(stream) && waited < waitMs; waited += 100) await sleep(100)
 }
 
-/** Sends where the stream still takes something. */
+/** Sends if the stream is still writable. */
 export function push(stream: Stream | undefined, bytes: Uint8Array): boolean {
   try {
     return isOpen(stream) && stream.send(bytes)

@@ -91,7 +91,7 @@ async function manyStreams(world: World): Promise<void> {
 async function namelessStreams(world: World): Promise<void> {
   await intrude(world, async ({ raw }) => {
     const part = new Uint8Array(60_000).fill(97)
-    // A name of that length is being read.
+    // A length prefix, so that the peer waits for a protocol name of that length.
     part.set([0xff, 0x07])
     for (let id = 1001; id < 1801; id += 2) {
       raw(yamuxFrame(1, 1, id, 0))
@@ -146,7 +146,7 @@ async function longNames(world: World): Promise<void> {
   })
 }
 
-/** Nothing is asked; the place alone is wanted. */
+/** Sends no request, and only occupies a connection slot. */
 async function idle(world: World): Promise<void> {
   await intrude(world, async ({ connection }) => {
     for (let waited = 0; connection.status === 'open' && waited < 30; waited++) await sleep(1000)
@@ -161,7 +161,7 @@ async function churn(world: World): Promise<void> {
     })
 }
 
-/** The control lane of a member, without a word of greeting. */
+/** Opens a member's control lane without sending a hello. */
 async function silentLane(world: World): Promise<void> {
   await intrude(world, async ({ open }) => ended(await open('/dynamesh/request/1'), 15_000))
 }

@@ -1,10 +1,10 @@
-/** Addresses that nobody but a stranger names: whoever dials one did so because a stranger said it. */
+/** Addresses that only strangers advertise. A dial to one proves that a peer acted on a stranger's input. */
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 
 export interface Trap {
   readonly port: number
-  /** Connections that came. */
+  /** The connections received. */
   readonly caught: readonly string[]
   close(): void
 }

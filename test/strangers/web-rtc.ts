@@ -7,7 +7,7 @@ import { randomBytes, type World } from './world.ts'
 
 const [bindingRequest, magicCookie, userName, messageIntegrity, fingerprint] = [1, 0x2112a442, 6, 8, 0x8028]
 
-/** A binding request of STUN (RFC 8489) as webrtc-direct of libp2p begins with; its name is its password, too. */
+/** A STUN binding request (RFC 8489), the first packet of libp2p's webrtc-direct. Its user name is also its password. */
 function stunRequest(name: string, transaction: Uint8Array): Uint8Array {
   const user = Buffer.from(`${name}:${name}`)
   const named = Buffer.concat([attribute(userName, user), Buffer.alloc((4 - (user.length % 4)) % 4)])

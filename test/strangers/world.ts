@@ -37,15 +37,15 @@ export interface Orders {
 export interface Deeds {
   /** How often each attack was made, and how often it ended with an error of its own. */
   readonly attacks: Readonly<Record<string, readonly [made: number, failed: number]>>
-  /** What must not have happened. */
+  /** The violations found. */
   readonly finds: readonly string[]
 }
 
 export interface World extends Orders {
   readonly random: Prng
-  /** Notes something that must not happen. */
+  /** Records a violation. */
   found(what: string): void
-  /** Judges bytes that a stranger was sent. */
+  /** Checks the bytes sent to a stranger for leaks. */
   heard(where: string, bytes: Uint8Array): void
 }
 

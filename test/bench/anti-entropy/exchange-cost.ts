@@ -1,4 +1,4 @@
-/** What two replicas tell each other, through encoded messages, until each knows which of its copies the other lacks, or has otherwise. */
+/** The encoded messages that two replicas exchange until each knows which of its copies are missing or different at the other. */
 import { Writer } from '../../../src/core/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { MerkleTrie } from '../../../src/core/merkle/merkle-trie.ts'

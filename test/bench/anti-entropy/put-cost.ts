@@ -1,4 +1,4 @@
-/** What the Merkle trie adds to a put, and what it takes of memory. */
+/** The time that the Merkle trie adds to a put, and its memory use. */
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { md5, sha256 } from '../../../src/core/hash.ts'
@@ -53,14 +53,14 @@ function putsOf(size: number): readonly Put[] {
   })
 }
 
-/** Microseconds of the processor. */
+/** CPU time in microseconds. */
 function perRound(act: (round: number) => void): number {
   const startUs = cpuUs()
   for (let round = 0; round < rounds; round++) act(round)
   return (cpuUs() - startUs) / rounds
 }
 
-/** Microseconds by the clock of each put, ascending: what other processes take is in the highest. */
+/** Elapsed microseconds of each put, ascending. The highest values include time lost to other processes. */
 function clocked(puts: readonly Put[], put: (put: Put) => void): Float64Array {
   return Float64Array.from(puts, each => {
     const startMs = performance.now()

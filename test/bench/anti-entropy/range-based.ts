@@ -1,10 +1,10 @@
 /**
- * The rival: range-based set reconciliation (Meyer 2022) as negentropy's specification, protocol version 1, has it: fan-out 16, fingerprints of 16 bytes,
- * ids of 32 bytes, lists of ids below 32 items, skipped ranges joined, bounds cut to the shortest id prefix. Written here to count its bytes in
- * the same run; all timestamps are 0, which makes its bounds as short as they can be.
+ * The baseline: range-based set reconciliation (Meyer 2022) as specified by negentropy, protocol version 1: fan-out 16, fingerprints of 16
+ * bytes, ids of 32 bytes, lists of ids below 32 items, skipped ranges joined, bounds cut to the shortest id prefix. Written here to count
+ * its bytes in the same run; all timestamps are 0, which makes its bounds as short as they can be.
  *
- * An item is a key in one version, so a key that both have in two versions is two items. It compares once, and ends when the one who asked knows what
- * each lacks; asking for items and sending them is not counted.
+ * An item is a key in one version, so a key that both have in two versions is two items. It compares once, and ends when the initiator
+ * knows what each side lacks; asking for items and sending them is not counted.
  */
 import { createHash } from 'node:crypto'
 
@@ -47,7 +47,7 @@ export function reconcileRanges(client: Items, server: Items, frameBytes: number
   return { bytes, messages, found }
 }
 
-/** What a side answers to ranges. The client, who counts, answers lists with nothing: it knows both sides by then. */
+/** One side's reply to ranges. The client counts the differences and does not reply to id lists: by then it knows both sides. */
 function answer(items: Items, ranges: readonly Range[], count: ((items: number) => void) | undefined): readonly Range[] {
   const out: Range[] = []
   let from = 0
@@ -86,7 +86,7 @@ function skipTo(upper: Bound): Range {
   return { upper, mode: modes.skip, fingerprint: new Uint8Array(0), ids: [] }
 }
 
-/** Adjacent skipped ranges are one, and the last one is not said. */
+/** Adjacent skipped ranges are merged, and a trailing one is omitted. */
 function joined(ranges: readonly Range[]): readonly Range[] {
   const out: Range[] = []
   for (const range of ranges) {
@@ -128,7 +128,7 @@ function fingerprint(items: Items, from: number, to: number): Uint8Array {
 function encode(ranges: readonly Range[]): Uint8Array {
   const out = [protocolVersion]
   for (const { upper, mode, fingerprint: print, ids } of ranges) {
-    // Timestamps are told as the difference to the one before, plus 1; 0 is the end.
+    // Timestamps are encoded as the difference from the previous one, plus 1; 0 is the end.
     writeVarint(out, upper === undefined ? 0 : 1)
     writeVarint(out, upper?.length ?? 0)
     out.push(...(upper ?? []))

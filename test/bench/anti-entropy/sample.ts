@@ -27,7 +27,7 @@ export function rowOf(index: number, counter: number): LocalRow {
   return { epoch: index + 1, minted: counter, record: recordOf(index, counter) }
 }
 
-/** Time that this process has used, in microseconds: other processes lengthen it less than that of a clock. */
+/** CPU time of this process in microseconds. Other processes affect it less than elapsed time. */
 export function cpuUs(): number {
   const { user, system } = process.cpuUsage()
   return user + system

@@ -35,7 +35,7 @@ export async function printStart(keys: number): Promise<void> {
   }
 }
 
-/** Writes keys again until each partition has been written to, as a peer does that is killed before it writes any sum. */
+/** Rewrites keys until every partition is dirty, like a peer that is killed before it saves any sum. */
 async function writeToEveryPartition(storage: Storage, keys: number): Promise<void> {
   const index = new KeyIndex(partitions, await storedSums(storage))
   const written = new Set<number>()
@@ -53,7 +53,7 @@ async function reopen(storage: Storage): Promise<void> {
   await storage.open()
 }
 
-/** Starts an index, lets it find all sums, and stops it in good order. */
+/** Starts an index, lets it find all sums, and stops it cleanly. */
 async function printOne(how: string, storage: Storage): Promise<void> {
   const [startMs, startUs] = [performance.now(), cpuUs()]
   const sums = await storedSums(storage)

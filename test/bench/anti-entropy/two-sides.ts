@@ -1,6 +1,6 @@
 /**
- * Two replicas of so many keys that differ in some of them: a third of those is missing here, a third there, a third is there in two versions. They are
- * made once per size; what differs is applied and taken back.
+ * Two replicas that differ in some keys: a third are missing on one side, a third on the other, and a third differ in version. They are
+ * built once per size; the differences are applied and then undone.
  */
 import { concatBytes } from '../../../src/core/bytes.ts'
 import { md5, sha256 } from '../../../src/core/hash.ts'
@@ -37,7 +37,7 @@ export class TwoSides {
     this.#items = sorted(Array.from({ length: size }, (_, index) => bytes.subarray(index * itemBytes, (index + 1) * itemBytes)))
   }
 
-  /** With `count` differences: the tries, and the items of a rival. */
+  /** Applies `count` differences and calls `use` with the tries and the baseline's items. */
   with<Answer>(count: number, use: (tries: Tries, items: () => readonly [Items, Items]) => Answer): Answer {
     const chosen = this.#choose(count)
     this.#set(chosen)

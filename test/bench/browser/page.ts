@@ -13,7 +13,7 @@ let writes = 0
 let connection: RTCPeerConnection | undefined
 let channel: RTCDataChannel | undefined
 
-/** Runs `act` again and again, so many at a time. */
+/** Runs `act` repeatedly, `atOnce` at a time. */
 async function measure(atOnce: number, durationMs: number, act: (worker: number) => Promise<unknown>): Promise<Rate> {
   const times: number[] = []
   const startMs = performance.now()
@@ -37,7 +37,7 @@ const ready = (): Peer => {
   return peer
 }
 
-/** Answers once the connection knows all its addresses, so that one message each way is enough. */
+/** Resolves once the connection knows all its addresses, so that one message each way is enough. */
 async function described(of: RTCPeerConnection): Promise<RTCSessionDescriptionInit> {
   while (of.iceGatheringState !== 'complete')
     await new Promise(resolve => of.addEventListener('icegatheringstatechange', resolve, { once: true }))
@@ -80,7 +80,7 @@ export const benchmark = {
     let reads = 0
     return measure(atOnce, durationMs, () => ready().get(`key-${reads++ % writes}`))
   },
-  /** One durable transaction at a time, with what was asked for meanwhile in the next. */
+  /** One durable transaction at a time. Writes that arrive meanwhile go into the next. */
   async indexedDb(atOnce: number, durationMs: number): Promise<Rate> {
     const database = await openDatabase()
     let waiting: (() => void)[] = []

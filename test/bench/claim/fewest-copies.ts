@@ -1,7 +1,7 @@
 /**
- * The fewest copies that a change can cost: of all tables that keep owners distinct and zones apart, load nobody above a bound and give newcomers what
- * they are due, the one that is nearest to the table before. Whoever wanted to reach it would have to remember that table and agree on every
- * change; a function of the members alone is held against it, not expected to reach it.
+ * The fewest copies that a change can cost. Valid tables keep owners distinct and zones apart, respect a load bound and give newcomers
+ * their share; this finds the one closest to the previous table. To reach it, peers would have to remember that table and agree on every
+ * change. It is a lower bound for a function of the members alone, not a target.
  */
 import type { RingMember } from '../../../src/core/ring/ring.ts'
 import { dueOf, ownersAmong, zonesOf, type Owners } from '../../core/claim-problems.ts'
@@ -9,7 +9,7 @@ import { Flow } from './flow.ts'
 
 const [SOURCE, SINK, OLD] = [0, 1, 2]
 
-/** Copies that must be made for a table of `members` in which nobody has more than `loadMost` times what they are due. */
+/** Copies that must be made for a table of `members` in which no member has more than `loadMost` times its fair share. */
 export function fewestCopies(before: Owners, members: readonly RingMember[], loadMost: number): number {
   const [partitions, owners, due] = [before.length, ownersAmong(members), dueOf(members)]
   const zones = zonesOf(members)

@@ -1,4 +1,4 @@
-/** The cheapest flow through a network of whole numbers (successive shortest paths, many at a time). */
+/** Minimum-cost flow with integer capacities (successive shortest paths, many at a time). */
 
 /** A network being filled; it begins with nodes 0, 1 and 2. */
 export class Flow {
@@ -42,7 +42,7 @@ export class Flow {
     this.#first[from] = this.#to.length - 1
   }
 
-  /** The cost of the cheapest way from `source` to each node (Bellman and Ford). */
+  /** The cost of the cheapest path from `source` to each node (Bellman and Ford). */
   #distances(source: number): number[] {
     const distances = this.#first.map(() => Number.POSITIVE_INFINITY)
     distances[source] = 0
@@ -61,7 +61,7 @@ export class Flow {
     return distances
   }
 
-  /** Sends up to `most` along cheapest ways, through no node twice. */
+  /** Sends up to `most` along cheapest paths, through no node twice. */
   #push(node: number, sink: number, most: number, distances: readonly number[], seen: Set<number>): number {
     if (node === sink) return most
     seen.add(node)

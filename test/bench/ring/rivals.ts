@@ -1,6 +1,6 @@
 /**
- * Other ways to give partitions their owners, each in its plainest form, to measure ours beside. Members are equal here;
- * owners are indices into the given list of peer names.
+ * Other ways to give partitions their owners, each in its plainest form, as baselines for ours. Members are equal here; owners are indices
+ * into the given list of peer names.
  */
 import { prng } from '../../../src/core/prng.ts'
 
@@ -20,7 +20,9 @@ function circle(peers: readonly string[], tokens: number): { readonly place: num
   return all.sort((a, b) => a.place - b.place || a.peer - b.peer)
 }
 
-/** Every peer in the order in which a clockwise walk from each of `partitions` equally spaced places meets it, at most `peersMax` of them. */
+/**
+ * Every peer in the order in which a clockwise walk from each of `partitions` equally spaced places meets it, at most `peersMax` of them.
+ */
 export function clockwiseWalks(peers: readonly string[], partitions: number, tokens: number, peersMax: number = peers.length): number[][] {
   const ring = circle(peers, tokens)
   let start = 0
@@ -96,7 +98,7 @@ export function dealtTable(peers: readonly string[], partitions: number, replica
   )
 }
 
-/** The paper's strategy 1: random tokens that are also the borders of the ranges. Answers the share of the ring that each peer owns. */
+/** The paper's strategy 1: random tokens that are also the borders of the ranges. Returns the share of the ring that each peer owns. */
 export function strategyOne(peers: readonly string[], tokens: number, replicas: number): number[] {
   const ring = circle(peers, tokens)
   const load = peers.map(() => 0)

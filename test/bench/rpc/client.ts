@@ -1,4 +1,4 @@
-/** The asking process of the request benchmark. */
+/** The client process of the request benchmark. */
 import { connect } from 'node:net'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../../src/core/identifiers.ts'
@@ -7,7 +7,7 @@ import { MessagePipe, bareHost, meshNetwork, messageBytes, protocol, streamPipe,
 
 export interface Client {
   readonly way: Way
-  /** Keeps so many requests in flight for a while; resolves with requests per second. */
+  /** Keeps `inFlight` requests in flight for a while; resolves with requests per second. */
   run(inFlight: number, durationMs: number): Promise<number>
   close(): Promise<void>
 }

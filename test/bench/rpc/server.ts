@@ -1,4 +1,4 @@
-/** The answering process of the request benchmark. */
+/** The server process of the request benchmark. */
 import { createServer, type AddressInfo } from 'node:net'
 import { quietHandlers } from '../../adapters/network-peers.ts'
 import { MessagePipe, bareHost, listenAddress, meshNetwork, protocol, streamPipe, type Way } from './wire.ts'

@@ -1,6 +1,6 @@
 /**
- * One peer of the store benchmark: `peer-process.ts <folder> [address to join by]`. Says its address, then measures what it is told, until
- * the parent process disconnects.
+ * One peer of the store benchmark: `peer-process.ts <folder> [address to join by]`. Reports its address, then runs measurements on request
+ * until the parent process disconnects.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { createPeer, isStoreError, type Peer } from '../../../src/entry/nodejs.ts'
@@ -55,7 +55,7 @@ async function ready(of: Peer): Promise<string> {
   return 'ready'
 }
 
-/** Puts arrive every 10 ms, however many are open. */
+/** Puts arrive every 10 ms, however many are in flight. */
 async function flood(of: Peer, { perSecond, durationMs, valueBytes, timeoutMs }: Flood): Promise<Flooded> {
   const value = new Uint8Array(valueBytes).fill(7)
   const startMs = performance.now()

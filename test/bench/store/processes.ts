@@ -17,7 +17,7 @@ export interface Flood {
   readonly perSecond: number
   readonly durationMs: number
   readonly valueBytes: number
-  /** Time that each has. */
+  /** The timeout of each put. */
   readonly timeoutMs: number
 }
 
@@ -32,7 +32,7 @@ export interface Peers {
   /** Where another peer can join. */
   readonly address: string
   measure(measurement: Measurement): Promise<Sample>
-  /** The same at all peers at once: puts or gets a second, together. */
+  /** Runs the measurement on all peers at once. Returns their total puts or gets per second. */
   measureAll(measurement: Measurement): Promise<number>
   /** Floods all peers at once; with the processor time of all of them. */
   flood(flood: Flood): Promise<Flooded & { readonly cpuSeconds: number }>
@@ -92,7 +92,7 @@ async function cpuUs(children: readonly ChildProcess[]): Promise<number> {
   return us
 }
 
-/** The answering side of the request benchmark, as a process of its own. */
+/** The server of the request benchmark, as a process of its own. */
 export async function startRpcServer(): Promise<{ readonly address: string; stop(): Promise<void> }> {
   const child = fork(fileURLToPath(new URL('../rpc.ts', import.meta.url)), ['--serve', 'dynamesh tcp'], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc']
