@@ -1,4 +1,4 @@
-/** The arrows between the layers, told independently of the linter's configuration. */
+/** The allowed imports (arrows) between layers, stated independently of the linter's configuration. */
 import { posix } from 'node:path'
 import ts from 'typescript'
 
@@ -18,7 +18,9 @@ const arrows: Readonly<Record<Layer, readonly Layer[]>> = {
   cli: ['core', 'entry', 'cli']
 }
 
-/** The folders of `protocol/`: each may import itself and those before it. Files beside them put all together, and are imported by none of them. */
+/**
+ * The folders of `protocol/`: each may import itself and those before it. The top-level files combine them, and no folder imports those.
+ */
 const protocolFolders = ['wire', 'machine', 'membership', 'partition', 'replica', 'handoff', 'requests', 'absence', 'anti-entropy']
 
 /** Packages a layer may import; a layer that is not named may import any. */
@@ -73,7 +75,7 @@ function protocolMay(file: string, target: string): boolean {
   return from === -1 || (to !== -1 && (to ?? 0) <= (from ?? 0))
 }
 
-/** Each way by which a file imports itself, as a sentence; one for each file that closes a circle. */
+/** One sentence for each file that closes an import cycle. */
 export function circles(texts: ReadonlyMap<string, string>): readonly string[] {
   const found: string[] = []
   const left = new Set<string>()

@@ -25,7 +25,7 @@ function program(name: string, script: string): string {
   return path
 }
 
-/** An environment where no browser is, and the only programs are the ones of this test. */
+/** An environment without a browser, where the only programs are the ones of this test. */
 const bare = (browsers = join(folder, 'browser')): Record<string, string> => ({
   DYNAMESH_TEST_BROWSERS: browsers,
   PATH: join(folder, 'bin'),
@@ -46,14 +46,14 @@ describe('finding', () => {
     expect(findBrowser(bare(path))).toBeUndefined()
   })
 
-  test('nothing is found where nothing is', () => {
+  test('nothing is found if no browser is installed', () => {
     expect(findBrowser(bare())).toBeUndefined()
     expect(findBrowser(bare(''))).toBeUndefined()
   })
 })
 
 describe('installing', () => {
-  test('root uses apt-get, others through sudo, and Playwright is what remains', () => {
+  test('root uses apt-get, others through sudo, and Playwright is the fallback', () => {
     const viaPlaywright = ['npx', 'playwright', 'install', 'chromium']
     expect(installCommands(0, false, true).map(command => command[0])).toEqual(['apt-get', 'apt-get', 'npx'])
     expect(installCommands(1000, true, true).map(command => command[0])).toEqual(['sudo', 'sudo', 'npx'])

@@ -24,7 +24,7 @@ export function run(folder: string, command: string, args: readonly string[], en
   return { exitCode: ended.status ?? -1, stdout: ended.stdout, stderr: ended.stderr }
 }
 
-/** The environment without what the test runner and npm put there: Vite and npm would take it for meant for them. */
+/** The environment without the variables set by the test runner and npm, which would affect the nested Vite and npm. */
 export function cleanEnvironment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(([name]) => !/^(VITEST|NODE_ENV$|npm_|TEST$|DEV$|PROD$|MODE$|BASE_URL$|SSR$)/.test(name))
   return { ...Object.fromEntries(kept), NO_COLOR: '1', FORCE_COLOR: '0' }

@@ -8,7 +8,7 @@ import { againstArrows, circles } from './arrows.ts'
 import { projectFolder, readText, sourceFiles } from './project.ts'
 
 describe('the source as it is', () => {
-  test('no import goes against an arrow', () => {
+  test('no import violates the layering', () => {
     expect(sourceFiles('src').flatMap(file => againstArrows(file, readText(file)))).toEqual([])
   })
 
@@ -17,14 +17,14 @@ describe('the source as it is', () => {
   })
 })
 
-describe('circles', () => {
+describe('import cycles', () => {
   const texts = (files: readonly string[]) => new Map(files.map(file => [file, readText(file)]))
 
   test('no file imports itself by way of others, not even for a type', () => {
     expect(circles(texts([...sourceFiles('src'), ...sourceFiles('web')]))).toEqual([])
   })
 
-  test('a planted circle is found', () => {
+  test('a planted cycle is found', () => {
     const planted = new Map([
       ['src/core/a.ts', "import type { B } from './deep/b.ts'"],
       ['src/core/deep/b.ts', "import { c } from '../c.ts'"],
@@ -61,7 +61,7 @@ describe('a planted violation is caught by the arrow test', () => {
     expect(againstArrows(file, line)).toHaveLength(1)
   })
 
-  test('and what is allowed passes', () => {
+  test('and allowed imports pass', () => {
     expect(againstArrows('src/core/ok.ts', "import { md5 } from '@noble/hashes/legacy.js'\nimport { x } from './bytes.ts'")).toEqual([])
     expect(
       againstArrows('src/store/ok.ts', "import { x } from '../protocol/message.ts'\nimport type { y } from '../ports/clock.ts'")
@@ -92,14 +92,14 @@ describe('a violation planted in a copy is caught', () => {
     return `${stdout}${stderr}`
   }
 
-  test.each(['core', 'protocol', 'ports'])('by the compiler, in %s: anything of a platform', folder => {
+  test.each(['core', 'protocol', 'ports'])('by the compiler, in %s: any platform API', folder => {
     const names = ['setTimeout', 'fetch', 'crypto', 'process', 'document', 'TextEncoder', 'console', 'performance', 'Buffer', 'indexedDB']
     plant(`src/${folder}/planted.ts`, names.map((name, index) => `export const planted${index}: unknown = ${name}`).join('\n'))
     const said = complaints('tsc', '-p', `src/${folder}`)
     for (const name of names) expect(said).toMatch(new RegExp(`planted\\.ts.*Cannot find name '${name}'`))
   })
 
-  test.each(['core', 'protocol'])('by the linter, in %s: time, chance, timers and I/O', folder => {
+  test.each(['core', 'protocol'])('by the linter, in %s: time, randomness, timers and I/O', folder => {
     const uses = ['Date.now()', 'new Date()', 'Math.random()', 'performance.now()', 'setTimeout', 'fetch', 'crypto', 'process', 'console']
     plant(`src/${folder}/planted.ts`, uses.map((use, index) => `export const planted${index}: unknown = ${use}`).join('\n'))
     const said = complaints('oxlint', '--format=unix', `src/${folder}/planted.ts`)

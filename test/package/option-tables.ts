@@ -1,4 +1,7 @@
-/** Tables of the options, events and errors, made from the types and docstrings of the sources: what `src/store/README.md` shows between its markers. */
+/**
+ * Tables of the options, events and errors, made from the types and docstrings of the sources: what `src/store/README.md` shows between its
+ * markers.
+ */
 import ts from 'typescript'
 import { errorCodes } from '../../src/core/errors.ts'
 import { readText } from './project.ts'

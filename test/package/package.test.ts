@@ -15,7 +15,7 @@ import { cleanEnvironment, installProject, type InstalledProject, run, tool } fr
 import { projectFolder } from './project.ts'
 import { pages, readmeBlocks } from './readme-blocks.ts'
 
-/** Most bytes of our own code in a page, minified and compressed; libp2p's 194 kB are not ours to save. */
+/** The size budget for our own code in a page, minified and compressed. It excludes libp2p's 194 kB, which we cannot reduce. */
 const ownShareBytesMax = 120_000
 
 const blocks = readmeBlocks()
@@ -171,7 +171,7 @@ describe('an old Node.js', () => {
 })
 
 describe('the code of the pages', () => {
-  test('has file names, each once, so that all of it is tried', () => {
+  test('has unique file names, so that every block is tested', () => {
     expect(blocks.filter(block => !['sh', 'console'].includes(block.language) && block.file === '')).toEqual([])
     const files = blocks.map(block => block.file).filter(file => file !== '')
     expect(new Set(files).size).toBe(files.length)
@@ -205,7 +205,7 @@ describe('a service manager', () => {
     ['Dockerfile', JSON.parse(/^CMD (.*)$/m.exec(textOf('Dockerfile'))?.[1] ?? '[]') as readonly string[]]
   ]
 
-  test.each(commandLines)('with %s starts a peer that ends in good order on SIGTERM', async (_file, [program = '', ...words]) => {
+  test.each(commandLines)('with %s starts a peer that ends cleanly on SIGTERM', async (_file, [program = '', ...words]) => {
     const secret = run(project.folder, join(project.folder, program), ['secret']).stdout
     project.save('shop.secret', secret)
     const child = spawn(join(project.folder, program), [...words, '--port', '0', '--ws-port', '0'], {
@@ -303,7 +303,7 @@ describe('the browser code of the README', () => {
     expect(stdout.split('\n')).toEqual(expect.arrayContaining(['cart:42', 'hello']))
   })
 
-  /** Runs the installed command line as the README says, and answers a WebSocket address that it printed. */
+  /** Runs the installed command line as the README says, and returns a WebSocket address that it printed. */
   async function startEdge(...more: readonly string[]): Promise<{ process: ChildProcess; address: string }> {
     const flags = ['--cluster', 'shop', '--port', '0', '--ws-port', '0', ...more]
     const child = spawn(process.execPath, ['node_modules/dynamesh/dist/cli/main.js', 'start', ...flags], {

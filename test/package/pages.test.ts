@@ -1,4 +1,4 @@
-/** The pages for readers agree with the sources and with each other. What their code does is tried in `package.test.ts`. */
+/** The documentation agrees with the sources and with itself. `package.test.ts` runs its code. */
 import { existsSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path/posix'
 import { describe, expect, test } from 'vitest'
@@ -49,14 +49,14 @@ describe('links', () => {
   })
 })
 
-describe('what the pages say', () => {
-  test('of options, events and errors is what the sources say', () => {
+describe('the documentation', () => {
+  test('of options, events and errors matches the sources', () => {
     const page = readText(optionsPage)
     expect(page, 'run npm run tables').toBe(withTables(page))
     for (const option of ['cluster', 'zone', 'requestId', 'storage:full', 'ERR_IO']) expect(page).toContain(`\`${option}\``)
   })
 
-  test('of messages are in wire.proto as the table has them', () => {
+  test('of messages in wire.proto matches the message table', () => {
     const text = readText(protoFile)
     expect(text, 'run npm run tables').toBe(withMessages(text))
   })
@@ -82,7 +82,7 @@ describe('what the pages say', () => {
     expect(benches.filter(name => !existsSync(join(projectFolder, 'test', 'bench', `${name}.ts`)))).toEqual([])
   })
 
-  test('of limits is what they are', () => {
+  test('of limits has the actual values', () => {
     const text = readText('src/protocol/README.md')
     const number = (value: number): string => value.toLocaleString('en-US')
     const mebibytes = (bytes: number): string => `${bytes / 1024 / 1024} MiB`

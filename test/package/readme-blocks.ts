@@ -1,4 +1,4 @@
-/** The pages for readers, and their code: fenced blocks with a file name, and what they say they print. */
+/** The documentation pages, and their code: fenced blocks with a file name, and what they say they print. */
 import { projectFiles, readText } from './project.ts'
 
 /** Every page that is published with the package, README.md first. */

@@ -40,7 +40,7 @@ describe('files', () => {
     expect(strangers, 'give these files a place inside src, web or test').toEqual([])
   })
 
-  test('no folder is a drawer for anything', () => {
+  test('no folder is a catch-all', () => {
     expect(
       [...source, ...tests].filter(file => /(^|\/)(utils?|helpers?|misc|common|shared)(\/|\.)/.test(file)),
       'name it after what it does'
@@ -78,7 +78,7 @@ describe('texts', () => {
     expect(linesThatMatch([...source, ...tests], marks), 'do it now, or open an issue').toEqual([])
   })
 
-  test('no test is skipped or alone', () => {
+  test('no test is skipped or focused', () => {
     const marks = /\b(test|it|describe)\.(ski[p]|onl[y]|tod[o]|fail[s])\b/
     expect(linesThatMatch(tests, marks), 'a test runs or is removed').toEqual([])
   })
@@ -97,7 +97,7 @@ describe('texts', () => {
     const sleeps = /await (sleep|delay|wait)\(\s*\d|new Promise\(\s*\w+ => setTimeout\(\s*\w+,\s*\d/
     expect(
       linesThatMatch(
-        // What is measured, and what attackers do, takes its time.
+        // Benchmarks and attackers need real delays.
         tests.filter(file => !/^test\/(bench|strangers)\//.test(file)),
         sleeps
       ),
@@ -105,11 +105,11 @@ describe('texts', () => {
     ).toEqual([])
   })
 
-  test('no text holds two versions of itself', () => {
+  test('no text contains merge conflict markers', () => {
     expect(linesThatMatch([...everyText, ...tests], /^(<{7}|>{7}|\|{7}) |^={7}$/), 'finish the merge').toEqual([])
   })
 
-  test('no text names a folder of one machine', () => {
+  test('no text contains a machine-specific path', () => {
     const machine = /(^|[^\w.])\/(hom[e]|User[s]|roo[t]|work\/mai[n]|work\/share[d])\/\w/
     expect(linesThatMatch(everyText, machine), 'use a path relative to the project').toEqual([])
   })

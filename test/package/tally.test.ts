@@ -1,4 +1,4 @@
-/** The last line of `npm test` adds up what the runners said, and cannot turn a failure into silence. */
+/** The last line of `npm test` adds up what the runners said, and cannot hide a failure. */
 import { describe, expect, test } from 'vitest'
 import { addTallies, commandTally, failuresOf, type Report, toolTally, vitestTally } from '../setup/tally.ts'
 
@@ -44,7 +44,7 @@ describe('the tally of a run', () => {
     expect(vitestTally(0, undefined)).toEqual({ passed: 0, failed: 1, skipped: 0 })
   })
 
-  test('a command that counted for itself is believed, unless it counted nothing or failed without saying where', () => {
+  test("a command's own tally is used, unless it is empty or the command failed without counting a failure", () => {
     expect(commandTally(0, { passed: 7, failed: 0, skipped: 0 })).toEqual({ passed: 7, failed: 0, skipped: 0 })
     expect(commandTally(1, { passed: 7, failed: 2, skipped: 0 })).toEqual({ passed: 7, failed: 2, skipped: 0 })
     expect(commandTally(1, { passed: 7, failed: 0, skipped: 0 })).toEqual({ passed: 7, failed: 1, skipped: 0 })
@@ -52,7 +52,7 @@ describe('the tally of a run', () => {
     expect(commandTally(0, undefined)).toEqual({ passed: 0, failed: 1, skipped: 0 })
   })
 
-  test('what failed is told with its reason, each in a line', () => {
+  test('each failure is reported on one line with its reason', () => {
     const passed = { fullName: 'a ring turns', status: 'passed', failureMessages: [] }
     const failed = {
       fullName: 'a peer comes back',

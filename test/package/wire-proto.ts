@@ -1,4 +1,4 @@
-/** The part of `wire.proto` that follows from the table of messages, with the comments that stand there. */
+/** Generates part of `wire.proto` from the message table and its comments. */
 import { messages, parts } from '../../src/protocol/wire/messages.ts'
 import { readText } from './project.ts'
 
@@ -10,7 +10,7 @@ interface DescribedField {
   readonly proto: string
 }
 
-/** The file with its made part as the table of messages has it now. */
+/** The file with its generated part updated from the message table. */
 export function withMessages(text: string): string {
   const [before, rest] = text.split(`${start}\n`)
   const [, after] = (rest ?? '').split(`${end}\n`)

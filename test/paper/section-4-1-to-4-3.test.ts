@@ -108,7 +108,7 @@ describe('4.1 System Interface', () => {
 })
 
 describe('4.2 Partitioning Algorithm', () => {
-  test('the positions are a fixed ring: whoever are the members, a key is at the same place, from the first partition to the last', () => {
+  test('the positions are a fixed ring: whatever the membership, a key is at the same place, from the first partition to the last', () => {
     const ends = [new Uint8Array(16), new Uint8Array(16).fill(0xff)].map(each => partitionOf(each, 1024))
     expect(ends).toEqual([0, 1023])
     const rings = [3, 5, 30].map(peers => ringOf(peers))
@@ -125,7 +125,7 @@ describe('4.2 Partitioning Algorithm', () => {
     }
   })
 
-  test('an arrival or a departure leaves what does not concern it where it was', () => {
+  test('an arrival or a departure does not move unrelated replicas', () => {
     const [before, after] = [ringOf(10, () => 1, 9), ringOf(10)]
     const moved = [...gained(before, after).values()].reduce((sum, partitions) => sum + partitions, 0)
     expect(moved).toBeLessThan((1024 * 3 * 1.2) / 10)

@@ -107,7 +107,7 @@ describe('4.4 Data Versioning', () => {
     expect((await cluster.get(cyd, 'cart', { quorum: 3 })).values).toEqual(['book,lamp', 'book,pen'])
   })
 
-  test('the result of each modification is a new and immutable version: whoever stores it ever, it has one value', async () => {
+  test('the result of each modification is a new and immutable version: it has the same value at every replica', async () => {
     const cluster = await clusterOf(4)
     const versions = new Map<string, string>()
     let changed = 0
@@ -257,7 +257,7 @@ describe('4.4 Data Versioning', () => {
     expect(context.context.vector.size).toBeLessThanOrEqual(3)
   })
 
-  test('the clock grows when nodes that are not in the top N handle writes in failures', async () => {
+  test('the clock grows when nodes that are not in the top N handle writes during failures', async () => {
     const cluster = await clusterOf(6)
     const owners = cluster.owners('k')
     let context: Seen = (await cluster.put(ada, 'k', 'v', { quorum: 3 })).context

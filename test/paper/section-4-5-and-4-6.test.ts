@@ -1,4 +1,6 @@
-/** Dynamo (SOSP 2007), sections 4.5 Execution of get () and put () operations, 4.6 Handling Failures: Hinted Handoff: one test per claim. */
+/**
+ * Dynamo (SOSP 2007), sections 4.5 Execution of get () and put () operations, 4.6 Handling Failures: Hinted Handoff: one test per claim.
+ */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { waits } from '../../src/protocol/partition/routing.ts'
@@ -158,7 +160,7 @@ describe('4.6 Handling Failures: Hinted Handoff', () => {
     }
   })
 
-  test('when A is down a replica goes to D, with a hint of whom it was meant for; D delivers it to A and may then delete it', async () => {
+  test('when A is down a replica goes to D, with a hint that names the intended recipient; D delivers it to A and may then delete it', async () => {
     const cluster = await clusterOf(4)
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     cluster.crash(ada)
@@ -171,7 +173,7 @@ describe('4.6 Handling Failures: Hinted Handoff', () => {
     expect(holders(cluster, key)).toEqual([ada, ben, cyd])
   })
 
-  test('hinted replicas are kept apart, on disk, and looked at again until they are delivered', async () => {
+  test('hinted replicas are kept apart, on disk, and retried until they are delivered', async () => {
     const cluster = await clusterOf(4)
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     cluster.crash(ada)
@@ -192,7 +194,7 @@ describe('4.6 Handling Failures: Hinted Handoff', () => {
     expect(cluster.hintCount(dee)).toBe(0)
   })
 
-  test('the hand over never decreases the number of replicas in the system', async () => {
+  test('handoff never decreases the number of replicas in the system', async () => {
     const cluster = await clusterOf(4)
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     cluster.crash(ada)
@@ -231,7 +233,7 @@ describe('4.6 Handling Failures: Hinted Handoff', () => {
     for (const key of keys) expect((await cluster.get(eve, key, { quorum: 2 })).values).toEqual([key])
   })
 
-  test('a node that hangs is stood in for after the patience of the coordinator, within the same request', async () => {
+  test("a fallback replaces a hung node after the coordinator's timeout, within the same request", async () => {
     const cluster = await clusterOf(4)
     const key = keyOwnedBy(cluster, ada, ben, cyd)
     cluster.peer(cyd).pause(60_000)

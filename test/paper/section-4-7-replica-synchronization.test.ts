@@ -38,7 +38,7 @@ function exchanged(cluster: Cluster): { readonly from: PeerId; readonly to: Peer
   return found
 }
 
-/** A node misses one write for good: the stand-in that held it for the node loses its disk. */
+/** A node misses one write for good: the fallback that held it for the node loses its disk. */
 async function loseHintedWrite(cluster: Cluster, key: string): Promise<void> {
   cluster.crash(cyd)
   await cluster.run(10_000)
@@ -93,7 +93,7 @@ describe('4.7 Handling permanent failures: Replica synchronization', () => {
     expect(entries(a)).toHaveLength(1000)
   })
 
-  test('where the roots are equal the nodes require no synchronization: nothing is sent but the root and that it is the same', async () => {
+  test('where the roots are equal the nodes require no synchronization: nothing is sent but the root and the reply that it matches', async () => {
     const cluster = await equalCluster(3, keysOf(200))
     const sent = exchanged(cluster)
     await cluster.run(120_000)
@@ -126,7 +126,7 @@ describe('4.7 Handling permanent failures: Replica synchronization', () => {
       const { storage } = cluster.peer(peer)
       const count = (): void => void reads.set(peer, (reads.get(peer) ?? 0) + 1)
       const [read, scan] = [storage.read.bind(storage), storage.scan.bind(storage)]
-      // What walks over all rows in turn does so whether replicas differ or not: it reads copies together with their index rows.
+      // The scrub reads all rows whether or not replicas differ. It reads copies together with their index rows.
       storage.read = keys => (keys.some(row => row[0] === prefixes.index[0]) ? undefined : count(), read(keys))
       storage.scan = range => (range.prefix.length > 1 ? count() : undefined, scan(range))
     }

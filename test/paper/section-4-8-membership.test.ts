@@ -6,7 +6,7 @@ import { membershipMs } from '../../src/protocol/membership/membership.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, fay, isDigest } from '../scenarios/cast.ts'
 
 describe('4.8.1 Ring Membership', () => {
-  test('an outage is no departure: nothing moves when a node that is meant to stay is down for long', async () => {
+  test('an outage is not a departure: nothing moves when a node that is meant to stay is down for long', async () => {
     const cluster = await clusterOf(4)
     const ring = cluster.peer(ada).ringPeer?.ring().digest
     cluster.crash(dee)
@@ -123,7 +123,7 @@ describe('4.8.2 External Discovery', () => {
     expect(cluster.network.isConnected(fourth, fifth)).toBe(true)
   })
 
-  test('seeds are fully functional nodes of the ring, and no others: the ring goes on, and takes in newcomers, without the first ones', async () => {
+  test('seeds are fully functional nodes of the ring, and nothing more: the ring goes on, and takes in newcomers, without the seeds', async () => {
     const cluster = await clusterOf(4)
     const entrances = cluster.peers.slice(0, 1)
     for (const seed of entrances) expect(cluster.peer(cyd).ringPeer?.ring().partitionsOf(seed).length).toBeGreaterThan(0)
@@ -182,7 +182,7 @@ describe('4.8.3 Failure Detection', () => {
     expect(sent).toContain('view-summary')
   })
 
-  test('there is no global view of failure state: what A thinks of B is told to nobody and changes no view and no ring', async () => {
+  test('there is no global view of failure state: what A thinks of B is not shared and changes no view and no ring', async () => {
     const cluster = await clusterOf(3)
     const before = cluster.peers.map(peer => cluster.peer(peer).ringPeer?.view.digest)
     cluster.network.block(ben, ada)
@@ -193,7 +193,7 @@ describe('4.8.3 Failure Detection', () => {
     expect(cluster.peers.map(peer => cluster.peer(peer).ringPeer?.view.digest)).toEqual(before)
   })
 
-  test('a node that is slow but answers is not taken for failed', async () => {
+  test('a node that is slow but answers is not considered failed', async () => {
     const cluster = await clusterOf(3)
     cluster.peer(cyd).storage.slowness = 100
     await cluster.put(ada, 'k', 'v', { quorum: 3 })

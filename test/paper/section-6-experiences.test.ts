@@ -75,7 +75,7 @@ describe('6 Patterns of use', () => {
   })
 
   test.each([1, 2, 3])(
-    'the value of N determines the durability of each object: N = %i survives the loss of all disks but one of N',
+    'the value of N determines the durability of each object: N = %i survives the loss of N - 1 disks',
     async replicas => {
       const survives = async (disksLost: number): Promise<boolean> => {
         const cluster = await clusterOf(4, { replicas })
@@ -162,7 +162,7 @@ describe('6.2 Ensuring Uniform Load distribution', () => {
   const efficiency = (loads: readonly number[]): number => mean(loads) / Math.max(...loads)
   const named = (owners: readonly (readonly number[])[]): number[] => [...loadsOf(owners.map(row => row.map(String))).values()]
 
-  /** The share of nodes whose requests deviate from the mean by more than 15 %, for requests to so many popular keys. */
+  /** The share of nodes whose requests deviate from the mean by more than 15 %, for requests to `popularKeys` keys. */
   function imbalance(popularKeys: number): number {
     const shares = [1, 2, 3].map(seed => {
       const ring = createRing(membersOf(peersOf(30, seed)), { cluster: 'paper', partitions: 1024, replicas: 3 })
@@ -187,7 +187,7 @@ describe('6.2 Ensuring Uniform Load distribution', () => {
   })
 
   test.each([16, 64])(
-    'Figure 8: of the strategies the third is the most efficient with %i tokens per node; ours is next to it, as peers may hold 5 % more to move less',
+    'Figure 8: of the strategies the third is the most efficient with %i tokens per node; ours is close to it, as peers may hold 5 % more to move less',
     tokens => {
       const seeds = [1, 2, 3]
       const by = (loads: (peers: readonly string[], seed: number) => readonly number[]): number =>
@@ -318,7 +318,7 @@ describe('6.4 Client-driven or Server-driven Coordination', () => {
     expect(Math.max(...coordinated.values())).toBeLessThan((500 / 5) * 1.5)
   })
 
-  test('a client whose membership is stale is served all the same, and has the new membership after a few exchanges', async () => {
+  test('a client whose membership is stale is served anyway, and has the new membership after a few exchanges', async () => {
     const cluster = await withClient()
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     cluster.partition([fay], [ada, ben, cyd, dee, eve])
@@ -371,14 +371,14 @@ describe('6.5 Balancing background vs. foreground tasks', () => {
     await cluster.run(60_000)
     for (const type of ['handoff', 'compare', 'fetch', 'replicate']) expect([...lanes.keys()]).toContain(type)
     for (const [type, used] of lanes) {
-      // What a read repairs travels with the requests where it is small.
+      // Small read repairs use the request lane.
       if (background.has(type)) expect([type, ...used].filter(each => type !== 'handoff' || each !== 'request')).toEqual([type, 'bulk'])
       if (['fetch', 'fetched', 'replicate', 'replicated', 'forward-put', 'put-result'].includes(type))
         expect([type, ...used]).toEqual([type, 'request'])
     }
   })
 
-  test('a background task has one bounded slice under way to each node, and takes the next when that one is done', async () => {
+  test('a background task has one bounded slice in flight to each node, and takes the next when that one is done', async () => {
     const cluster = await loadedCluster()
     const underWay = new Map<string, number>()
     const most = { slices: 0, entries: 0, bytes: 0 }
@@ -431,7 +431,7 @@ describe('6.5 Balancing background vs. foreground tasks', () => {
     expect(Math.max(...givers.map(rate))).toBe(backgroundRecordsPerSecondMax)
   })
 
-  test('a background task does not take on more than it can get done: a node that gives everything away runs little ahead of what is delivered', async () => {
+  test('a background task does not take on more than it can get done: a node that hands off everything stays close to its deliveries', async () => {
     const cluster = await loadedCluster()
     const rows = cluster.keys(dee).length
     let most = 0
@@ -439,7 +439,7 @@ describe('6.5 Balancing background vs. foreground tasks', () => {
     cluster.peer(dee).leave()
     expect(await cluster.runUntil(() => cluster.departed.has(dee))).toBe(true)
     expect(rows * 3).toBeGreaterThan(transferHintsMax * 3)
-    // A page on top of the bound, and what was under way when the walk began.
+    // The bound, plus one page, plus the hints in flight when the scan began.
     expect(most).toBeLessThanOrEqual(transferHintsMax + transferPageRows * 3 * 2)
     expect(cluster.keys(dee)).toEqual([])
   })

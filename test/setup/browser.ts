@@ -1,8 +1,8 @@
 /**
- * Finds a Chromium for the tests that need a real browser, and installs one where none is.
+ * Finds a Chromium for the tests that need a real browser, and installs one if there is none.
  *
- * Order: what the environment names, then what the operating system has, then Playwright's own download. Tests of this
- * file narrow the search with `DYNAMESH_TEST_BROWSERS`, a list of paths that replaces all others.
+ * Order: what the environment names, then what the operating system has, then Playwright's own download. Tests of this file narrow the
+ * search with `DYNAMESH_TEST_BROWSERS`, a list of paths that replaces all others.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'

@@ -1,4 +1,4 @@
-/** A peer that speaks the wire by hand: it knows every rule, and breaks the one that a test is about. */
+/** A peer with a hand-written wire protocol. It follows every rule except the one under test. */
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { noise } from '@libp2p/noise'
 import { tcp } from '@libp2p/tcp'
@@ -16,7 +16,7 @@ import type { Identity } from '../../src/ports/identity.ts'
 import { encodeHello } from '../../src/protocol/membership/hello.ts'
 import { readMessage, writeMessage, type Message } from '../../src/protocol/wire/messages.ts'
 
-/** A frame; its length may lie by so many bytes. */
+/** A frame whose declared length is off by `lie` bytes. */
 export function frame(kind: number, body: (out: Writer) => void = () => {}, lie = 0): Uint8Array {
   const out = new Writer()
   out.uint32(0)
@@ -40,7 +40,7 @@ export function messageFrame(message: Message): Uint8Array {
   return frame(FrameKind.message, out => writeMessage(out, message))
 }
 
-/** What a peer says of itself that stores nothing. */
+/** The member record of a peer that stores nothing. */
 export function recordOf(signer: MemberSigner, cluster: string, said: Partial<UnsignedMember> = {}): MemberRecord {
   const member = {
     peerId: signer.peerId,
@@ -59,9 +59,9 @@ export function recordOf(signer: MemberSigner, cluster: string, said: Partial<Un
 
 export interface RudeGuest {
   readonly identity: Identity
-  /** Sends bytes in the lane of requests, which is opened at first. */
+  /** Sends bytes on the request lane, which is opened on connecting. */
   say(...frames: readonly Uint8Array[]): void
-  /** What it was sent by the store. */
+  /** Messages received from the store. */
   readonly heard: readonly Message[]
   /** True until either end closes the lane. */
   isHeard(): boolean

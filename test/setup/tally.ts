@@ -1,4 +1,4 @@
-/** Adds up what runners report. A pure part of `test/run.ts`, so that it can be tested: a sum that lies hides failures. */
+/** Adds up what runners report. A pure part of `test/run.ts`, so that it can be tested: a wrong sum hides failures. */
 import { stripVTControlCharacters } from 'node:util'
 
 export interface Tally {
@@ -32,7 +32,7 @@ export function toolTally(exitCode: number): Tally {
   return exitCode === 0 ? { passed: 1, failed: 0, skipped: 0 } : { passed: 0, failed: 1, skipped: 0 }
 }
 
-/** The tests of one project. A runner that failed without naming a failed test still failed once. */
+/** The tests of one project. A runner that failed without naming a failed test counts as one failure. */
 export function vitestTally(exitCode: number, report: Report | undefined): Tally {
   if (report === undefined) return toolTally(exitCode === 0 ? 1 : exitCode)
   const unloaded = report.testResults.filter(file => file.status === 'failed' && file.assertionResults.length === 0).length
@@ -41,7 +41,7 @@ export function vitestTally(exitCode: number, report: Report | undefined): Tally
   return { passed: report.numPassedTests, failed: isUnnamed ? 1 : failed, skipped: report.numPendingTests + report.numTodoTests }
 }
 
-/** What failed in a project and why, in a line each: a log that was cut still ends with it. */
+/** One line per failure in a project, with its reason, so that the tail of a truncated log still shows them. */
 export function failuresOf(report: Report | undefined): readonly string[] {
   return (report?.testResults ?? []).flatMap(({ name, status, message, assertionResults }) => {
     if (status === 'failed' && assertionResults.length === 0) return [`${name}: ${reasonOf(message)}`]
@@ -55,7 +55,7 @@ function reasonOf(message: string): string {
   return reason.replaceAll(/\s+/gu, ' ').trim().slice(0, reasonCharactersMax)
 }
 
-/** A command that counted for itself. One that failed, or counted nothing, failed once at least. */
+/** A command that reports its own tally. If it failed or counted nothing, that is at least one failure. */
 export function commandTally(exitCode: number, counted: Tally | undefined): Tally {
   if (counted === undefined || counted.passed + counted.failed === 0) return toolTally(1)
   return { ...counted, failed: counted.failed === 0 && exitCode !== 0 ? 1 : counted.failed }
