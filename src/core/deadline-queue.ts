@@ -14,6 +14,11 @@ export class DeadlineQueue<Item> {
     return this.#times[0] ?? Number.POSITIVE_INFINITY
   }
 
+  /** The item with the earliest time. */
+  get first(): Item | undefined {
+    return this.#items[0]
+  }
+
   add(atMs: number, item: Item): void {
     const times = this.#times
     let index = times.length

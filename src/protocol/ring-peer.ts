@@ -1,364 +1,362 @@
 /**
- * One peer of the ring: composes the machines, hands each message to the one it is for, and tells them of each other's news.
+ * One peer of the ring. It holds the state machines, and passes each message and each event to those that it concerns.
  *
- * Synchronous, without clock, randomness or I/O of its own: the driver in `store/` and the simulator both run exactly this.
+ * It is synchronous, and has no clock, randomness or I/O of its own. Every call belongs to a step that `store/driver.ts` began with
+ * `io.begin`, in production and in the simulator alike.
  */
 import { isStoreError } from '../core/errors.ts'
 import type { PeerId, ReplicaId } from '../core/identifiers.ts'
-import type { MemberRecord, MemberStatus } from '../core/members/member-record.ts'
+import type { MemberStatus } from '../core/members/member-record.ts'
 import type { MembershipView } from '../core/members/membership-view.ts'
+import type { Prng } from '../core/prng.ts'
 import type { Ring } from '../core/ring/ring.ts'
-import { ClusterTime } from './membership/cluster-time.ts'
-import { AdmissionControl } from './machine/admission-control.ts'
-import { AntiEntropy, type AntiEntropyParts } from './anti-entropy/anti-entropy.ts'
-import { Comparisons } from './partition/comparison.ts'
-import { DamagedRows } from './anti-entropy/damaged-rows.ts'
-import type { Effect, Timed } from './machine/effect.ts'
+import type { StoredRecord } from '../core/versions/record.ts'
+import { Absence } from './absence/absence.ts'
 import { Departure } from './absence/departure.ts'
-import { dispatch, dispatchReachability, dispatchUnsent, type Receivers } from './dispatch.ts'
-import { EpochLease } from './replica/epoch-lease.ts'
-import { FailureDetector } from './membership/failure-detector.ts'
-import { RangeReads, type RangeCall } from './requests/range-reads.ts'
-import { RangeServer } from './requests/range-server.ts'
-import { GetCoordinator, type GetCall } from './requests/get-coordinator.ts'
+import { Discard } from './absence/discard.ts'
+import { AntiEntropy } from './anti-entropy/anti-entropy.ts'
+import { DamagedRows } from './anti-entropy/damaged-rows.ts'
+import { scrub } from './anti-entropy/scrub.ts'
+import { TombstoneReaper } from './anti-entropy/tombstone-reaper.ts'
+import { Completion } from './handoff/completion.ts'
+import { Gaps } from './handoff/gaps.ts'
 import { HintedHandoff } from './handoff/hinted-handoff.ts'
-import type { Instant } from './machine/instant.ts'
-import type { Greeting } from './membership/hello.ts'
-import { KeyIndex } from './partition/key-index.ts'
-import { Membership } from './membership/membership.ts'
-import type { Message, PutCall } from './wire/messages.ts'
+import { MoveTally } from './handoff/move-tally.ts'
+import { receiveHandoff } from './handoff/receiver.ts'
+import { Sender } from './handoff/sender.ts'
+import { Transfer } from './handoff/transfer.ts'
+import { AdmissionControl } from './machine/admission-control.ts'
+import type { BatchOperation, ScannedRow } from './machine/effect.ts'
+import { Io } from './machine/io.ts'
+import { spawn } from './machine/task.ts'
+import { ClusterTime } from './membership/cluster-time.ts'
+import { FailureDetector } from './membership/failure-detector.ts'
+import type { ClusterConfiguration, Greeting } from './membership/hello.ts'
+import { Membership, type MembershipOptions } from './membership/membership.ts'
+import { Neighbourhood, type NeighbourhoodOptions } from './membership/neighbourhood.ts'
 import type { Rings } from './membership/rings.ts'
-import type { MoveProgress } from './machine/move-progress.ts'
-import { Moving } from './handoff/moving.ts'
-import { Neighbourhood } from './membership/neighbourhood.ts'
-import { PutCoordinator } from './requests/put-coordinator.ts'
-import { PutRequests } from './requests/put-request.ts'
-import { Rejoin } from './absence/rejoin.ts'
-import { Replica, type ReplicaListener } from './replica/replica.ts'
+import { Rpc } from './membership/rpc.ts'
+import { ComparisonServer } from './partition/comparison-server.ts'
+import { Comparisons } from './partition/comparison.ts'
+import { KeyIndex } from './partition/key-index.ts'
+import type { StoredSums } from './partition/partition-sums.ts'
+import type { Routing } from './partition/routing.ts'
+import { EpochLease } from './replica/epoch-lease.ts'
+import { ReapedKeys } from './replica/reaped-keys.ts'
 import { ReplicaOperations } from './replica/replica-operation.ts'
+import { Replica } from './replica/replica.ts'
+import { ValueReader } from './replica/value-rows.ts'
+import { OpenReads } from './requests/open-reads.ts'
+import { PutCoordinator } from './requests/put-coordinator.ts'
+import { PutRequest } from './requests/put-request.ts'
+import { RangeServer } from './requests/range-server.ts'
 import { ReplicaServer } from './requests/replica-server.ts'
 import { WatchRequests } from './requests/watch-requests.ts'
 import { WatchServer } from './requests/watch-server.ts'
-import type { RingPeerOptions } from './ring-peer-options.ts'
-import { partitionOfKey, type Routing } from './partition/routing.ts'
-import { ReapedKeys } from './replica/reaped-keys.ts'
-import { TombstoneReaper } from './anti-entropy/tombstone-reaper.ts'
-import { Scrub } from './anti-entropy/scrub.ts'
-import { Tokens } from './machine/tokens.ts'
-import { keepers } from './membership/wanted-peers.ts'
+import { isReply, type Message, type PutCall, type Reply } from './wire/messages.ts'
+import { refusalOf } from './wire/refusals.ts'
 
-export class RingPeer implements Timed, Routing {
+/** Who a peer is, what its storage holds, and its limits. */
+export interface RingPeerOptions extends MembershipOptions, Pick<NeighbourhoodOptions, 'ringOf' | 'neighboursMax'> {
+  readonly configuration: ClusterConfiguration
+  /** First epoch that was never leased. */
+  readonly epochLease: number
+  /** Digest of the settled ring, or empty. */
+  readonly settledRing: string
+  /** Replica id for new dots; see `membership/minting-id.ts`. @default the own one */
+  readonly mintingId?: ReplicaId
+  readonly hintRows: readonly ScannedRow[]
+  readonly sums: StoredSums
+  readonly absenceRows: { readonly contact: Uint8Array | undefined; readonly discard: Uint8Array | undefined }
+  /** Storage keys of the rows that the start found damaged. */
+  readonly damagedRows?: readonly Uint8Array[]
+  /** Rows of the store that never change. They are written again if they are found damaged. */
+  readonly fixedRows?: readonly BatchOperation[]
+  readonly keysMax?: number
+  /** Bytes of values in one part of a record. @default `partBytesMaxDefault` */
+  readonly partBytesMax?: number
+  /** Age at which a tombstone that all owners hold is reaped. */
+  readonly tombstoneGraceMs: number
+}
+
+/** A request or a lease that waits for other peers. */
+interface OpenRequest {
+  reachable(peer: PeerId): void
+  unreachable(peer: PeerId): void
+  ringChanged?(): void
+}
+
+export class RingPeer implements Routing {
   readonly self: PeerId
-  readonly background: AdmissionControl = new AdmissionControl()
-  /** What deletes and absences are measured by. */
+  readonly routing: Routing = this
+  readonly io: Io
+  readonly random: Prng
+  readonly fixedRows: readonly BatchOperation[]
+  readonly admission: AdmissionControl
   readonly time: ClusterTime
-  readonly #neighbourhood: Neighbourhood
-  readonly #tokens: Tokens
-  readonly #detector: FailureDetector
-  readonly #replica: Replica
-  readonly #receivers: Receivers
-  readonly #hints: HintedHandoff
-  readonly #puts: PutRequests
-  readonly #putCoordinator: PutCoordinator
-  readonly #gets: GetCoordinator
-  readonly #membership: Membership
-  readonly #moving: Moving
-  readonly #antiEntropy: AntiEntropy
+  readonly detector: FailureDetector
+  readonly rpc: Rpc
+  readonly neighbourhood: Neighbourhood
+  readonly membership: Membership
+  readonly index: KeyIndex
+  readonly comparisons: Comparisons
+  readonly comparisonServer: ComparisonServer
+  readonly replica: Replica
+  readonly values: ValueReader
+  readonly lease: EpochLease
+  readonly reaped: ReapedKeys
+  readonly operations: ReplicaOperations
+  readonly hints: HintedHandoff
+  readonly moves: MoveTally
+  readonly sender: Sender
+  readonly gaps: Gaps
+  readonly transfer: Transfer
+  readonly completion: Completion
+  readonly coordinator: PutCoordinator
+  readonly puts: Map<number, PutRequest> = new Map()
+  readonly reads: OpenReads
+  readonly watches: WatchRequests
+  readonly discard: Discard
+  readonly absence: Absence
+  readonly departure: Departure
+  readonly damaged: DamagedRows
+  readonly #server: ReplicaServer
+  readonly #rangeServer: RangeServer
+  readonly #watchServer: WatchServer
   readonly #reaper: TombstoneReaper
-  readonly #rejoin: Rejoin
-  readonly #departure: Departure
-  readonly #index: KeyIndex
-  readonly #lease: EpochLease
-  readonly #scrub: Scrub
-  readonly #damaged: DamagedRows
   readonly #damagedAtStart: readonly Uint8Array[]
-  readonly #operations: ReplicaOperations
-  readonly #timed: readonly Timed[]
 
   constructor(options: RingPeerOptions) {
-    const { configuration, signer, own } = options
-    this.time = new ClusterTime(options.absenceRows.contact, options.tombstoneGraceMs)
-    this.self = signer.peerId
-    this.#tokens = new Tokens(options.random.fork('tokens').uint32())
-    this.#detector = new FailureDetector(this.#tokens, (now, peer, reachable, effects) => this.#reachability(now, peer, reachable, effects))
-    this.#neighbourhood = new Neighbourhood(options, this.#detector)
-    this.#index = new KeyIndex(configuration.partitions, options.sums)
-    const listener: ReplicaListener = {
-      written: (key, isDurable) => this.#hints.written(key, isDurable),
-      changed: (now, key, record, effects) => {
-        this.#receivers.watchServer.changed(now, key, record, effects)
-        this.#receivers.watches.changed(key, effects)
-      }
-    }
-    this.#replica = new Replica(this.#index, listener, options.partBytesMax)
-    this.#lease = new EpochLease(options.epochLease, (now, failure, effects) => this.#replica.resume(now, failure, effects))
-    const common = { routing: this, tokens: this.#tokens, time: this.time }
-    const shared = { ...common, replica: this.#replica, lease: this.#lease, reaped: new ReapedKeys() }
-    this.#operations = new ReplicaOperations(
-      { ...shared, random: options.random.fork('ids') },
-      options.mintingId ?? own.replica,
-      options.keysMax
-    )
-    const parts = { ...shared, operations: this.#operations, admission: this.background, detector: this.#detector }
-    this.#hints = new HintedHandoff({ ...parts, isMoving: key => this.#moving.transfer.isMoving(key) })
-    for (const { key, value } of options.hintRows) this.#hints.restore(key, value)
-    this.#putCoordinator = new PutCoordinator({ ...parts, hints: this.#hints })
-    this.#puts = new PutRequests({ ...parts, coordinator: this.#putCoordinator })
-    this.#gets = new GetCoordinator({ ...parts, compareViews: (peer, effects) => this.#membership.compare(peer, effects) })
-    const comparisons = new Comparisons({ ...parts, index: this.#index })
-    const heldBy: AntiEntropyParts['heldBy'] = (...held) => this.#rejoin.heldBy(...held)
-    const moved = { ...parts, hints: this.#hints, index: this.#index, neighbourhood: this.#neighbourhood, comparisons, heldBy }
-    this.#moving = new Moving(
-      {
-        ...moved,
-        knowsMembers: () => this.#membership.knowsMembers,
-        complete: (now, effects) => this.#agreedByAll(now, effects),
-        mayLetGo: member => this.view.get(member)?.status !== 'leaving' || this.#membership.isKept(member),
-        ownRefill: () => this.#rejoin.refill,
-        isAlone: () => this.status === 'joining' && keepers(this.view, this.self).length === 0,
-        hasUnmetMembers: () => this.#neighbourhood.concerned().some(peer => this.opinion(peer) === 'unknown'),
-        isRefilled: (now, hasGiven) => this.#rejoin.isRefilled(now, hasGiven)
-      },
-      options.settledRing
-    )
-    const { transfer, completion, gaps, comparisonServer } = this.#moving
-    this.#antiEntropy = new AntiEntropy({
-      ...moved,
-      random: options.random.fork('anti-entropy'),
-      giving: transfer.giving,
-      isBusy: peer => transfer.owes(peer) || this.#hints.has(peer)
-    })
-    this.#reaper = new TombstoneReaper({
-      ...parts,
-      hints: this.#hints,
-      mayReap: () => this.status === 'up' && !this.isMoving && !this.#rejoin.isClosed
-    })
-    const rejoin = new Rejoin({
-      ...parts,
-      hints: this.#hints,
-      rows: options.absenceRows,
-      puts: now => this.#putCoordinator.times(now),
-      hasAll: () => gaps.hasAll,
-      membership: () => this.#membership,
-      transfer: () => transfer,
-      completion: () => completion,
-      gets: () => this.#gets
-    })
-    this.#rejoin = rejoin
-    this.#membership = new Membership({
-      ...options,
-      own: rejoin.isClosed ? { ...own, status: 'joining' } : own,
-      configuration,
-      tokens: this.#tokens,
-      connectedPeers: () => this.#detector.connectedPeers(),
-      neighbours: () => this.#neighbourhood.neighbours,
-      met: (now, effects) => (rejoin.isClosed ? rejoin.agreed() : completion.await(now, effects)),
-      changed: (now, peers, effects) => this.#membersChanged(now, peers, effects),
-      heard: (now, from, effects) => this.#departure.heard(now, from, effects),
-      rolledBack: (now, replica, effects) => {
-        this.#operations.rolledBack(replica, effects)
-        this.#moving.rolledBack(now, effects)
-      }
-    })
-    const machines = { hints: this.#hints, coordinator: this.#putCoordinator, membership: this.#membership }
-    this.#departure = new Departure({ ...parts, ...machines, transfer, completion })
-    this.#receivers = {
-      ...machines,
-      moving: this.#moving,
-      puts: this.#puts,
-      gets: this.#gets,
-      ranges: new RangeReads({ ...parts, compareViews: (peer, effects) => this.#membership.compare(peer, effects) }),
-      rangeServer: new RangeServer({ ...parts, gaps }),
-      watches: new WatchRequests(parts),
-      watchServer: new WatchServer(parts),
-      comparisons,
-      reaper: this.#reaper,
-      rejoin,
-      server: new ReplicaServer({ ...moved, comparisonServer, gaps, coordinator: this.#putCoordinator, puts: this.#puts })
-    }
-    this.#scrub = new Scrub((now, storageKey, effects) => this.damaged(now, [storageKey], effects))
-    this.#damaged = new DamagedRows({
-      ...parts,
-      ...machines,
-      fixedRows: options.fixedRows ?? [],
-      sums: this.#index.sums,
-      rejoin,
-      transfer,
-      moving: this.#moving
-    })
+    const { own, absenceRows } = options
+    this.self = options.signer.peerId
+    this.random = options.random
+    this.io = new Io(options.random.fork('tokens').uint32())
+    this.fixedRows = options.fixedRows ?? []
+    this.admission = new AdmissionControl(this)
+    this.time = new ClusterTime(absenceRows.contact, options.tombstoneGraceMs)
+    this.detector = new FailureDetector(this)
+    this.rpc = new Rpc(this)
+    this.neighbourhood = new Neighbourhood(this, options)
+    this.discard = new Discard(this, absenceRows.discard)
+    this.membership = new Membership(this, { ...options, own: this.discard.isRunning ? { ...own, status: 'joining' } : own })
+    this.index = new KeyIndex(this.io, options.configuration.partitions, options.sums)
+    this.comparisons = new Comparisons(this)
+    this.comparisonServer = new ComparisonServer(this)
+    this.replica = new Replica(this, options.partBytesMax)
+    this.values = new ValueReader(this)
+    this.lease = new EpochLease(this, options.epochLease)
+    this.reaped = new ReapedKeys(this)
+    this.operations = new ReplicaOperations(this, options.mintingId ?? own.replica, options.keysMax)
+    this.hints = new HintedHandoff(this)
+    this.moves = new MoveTally(this)
+    this.sender = new Sender(this)
+    this.gaps = new Gaps(this)
+    this.transfer = new Transfer(this, options.settledRing)
+    this.completion = new Completion(this)
+    this.coordinator = new PutCoordinator(this)
+    this.reads = new OpenReads(this)
+    this.watches = new WatchRequests(this)
+    this.absence = new Absence(this, absenceRows.contact)
+    this.departure = new Departure(this)
+    this.damaged = new DamagedRows(this)
+    this.#server = new ReplicaServer(this)
+    this.#rangeServer = new RangeServer(this)
+    this.#watchServer = new WatchServer(this)
+    this.#reaper = new TombstoneReaper(this)
     this.#damagedAtStart = options.damagedRows ?? []
-    const { ranges, watches, watchServer } = this.#receivers
-    const requests = [this.#gets, ranges, watches, watchServer, this.#putCoordinator, this.#puts]
-    const upkeep = [
-      comparisons,
-      this.#antiEntropy,
-      this.#reaper,
-      rejoin,
-      this.#departure,
-      this.#index.loader,
-      this.#index.sums,
-      this.#scrub
-    ]
-    this.#timed = [...requests, this.#detector, this.#hints, this.#membership, this.#moving, ...upkeep]
+    for (const row of options.hintRows) this.hints.restore(row)
   }
 
-  start(now: Instant, effects: Effect[]): void {
-    this.#detector.start(now)
-    this.#lease.renew(effects)
-    this.#rejoin.start(now, effects)
-    this.#membership.start(now, effects)
-    this.#moving.start(now, effects)
-    this.#index.loader.start(now, effects)
-    this.#antiEntropy.start(now)
-    this.#reaper.start(now)
-    this.#scrub.start(now)
-    this.damaged(now, this.#damagedAtStart, effects)
+  start(): void {
+    this.detector.start()
+    this.lease.renew()
+    spawn(this.absence.run())
+    this.discard.begin()
+    this.membership.start()
+    this.transfer.start()
+    new AntiEntropy(this).start()
+    for (const task of [this.index.run(), this.#reaper.run(), scrub(this.io, this.damaged)]) spawn(task)
+    this.damaged.found(this.#damagedAtStart)
   }
 
-  /** A caller's get; its outcome comes as a `settle` effect with the same number. */
-  get(now: Instant, call: number, get: GetCall, effects: Effect[]): void {
-    this.#gets.start(now, call, get, effects)
+  put(call: number, put: PutCall): void {
+    new PutRequest(this, call, put).start()
   }
 
-  /** A caller's read of a page of a list; its outcome comes as a `settle` effect with the same number. */
-  range(now: Instant, call: number, range: RangeCall, effects: Effect[]): void {
-    this.#receivers.ranges.start(now, call, range, effects)
-  }
-
-  /** A caller's put; its outcome comes as a `settle` effect with the same number. */
-  put(now: Instant, call: number, put: PutCall, effects: Effect[]): void {
-    this.#puts.start(now, call, put, effects)
-  }
-
-  /** From now on a report `key-news` tells when other peers have something new of a key. */
-  follow(now: Instant, key: Uint8Array, effects: Effect[]): void {
-    this.#receivers.watches.follow(now, key, effects)
-  }
-
-  unfollow(key: Uint8Array): void {
-    this.#receivers.watches.unfollow(key)
-  }
-
-  /** True while news of a key will be told, or this peer gets them as its owner: else it has to be asked for. */
-  isFollowed(key: Uint8Array): boolean {
-    return this.#receivers.watches.isFollowed(key)
-  }
-
-  /** The caller does not wait any longer: no `settle` will come. A write under way goes on. */
+  /** The caller has stopped waiting, and gets no `settle` effect. */
   abandon(call: number): void {
-    this.#gets.abandon(call)
-    this.#receivers.ranges.abandon(call)
-    this.#puts.abandon(call)
+    this.reads.byCall.get(call)?.end()
+    this.puts.get(call)?.end()
   }
 
-  receive(now: Instant, from: PeerId, message: Message, effects: Effect[]): void {
+  receive(from: PeerId, message: Message): void {
     if (from !== this.self) {
-      this.#rejoin.met(now, from, undefined, effects)
-      this.#detector.heard(now, from, effects)
+      this.absence.met(from)
+      this.detector.heard(from)
     }
     try {
-      dispatch(this.#receivers, now, from, message, effects)
+      if (isReply(message)) this.rpc.replied(from, message)
+      else this.#dispatch(from, message)
     } catch (error) {
       if (!isStoreError(error) || error.code === 'ERR_INTERNAL') throw error
-      effects.push({ kind: 'report', event: { type: 'counted', name: `refused.${error.code}` } })
+      this.io.count(`refused.${error.code}`)
     }
   }
 
-  /** A message could not even be sent: whoever waits for its answer need not wait. */
-  unsent(now: Instant, to: PeerId, message: Message, effects: Effect[]): void {
-    dispatchUnsent(this.#receivers, now, to, message, effects)
+  #dispatch(from: PeerId, message: Exclude<Message, Reply>): void {
+    const isServing = !this.isClosed() && this.status !== 'left'
+    switch (message.type) {
+      case 'ping':
+        return this.absence.pinged(from, message)
+      case 'pong':
+        this.membership.seen(message.seen)
+        return this.absence.ponged(from, message)
+      case 'view-summary':
+      case 'view-records':
+        return this.membership.receive(from, message)
+      case 'transfer-done':
+        return this.completion.given(from, message)
+      case 'transfer-query':
+        return isServing ? this.completion.queried(from, message) : undefined
+      case 'reap':
+        return spawn(this.#reaper.answer(from, message))
+      default:
+        if (!isServing) return this.io.send(from, refusalOf(message, message.type === 'forward-put' ? 'not-owner' : 'failed'))
+    }
+    switch (message.type) {
+      case 'forward-put':
+        return this.#server.coordinate(from, message)
+      case 'replicate':
+        return this.#server.replicate(from, message)
+      case 'fetch':
+        return message.waitMs > 0 ? this.#watchServer.renew(from, message) : this.#server.fetch(from, message)
+      case 'fetch-range':
+        return this.#rangeServer.fetch(from, message)
+      case 'handoff':
+        return spawn(receiveHandoff(this, from, message))
+      case 'compare':
+        return spawn(this.comparisonServer.answer(from, message))
+    }
   }
 
-  /** A connection to an admitted peer opened; `greeting` is what its hello said. */
-  connected(now: Instant, peer: PeerId, greeting: Greeting | undefined, effects: Effect[]): void {
-    this.#rejoin.met(now, peer, greeting?.timeMs, effects)
-    this.#membership.connected(now, peer, greeting?.member, effects)
-    this.#detector.connected(now, peer, effects)
+  /** A connection to an admitted peer opened. `greeting` is from its hello. */
+  connected(peer: PeerId, greeting: Greeting | undefined): void {
+    this.absence.met(peer, greeting?.timeMs)
+    this.membership.connected(peer, greeting?.member)
+    this.detector.connected(peer)
   }
 
-  /** A part of a large message arrived from a peer, or was taken by it. */
-  partMoved(now: Instant, peer: PeerId, effects: Effect[]): void {
-    this.#detector.partMoved(now, peer, effects)
+  disconnected(peer: PeerId): void {
+    this.detector.disconnected(peer)
+    for (const lease of this.watches.leases.values()) lease.unsent(peer)
+    // A suspect could still have answered on that connection.
+    for (const put of this.puts.values()) put.unreachable(peer)
   }
 
-  disconnected(now: Instant, peer: PeerId, effects: Effect[]): void {
-    this.#detector.disconnected(now, peer, effects)
-    this.#receivers.watches.disconnected(now, peer)
-    // Whoever was suspected before could still answer on that connection.
-    this.#puts.unreachable(now, peer, effects)
+  /** The time has reached `io.deadline()`. */
+  wake(): void {
+    this.io.wake()
+    this.hints.pump()
+    this.departure.check()
   }
 
-  /** A member that no connection is kept to could not be dialled. */
-  unreachable(now: Instant, peer: PeerId, effects: Effect[]): void {
-    this.#detector.unreachable(now, peer, effects)
+  /** A write became durable: new hints can be delivered, and a join or a leave may be complete. */
+  written(): void {
+    if (this.hints.hasNews) this.hints.pump()
+    this.completion.answerQueries()
+    this.departure.check()
   }
 
-  gossip(now: Instant, bytes: Uint8Array, effects: Effect[]): 'accept' | 'ignore' | 'reject' {
-    return this.#membership.gossip(now, bytes, effects)
+  // Events of one machine that concern others.
+
+  reachabilityChanged(peer: PeerId, reachable: boolean): void {
+    this.io.report({ type: 'reachability', peer, reachable })
+    if (reachable) {
+      for (const request of this.#openRequests()) request.reachable(peer)
+      this.sender.reachable(peer)
+    } else {
+      this.rpc.unreachable(peer)
+      this.transfer.unreachable(peer)
+      for (const request of this.#openRequests()) request.unreachable(peer)
+    }
+    this.hints.pump()
   }
 
-  setAddresses(now: Instant, addresses: readonly string[], effects: Effect[]): void {
-    this.#membership.setAddresses(now, addresses, effects)
+  membersChanged(peers: readonly PeerId[]): void {
+    const { areOtherRings, hopeful } = this.neighbourhood.update(this.view, peers)
+    if (areOtherRings) {
+      for (const machine of [this.comparisons, this.moves, this.comparisonServer, this.gaps, this.transfer]) machine.ringChanged()
+      this.transfer.settle()
+      this.hints.pump()
+      for (const request of this.#openRequests()) request.ringChanged?.()
+    }
+    for (const peer of hopeful) this.detector.trust(peer)
   }
 
-  /** Begins to leave: reported as `left` once all reachable members know the ring without this peer and every copy has found its owners. */
-  leave(now: Instant, effects: Effect[]): void {
-    this.#departure.begin(now, effects)
+  viewsAgreed(): void {
+    if (this.absence.rejoin !== undefined) this.absence.rejoin.knowsMembers = true
+    if (!this.isClosed()) this.completion.begin()
   }
 
-  /** A caller declares another member gone for good; ends with a `settle` effect of the same number. */
-  evict(now: Instant, call: number, peer: PeerId, effects: Effect[]): void {
-    this.#membership.evict(now, peer, effects, [{ kind: 'settle', call, outcome: { kind: 'evict' } }])
+  completed(): void {
+    this.departure.isDismissed ||= this.departure.isUnderWay
+    this.departure.check()
+    if (this.status !== 'joining' || this.isClosed()) return
+    this.membership.setStatus('up')
+    this.discard.refilled()
   }
 
-  /** The peer is about to stop in good order: keeps what makes the next start fast. */
-  rest(effects: Effect[]): void {
-    this.#index.sums.rest(effects)
+  /** The disk is an older state of itself. It has lost dots and copies, and nothing tells which. */
+  rolledBack(replica: ReplicaId): void {
+    this.operations.mintingId = replica
+    this.io.report({ type: 'rolled-back' })
+    this.gaps.doubtAll()
+    this.transfer.unsettle()
   }
 
-  wake(now: Instant, effects: Effect[]): void {
-    for (const machine of this.#timed) if (machine.deadline() <= now.ms) machine.wake(now, effects)
-    this.#departure.finish(now, effects)
+  copyChanged(key: Uint8Array, copy: StoredRecord | undefined): void {
+    this.#watchServer.changed(key, copy)
+    this.watches.changed(key)
   }
 
-  deadline(): number {
-    let earliest = Number.POSITIVE_INFINITY
-    for (const machine of this.#timed) earliest = Math.min(earliest, machine.deadline())
-    return earliest
+  *#openRequests(): Iterable<OpenRequest> {
+    for (const open of [this.coordinator.open, this.puts, this.reads.byCall, this.watches.leases]) yield* open.values()
   }
 
-  /** A scan ended. */
-  scanned(now: Instant, effects: Effect[]): void {
-    this.#hints.pump(now, effects)
+  // The cluster as this peer sees it.
+
+  get view(): MembershipView {
+    return this.membership.view
   }
 
-  /** A write became durable: hints can be delivered, and a join or a leave may be complete. */
-  written(now: Instant, effects: Effect[]): void {
-    this.#hints.pumpNews(now, effects)
-    this.#moving.completion.answerAskers(now, effects)
-    this.#departure.finish(now, effects)
+  get status(): MemberStatus {
+    return this.membership.status
   }
 
-  /** Rows at these storage keys were found damaged: they count as absent. Told before the answer of the read or scan that found them. */
-  damaged(now: Instant, storageKeys: readonly Uint8Array[], effects: Effect[]): void {
-    this.#damaged.found(now, storageKeys, effects)
+  /** True while a member joins or leaves, or copies still move to or from this peer. */
+  get isMoving(): boolean {
+    const { serving, next } = this.rings()
+    return serving !== next || this.transfer.isRunning || this.gaps.isFilling
+  }
+
+  get isSteady(): boolean {
+    return this.status === 'up' && !this.isMoving && !this.isClosed()
   }
 
   ring(): Ring {
-    return this.#neighbourhood.rings.next
+    return this.neighbourhood.rings.next
   }
 
   rings(): Rings {
-    return this.#neighbourhood.rings
+    return this.neighbourhood.rings
+  }
+
+  opinion(peer: PeerId): 'self' | 'reachable' | 'suspect' | 'unknown' {
+    return peer === this.self ? 'self' : this.detector.opinion(peer)
   }
 
   isReachable(peer: PeerId): boolean {
-    return peer === this.self || this.#detector.isReachable(peer)
-  }
-
-  /** True for a member that no connection is kept to: one is opened when something is for it. */
-  isDistant(peer: PeerId): boolean {
-    return this.#neighbourhood.isDistant(peer)
+    return peer === this.self || this.detector.isReachable(peer)
   }
 
   isDurable(peer: PeerId): boolean {
@@ -374,103 +372,6 @@ export class RingPeer implements Timed, Routing {
   }
 
   isClosed(): boolean {
-    return this.#rejoin.isClosed
-  }
-
-  opinion(peer: PeerId): 'self' | 'reachable' | 'suspect' | 'unknown' {
-    return peer === this.self ? 'self' : this.#detector.opinion(peer)
-  }
-
-  /** True once this peer knows all members that another one knew. */
-  get knowsMembers(): boolean {
-    return this.#membership.knowsMembers
-  }
-
-  get view(): MembershipView {
-    return this.#membership.view
-  }
-
-  get status(): MemberStatus {
-    return this.#membership.status
-  }
-
-  get member(): MemberRecord | undefined {
-    return this.#membership.record
-  }
-
-  get keys(): number {
-    return this.#replica.keys
-  }
-
-  /** How many keys are stored here of each partition. */
-  get counts(): Pick<KeyIndex, 'sizeOf' | 'isComplete'> {
-    return this.#index
-  }
-
-  get mintingId(): ReplicaId {
-    return this.#operations.mintingId
-  }
-
-  /** How much of what is bounded is there, by name. */
-  get load(): Readonly<Record<'puts' | 'calls' | 'gets' | 'remembered' | 'cached', number>> {
-    const [put, calls, gets] = [this.#putCoordinator, this.#puts.active, this.#gets.active + this.#receivers.ranges.active]
-    return { puts: put.active, calls, gets, remembered: put.remembered, cached: this.#replica.cached }
-  }
-
-  hints(): readonly { readonly target: PeerId; readonly count: number; readonly bytes: number }[] {
-    return this.#hints.waiting()
-  }
-
-  /** True while a copy of `key` waits here for an owner. */
-  owes(key: Uint8Array): boolean {
-    return this.#hints.holds(key)
-  }
-
-  /** See {@link Rejoin.absences}. */
-  get absences(): number {
-    return this.#rejoin.absences
-  }
-
-  /** How far the last change of the ring has come here. */
-  get moves(): MoveProgress {
-    return this.#moving.tally.progress
-  }
-
-  /** True while somebody joins or leaves, or the last change has not been worked through here. */
-  get isMoving(): boolean {
-    const { serving, next } = this.rings()
-    return serving !== next || this.#moving.transfer.running || this.#moving.gaps.isFilling
-  }
-
-  /** True for an owner whose copy of a key may lack what others hold. */
-  isIncomplete(key: Uint8Array): boolean {
-    return this.#moving.gaps.isIn(partitionOfKey(this.ring(), key))
-  }
-
-  #reachability(now: Instant, peer: PeerId, reachable: boolean, effects: Effect[]): void {
-    effects.push({ kind: 'report', event: { type: 'reachability', peer, reachable } })
-    dispatchReachability(this.#receivers, now, peer, reachable, effects)
-  }
-
-  #membersChanged(now: Instant, peers: readonly PeerId[], effects: Effect[]): void {
-    const { areOtherRings, hopeful } = this.#neighbourhood.update(this.view, peers, effects)
-    if (areOtherRings) {
-      this.#receivers.comparisons.ringChanged(now, effects)
-      this.#moving.ringChanged(now, effects)
-      this.#antiEntropy.ringChanged()
-      this.#hints.pump(now, effects)
-      this.#putCoordinator.ringChanged(now, effects)
-      this.#gets.ringChanged(now, effects)
-      this.#receivers.watches.ringChanged(now, effects)
-    }
-    for (const peer of hopeful) this.#detector.trust(now, peer, effects)
-  }
-
-  /** All reachable members have the same ring as this peer, and have given it what it owns. */
-  #agreedByAll(now: Instant, effects: Effect[]): void {
-    if (this.#departure.isUnderWay) return this.#departure.dismissed(now, effects)
-    if (this.status !== 'joining' || this.#rejoin.isClosed) return
-    this.#membership.setStatus(now, 'up', effects)
-    this.#rejoin.completed(effects)
+    return this.absence.rejoin !== undefined || this.discard.isRunning
   }
 }

@@ -99,12 +99,12 @@ function sizeOf({ ringPeer, bytes }: PlanParts, { moves }: RingChange): MoveSize
   const ring = ringPeer.ring()
   const owned = ring.partitionsOf(ringPeer.self)
   if (owned.length === 0) return undefined
-  const mean = owned.reduce((keys, partition) => keys + ringPeer.counts.sizeOf(partition), 0) / owned.length
-  const { counts } = ringPeer
+  const mean = owned.reduce((keys, partition) => keys + ringPeer.index.sizeOf(partition), 0) / owned.length
+  const counts = ringPeer.index
   const known = (partition: number): number | undefined =>
     counts.isComplete && ring.isOwner(ringPeer.self, partition) ? counts.sizeOf(partition) : undefined
   const keys = Math.round(moves.reduce((sum, { partition, to }) => sum + to.length * (known(partition) ?? mean), 0))
-  const stored = ringPeer.keys
+  const stored = ringPeer.index.keys
   return {
     keys,
     bytes: stored === 0 ? 0 : Math.round((keys * bytes) / stored),

@@ -13,8 +13,7 @@ import type { ProtocolEvent } from '../protocol/machine/effect.ts'
 import type { ClusterConfiguration } from '../protocol/membership/hello.ts'
 import { mintingIdOf } from '../protocol/membership/minting-id.ts'
 import type { MoveProgress } from '../protocol/machine/move-progress.ts'
-import type { RingPeerOptions } from '../protocol/ring-peer-options.ts'
-import { RingPeer } from '../protocol/ring-peer.ts'
+import { RingPeer, type RingPeerOptions } from '../protocol/ring-peer.ts'
 import type { Peer } from './api.ts'
 import { Calls } from './calls.ts'
 import { counters } from './counters.ts'
@@ -144,7 +143,7 @@ async function startOn(
     cluster,
     isLocalOnly: options.isLocalOnly,
     listen: options.listen,
-    earlier: ringPeer.member?.addresses ?? [],
+    earlier: ringPeer.membership.record?.addresses ?? [],
     announce: options.announce,
     relay: options.relay,
     join,
@@ -185,7 +184,7 @@ async function startOn(
   const reads = new Reads({ ringPeer, driver, calls, metrics, clock, storage, kept, isolation, options })
   const tell = reporter({ ringPeer, network, events, metrics, watchers, options, reclaimer, reads })
   void kept.load()
-  driver.step((now, effects) => ringPeer.start(now, effects))
+  driver.step(() => ringPeer.start())
   try {
     const seal = helloSeal(issuers, platform.random)
     await network.start(handlers({ platform, configuration, ringPeer, network, driver, events, metrics, options, entrance, seal }))
@@ -196,7 +195,7 @@ async function startOn(
     throw error
   }
   isolation.begin()
-  driver.step((now, effects) => ringPeer.setAddresses(now, network.addresses(), effects))
+  driver.step(() => ringPeer.membership.setAddresses(network.addresses()))
   return {
     ...lasting,
     platform,
@@ -323,7 +322,7 @@ function reporter({
     const info = events.hears(name) ? memberOf(ringPeer, peer, network.connections()) : undefined
     if (info !== undefined) events.emit(name, info)
   }
-  const isPassingBy = (): boolean => ringPeer.member !== undefined && isPassing(ringPeer.member)
+  const isPassingBy = (): boolean => ringPeer.membership.record !== undefined && isPassing(ringPeer.membership.record)
   let hasLeft = false
   const memberChanged = (peer: PeerId): void => {
     const status = ringPeer.view.get(peer)?.status

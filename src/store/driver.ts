@@ -13,7 +13,7 @@ import type { Clock } from '../ports/clock.ts'
 import type { Metrics } from '../ports/metrics.ts'
 import type { ScanRange, Storage, StorageRow } from '../ports/storage.ts'
 import type { CallOutcome, Effect, ProtocolEvent, StorageFailure, Then } from '../protocol/machine/effect.ts'
-import type { Instant } from '../protocol/machine/instant.ts'
+import type { Instant } from '../protocol/machine/io.ts'
 import { readMessage, writeMessage } from '../protocol/wire/messages.ts'
 import type { RingPeer } from '../protocol/ring-peer.ts'
 import { intactRows, intactValues } from './intact-rows.ts'
@@ -40,7 +40,7 @@ export interface DriverParts {
 const goneCodes: ReadonlySet<string> = new Set(['ERR_STORE_EVICTED', 'ERR_STORE_LOCKED', 'ERR_IDB_CONNECTION_LOST'])
 
 /** Something for the peer to do. */
-export type Step<Answer> = (now: Instant, effects: Effect[]) => Answer
+export type Step<Answer> = () => Answer
 
 export class Driver {
   readonly #parts: DriverParts
@@ -79,9 +79,9 @@ export class Driver {
 
   /** A step on behalf of a caller, who is told when it fails. */
   begin(step: Step<void>, failed: (error: StoreError) => void): void {
-    this.step((now, effects) => {
+    this.step(() => {
       try {
-        step(now, effects)
+        step()
       } catch (error) {
         failed(internalError(error))
         throw error
@@ -93,7 +93,7 @@ export class Driver {
   frame(from: PeerId, frame: Uint8Array): void {
     const read = this.#parts.inspection?.readMessage ?? readMessage
     const message = read(frame.slice())
-    this.step((now, effects) => this.#parts.peer.receive(now, from, message, effects))
+    this.step(() => this.#parts.peer.receive(from, message))
   }
 
   /** Stops stepping; resolves when pending storage operations have finished. */
@@ -108,10 +108,10 @@ export class Driver {
   }
 
   #take<Answer>(step: Step<Answer>): Answer | undefined {
-    const effects: Effect[] = []
+    const effects = this.#parts.peer.io.begin(this.#now())
     let answer: Answer | undefined
     try {
-      answer = step(this.#now(), effects)
+      answer = step()
     } catch (error) {
       this.#broke(error)
     }
@@ -152,7 +152,7 @@ export class Driver {
   #send({ to, lane, message }: Extract<Effect, { kind: 'send' }>): void {
     const { peer, network, metrics } = this.#parts
     if (to === peer.self) {
-      this.#following.push((now, effects) => peer.receive(now, to, message, effects))
+      this.#following.push(() => peer.receive(to, message))
       return
     }
     let sent = false
@@ -163,7 +163,7 @@ export class Driver {
     }
     if (sent) return
     metrics.count('network.unsent')
-    this.#following.push((now, effects) => peer.unsent(now, to, message, effects))
+    this.#following.push(() => peer.rpc.unsent(to, message))
   }
 
   async #read({ keys, done, fail }: Extract<Effect, { kind: 'read' }>): Promise<void> {
@@ -171,7 +171,7 @@ export class Driver {
     this.#storageCalls += 1
     try {
       const values = await intactValues(this.#parts.storage, keys, key => void damaged.push(key))
-      this.#answered(damaged, (now, effects) => done(now, values, effects))
+      this.#answered(damaged, () => done(values))
     } catch (error) {
       this.#answered(damaged, this.#failure(error, fail))
     }
@@ -191,10 +191,7 @@ export class Driver {
         bytes += row.value.length
         if (bytes >= bytesMax) break
       }
-      this.#answered(damaged, (now, effects) => {
-        done(now, found, effects)
-        this.#parts.peer.scanned(now, effects)
-      })
+      this.#answered(damaged, () => done(found))
     } catch (error) {
       this.#answered(damaged, this.#failure(error, fail))
     }
@@ -204,10 +201,10 @@ export class Driver {
     this.#storageCalls += 1
     try {
       await this.#parts.storage.write(batch)
-      this.#answered([], (now, effects) => {
-        for (const effect of then) effects.push(effect)
-        done?.(now, effects)
-        this.#parts.peer.written(now, effects)
+      this.#answered([], () => {
+        for (const effect of then) this.#parts.peer.io.emit(effect)
+        done?.()
+        this.#parts.peer.written()
       })
     } catch (error) {
       this.#answered([], this.#failure(error, fail))
@@ -218,9 +215,9 @@ export class Driver {
   #answered(damaged: readonly Uint8Array[], step: Step<void>): void {
     this.#storageCalls -= 1
     if (this.#storageCalls === 0 && this.#stopped) for (const resolve of this.#idle.splice(0)) resolve()
-    this.step((now, effects) => {
-      if (damaged.length > 0) this.#parts.peer.damaged(now, damaged, effects)
-      step(now, effects)
+    this.step(() => {
+      if (damaged.length > 0) this.#parts.peer.damaged.found(damaged)
+      step()
     })
   }
 
@@ -229,9 +226,9 @@ export class Driver {
     const code = isStoreError(error) ? error.code : 'ERR_IO'
     this.#parts.metrics.count(`storage.failed.${code}`)
     if (isStoreError(error) && goneCodes.has(code)) this.#parts.storageGone(error)
-    return (now, effects) => {
-      effects.push({ kind: 'report', event: { type: 'storage-failed', code: code === 'ERR_QUOTA' ? code : 'ERR_IO' } })
-      fail?.(now, code === 'ERR_QUOTA' ? 'full' : 'failed', effects)
+    return () => {
+      this.#parts.peer.io.report({ type: 'storage-failed', code: code === 'ERR_QUOTA' ? code : 'ERR_IO' })
+      fail?.(code === 'ERR_QUOTA' ? 'full' : 'failed')
     }
   }
 
@@ -241,13 +238,13 @@ export class Driver {
     await Promise.resolve()
     this.#isScheduling = false
     const { peer, clock } = this.#parts
-    const deadlineMs = peer.deadline()
+    const deadlineMs = peer.io.deadline()
     if (deadlineMs >= this.#wakeAtMs || this.#stopped) return
     this.#cancelWake()
     this.#wakeAtMs = deadlineMs
     this.#cancelWake = clock.schedule(Math.max(deadlineMs - clock.monotonicMs(), 0), () => {
       this.#wakeAtMs = Number.POSITIVE_INFINITY
-      this.step((now, effects) => peer.wake(now, effects))
+      this.step(() => peer.wake())
     })
   }
 

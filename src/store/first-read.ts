@@ -16,7 +16,7 @@ const news = ['members:known', 'member:up', 'member:reachable', 'connection:open
 /** True when a read with this R finds its owners, whatever the key. Closed tabs are not waited for while a durable peer is reachable. */
 export function canRead(ringPeer: RingPeer, r: number): boolean {
   if (ringPeer.status !== 'joining') return true
-  if (!ringPeer.knowsMembers) return false
+  if (!ringPeer.membership.knowsMembers) return false
   const ring = ringPeer.ring()
   const others = ring.members.filter(({ peerId }) => !ringPeer.isJoining(peerId))
   if (others.length === 0) return false
@@ -39,7 +39,7 @@ export async function firstReadable(
   clock: Clock,
   { r, timeoutMs }: Pick<CheckedPeerOptions, 'r' | 'timeoutMs'>
 ): Promise<void> {
-  await until(() => entrance.isShut || ((entrance.isOpen || ringPeer.keys > 0) && canRead(ringPeer, r)), events, clock, timeoutMs)
+  await until(() => entrance.isShut || ((entrance.isOpen || ringPeer.index.keys > 0) && canRead(ringPeer, r)), events, clock, timeoutMs)
 }
 
 /**
@@ -51,7 +51,7 @@ export async function firstMet(
   events: PeerEventEmitter,
   clock: Clock
 ): Promise<void> {
-  await until(() => entrance.isShut || (entrance.isOpen && ringPeer.knowsMembers), events, clock, waits.patienceMs)
+  await until(() => entrance.isShut || (entrance.isOpen && ringPeer.membership.knowsMembers), events, clock, waits.replyMs)
 }
 
 async function until(isDecided: () => boolean, events: PeerEventEmitter, clock: Clock, timeoutMs: number): Promise<void> {

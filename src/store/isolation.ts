@@ -5,7 +5,7 @@ import { waits } from '../protocol/partition/routing.ts'
 import type { PeerEventEmitter } from './peer-events.ts'
 
 /** How long to wait for a first connection before serving kept copies. Shorter on a device, where a user is waiting. */
-const firstPatienceMs = { device: 250, server: waits.patienceMs } as const
+const firstPatienceMs = { device: 250, server: waits.replyMs } as const
 
 export class Isolation {
   readonly #clock: Clock
@@ -24,7 +24,7 @@ export class Isolation {
       for (const go of this.#waiting) go()
     }
     const closed = (): void => {
-      if (network.connections().length === 0) this.#lastsFromMs = clock.monotonicMs() + waits.patienceMs
+      if (network.connections().length === 0) this.#lastsFromMs = clock.monotonicMs() + waits.replyMs
     }
     events.addEventListener('connection:opened', opened, { signal })
     events.addEventListener('connection:closed', closed, { signal })

@@ -99,7 +99,7 @@ export class LocalPeer implements Peer {
   }
 
   get replicaId(): string {
-    return this.#parts.ringPeer.member?.replica ?? '0'.repeat(16)
+    return this.#parts.ringPeer.membership.record?.replica ?? '0'.repeat(16)
   }
 
   get cluster(): string {
@@ -136,10 +136,10 @@ export class LocalPeer implements Peer {
       kept: () => this.#requests.kept(bytes),
       change: reading => this.#requests.change(bytes, reading),
       isCutOff: () => this.#parts.isolation.isThere,
-      absences: () => this.#parts.ringPeer.absences,
+      absences: () => this.#parts.ringPeer.absence.count,
       subscribe: changed => this.#subscribe(bytes, changed),
-      follow: () => this.#parts.driver.step((now, effects) => this.#parts.ringPeer.follow(now, bytes, effects)),
-      isFollowed: () => this.#parts.ringPeer.isFollowed(bytes),
+      follow: () => this.#parts.driver.step(() => this.#parts.ringPeer.watches.follow(bytes)),
+      isFollowed: () => this.#parts.ringPeer.watches.isFollowed(bytes),
       isStopped: () => this.#phase === 'stopped'
     })
   }
@@ -161,7 +161,7 @@ export class LocalPeer implements Peer {
     reader.finish()
     const range = { prefix: rowKey(prefix), ...(after === undefined ? {} : { after }), ...(limit === undefined ? {} : { limit }) }
     const { storage, driver, ringPeer } = this.#parts
-    const damaged = (key: Uint8Array): void => driver.step((now, effects) => ringPeer.damaged(now, [key], effects))
+    const damaged = (key: Uint8Array): void => driver.step(() => ringPeer.damaged.found([key]))
     for await (const { key, value } of intactRows(storage, range, damaged)) yield this.#keyInfo(keyOfRow(key), value)
   }
 
@@ -190,12 +190,12 @@ export class LocalPeer implements Peer {
       addresses: network.addresses(),
       connections: network.connections(),
       storage: storage.status(),
-      keys: ringPeer.keys,
-      hints: ringPeer.hints(),
+      keys: ringPeer.index.keys,
+      hints: ringPeer.hints.waiting(),
       ringDigest: ringPeer.ring().digest,
       warnings: ringPeer.ring().warnings,
-      moves: ringPeer.moves,
-      backgroundRecordsPerSecond: ringPeer.background.recordsPerSecond,
+      moves: ringPeer.moves.progress,
+      backgroundRecordsPerSecond: ringPeer.admission.recordsPerSecond,
       members: ringPeer.view.all().filter(({ status }) => !isGone(status)).length,
       networkCut: this.#isCut
     }
@@ -203,7 +203,7 @@ export class LocalPeer implements Peer {
 
   metrics(): Readonly<Record<string, number>> {
     const { metrics, ringPeer } = this.#parts
-    metrics.gauge('background.recordsPerSecond', ringPeer.background.recordsPerSecond)
+    metrics.gauge('background.recordsPerSecond', ringPeer.admission.recordsPerSecond)
     return metrics.snapshot()
   }
 
@@ -237,7 +237,10 @@ export class LocalPeer implements Peer {
     const { peerId } = member
     if (isGone(member.status)) return { peerId, changed: false }
     await calls.run({ kind: 'other', signal, bytes: 0, timeoutMs: Number.POSITIVE_INFINITY }, (call, failed) =>
-      driver.begin((now, effects) => ringPeer.evict(now, call, peerId, effects), failed)
+      driver.begin(
+        () => ringPeer.membership.evict(peerId, () => ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'evict' } })),
+        failed
+      )
     )
     return { peerId, changed: true }
   }
@@ -258,7 +261,7 @@ export class LocalPeer implements Peer {
     // A client has nothing to hand over.
     if (peers.length > 0 && options.weight > 0)
       options.logger.warn('leaving waits for members that do not answer: start them, or evict those that are gone for good', { peers })
-    return departureOf(events, failed => driver.begin((now, effects) => ringPeer.leave(now, effects), failed))
+    return departureOf(events, failed => driver.begin(() => ringPeer.departure.begin(), failed))
   }
 
   stop(): Promise<void> {
@@ -338,7 +341,7 @@ export class LocalPeer implements Peer {
     calls.close(reason)
     release()
     await network.stop()
-    driver.step((_now, effects) => ringPeer.rest(effects))
+    driver.step(() => ringPeer.index.sums.rest())
     await driver.stop()
     await kept.stop()
     await this.#leaveMintingId()
@@ -348,7 +351,9 @@ export class LocalPeer implements Peer {
   async #leaveMintingId(): Promise<void> {
     const { clock, ringPeer, storage } = this.#parts
     try {
-      await storage.write([leaveMintingId(ringPeer, clock.wallMs())])
+      await storage.write([
+        leaveMintingId({ mintingId: ringPeer.operations.mintingId, member: ringPeer.membership.record }, clock.wallMs())
+      ])
     } catch {
       // Harmless: the next run mints its dots under a new id.
     }
@@ -379,7 +384,7 @@ export class LocalPeer implements Peer {
       set.delete(changed)
       if (set.size > 0) return
       watchers.delete(mapKey)
-      this.#parts.ringPeer.unfollow(key)
+      this.#parts.ringPeer.watches.unfollow(key)
     }
   }
 

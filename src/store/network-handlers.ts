@@ -44,7 +44,7 @@ export function handlers({
   const admitted = new RecentMap<PeerId, Greeting>(greetedPeersMax)
   return {
     hello: () => {
-      const { member, time } = ringPeer
+      const [member, time] = [ringPeer.membership.record, ringPeer.time]
       if (member === undefined) throw new StoreError('ERR_INTERNAL', 'The peer was asked for its hello before it started.')
       return seal.close(ringPeer.self, encodeHello(configuration, { member, timeMs: time.latestMs }))
     },
@@ -55,16 +55,16 @@ export function handlers({
       return { admit: true }
     },
     frame: (peer, _lane, frame) => driver.frame(peer, frame),
-    partMoved: peer => driver.step((now, effects) => ringPeer.partMoved(now, peer, effects)),
+    partMoved: peer => driver.step(() => ringPeer.detector.partMoved(peer)),
     connected: peer => {
       entrance.admitted()
       const greeting = admitted.take(peer)
-      driver.step((now, effects) => ringPeer.connected(now, peer, greeting, effects))
+      driver.step(() => ringPeer.connected(peer, greeting))
       const connection = network.connections().find(candidate => candidate.peer === peer)
       if (connection !== undefined) events.emit('connection:opened', connection)
     },
     disconnected: peer => {
-      driver.step((now, effects) => ringPeer.disconnected(now, peer, effects))
+      driver.step(() => ringPeer.disconnected(peer))
       events.emit('connection:closed', { peer })
     },
     refused: (peer, refusal) => {
@@ -76,11 +76,11 @@ export function handlers({
       options.logger.warn('a peer was refused', { peer, code, message })
       events.emit('peer:refused', { peer, code, message })
     },
-    distant: peer => (ringPeer.isDistant(peer) ? ringPeer.view.get(peer)?.addresses : undefined),
-    unreachable: peer => driver.step((now, effects) => ringPeer.unreachable(now, peer, effects)),
-    gossip: (_peer, bytes) => driver.step((now, effects) => ringPeer.gossip(now, bytes, effects)) ?? 'ignore',
+    distant: peer => (ringPeer.neighbourhood.isDistant(peer) ? ringPeer.view.get(peer)?.addresses : undefined),
+    unreachable: peer => driver.step(() => ringPeer.detector.unreachable(peer)),
+    gossip: (_peer, bytes) => driver.step(() => ringPeer.membership.gossip(bytes)) ?? 'ignore',
     addresses: addresses => {
-      driver.step((now, effects) => ringPeer.setAddresses(now, addresses, effects))
+      driver.step(() => ringPeer.membership.setAddresses(addresses))
     }
   }
 }

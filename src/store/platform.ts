@@ -9,8 +9,7 @@ import type { Network } from '../ports/network.ts'
 import type { Random } from '../ports/random.ts'
 import type { Storage } from '../ports/storage.ts'
 import type { Effect } from '../protocol/machine/effect.ts'
-import type { RingPeerOptions } from '../protocol/ring-peer-options.ts'
-import type { RingPeer } from '../protocol/ring-peer.ts'
+import type { RingPeer, RingPeerOptions } from '../protocol/ring-peer.ts'
 import type { Message } from '../protocol/wire/messages.ts'
 
 /** A network that can be given further addresses to join by. */

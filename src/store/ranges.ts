@@ -5,9 +5,9 @@ import { rangeRowsMax } from '../core/limits.ts'
 import { emptyRecord, isDeleted, type StoredRecord } from '../core/versions/record.ts'
 import { isWhole, toldWhole } from '../core/versions/record-values.ts'
 import type { RangeOutcome } from '../protocol/machine/effect.ts'
-import type { RangeCall } from '../protocol/requests/range-reads.ts'
 import { ownersOf } from '../protocol/partition/routing.ts'
 import { keyOfRow, rowKey } from '../protocol/machine/storage-layout.ts'
+import type { RangeCall } from '../protocol/requests/range-coordinator.ts'
 import { markOf } from './kept-copies.ts'
 import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from './options.ts'
 import type { OwnItem, Reading, ReadParts, Reads } from './reads.ts'
@@ -113,7 +113,7 @@ export class Ranges {
     const { calls, driver, ringPeer } = this.#parts
     const call: RangeCall = { list: listPrefix(range.list), ...bounds, limit, isBackwards: range.reverse, r, sloppy, timeoutMs }
     const outcome = await calls.run({ kind: 'range', signal, bytes: 0, timeoutMs }, (id, failed, leftMs) =>
-      driver.begin((now, effects) => ringPeer.range(now, id, { ...call, timeoutMs: leftMs }, effects), failed)
+      driver.begin(() => ringPeer.reads.start(id, { ...call, timeoutMs: leftMs }), failed)
     )
     return outcome as RangeOutcome
   }

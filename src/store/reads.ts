@@ -70,7 +70,7 @@ export class Reads {
       if (kept !== undefined || this.#hasMetNobody) return kept ?? { ...unasked, from: 'kept' }
     }
     // Read the hinted copy first: it may be handed off and dropped here during the read, after the owner has replied without it.
-    const owed = this.#parts.ringPeer.owes(key) ? await this.#ownCopy(key) : undefined
+    const owed = this.#parts.ringPeer.hints.holds(key) ? await this.#ownCopy(key) : undefined
     const outcome = await this.#ask(key, request, known)
     const record = this.withOwn(key, outcome.record, owed)
     const from = this.sourceOf(key)
@@ -101,7 +101,7 @@ export class Reads {
 
   /** A key with the copy that is still owed to an owner, if any. To be read before the owners are asked. */
   async withOwed(key: Uint8Array): Promise<OwnItem> {
-    return { key, owed: this.#parts.ringPeer.owes(key) ? await this.#ownCopy(key) : undefined }
+    return { key, owed: this.#parts.ringPeer.hints.holds(key) ? await this.#ownCopy(key) : undefined }
   }
 
   /** Merges the owners' record of a list item with this device's own writes, then keeps and returns the result. */
@@ -170,7 +170,7 @@ export class Reads {
     const { calls, driver, ringPeer, metrics } = this.#parts
     metrics.count('get.started')
     const outcome = await calls.run({ kind: 'read', signal, bytes: 0, timeoutMs }, (call, failed, leftMs) =>
-      driver.begin((now, effects) => ringPeer.get(now, call, { key, r, timeoutMs: leftMs, sloppy, known }, effects), failed)
+      driver.begin(() => ringPeer.reads.start(call, { key, r, timeoutMs: leftMs, sloppy, known }), failed)
     )
     return outcome as GetOutcome
   }
@@ -186,7 +186,7 @@ export class Reads {
    * This peer's recent writes. They do not age while a device sleeps, so a long absence discards them: they may have been deleted since.
    */
   #ownWrites(): RecentWrites {
-    const { absences } = this.#parts.ringPeer
+    const absences = this.#parts.ringPeer.absence.count
     if (absences !== this.#absences) this.#recent = new RecentWrites()
     this.#absences = absences
     return this.#recent
@@ -204,8 +204,8 @@ export class Reads {
     const ring = ringPeer.ring()
     const isOwner = ring.isOwner(ringPeer.self, partitionOfKey(ring, key))
     // Also keep a list item that other owners lack, so that a range read finds it.
-    if (partsOf(key) !== undefined && ringPeer.owes(key)) return false
-    return isOwner && ringPeer.status === 'up' && !ringPeer.isMoving && !ringPeer.isIncomplete(key)
+    if (partsOf(key) !== undefined && ringPeer.hints.holds(key)) return false
+    return isOwner && ringPeer.status === 'up' && !ringPeer.isMoving && !ringPeer.gaps.isIn(partitionOfKey(ring, key))
   }
 
   /** The local replica's copy; `undefined` if the storage fails. */

@@ -256,7 +256,7 @@ export class Requests {
       const w = this.#mayStandAlone(options) && isolation.isLasting ? 1 : counted
       const request = requestOf(options.requestId ?? this.#nextRequest(), value)
       put = { key, seen, value, request, w, sloppy, timeoutMs: leftMs, isUpdate }
-      driver.begin((now, effects) => ringPeer.put(now, call, put, effects), failed)
+      driver.begin(() => ringPeer.put(call, put), failed)
     }
     metrics.count('put.started')
     const subject = { kind: 'write', request: () => put.request, signal, bytes: key.length + (value?.length ?? 0), timeoutMs } as const
@@ -337,7 +337,7 @@ export class Requests {
   /** A request id: the writer's storage incarnation and a counter that starts at random in each run. See {@link requestOf}. */
   #nextRequest(): RequestId {
     this.#count = (this.#count + 1) >>> 0
-    const replica = this.#parts.ringPeer.member?.replica ?? ('0'.repeat(16) as ReplicaId)
+    const replica = this.#parts.ringPeer.membership.record?.replica ?? ('0'.repeat(16) as ReplicaId)
     return `${replica}${this.#count.toString(16).padStart(8, '0')}00000000` as RequestId
   }
 }

@@ -14,7 +14,6 @@ import type { ClusterConfiguration } from '../protocol/membership/hello.ts'
 import { contactKey } from '../protocol/membership/contact-note.ts'
 import { discardKey } from '../protocol/absence/discard.ts'
 import { replicaIdKey } from '../protocol/membership/membership.ts'
-import type { AbsenceRows } from '../protocol/absence/rejoin.ts'
 import { mintingIdKey } from '../protocol/membership/minting-id.ts'
 import {
   decodeNumber,
@@ -27,6 +26,7 @@ import {
   spareKey
 } from '../protocol/machine/storage-layout.ts'
 import { settledRingKey } from '../protocol/handoff/transfer.ts'
+import type { RingPeerOptions } from '../protocol/ring-peer.ts'
 import { intactRows, readOrDamaged } from './intact-rows.ts'
 import { distrustIndex, ensureIndexed, storedSums } from './stored-index.ts'
 import type { StoredSums } from '../protocol/partition/partition-sums.ts'
@@ -57,7 +57,7 @@ export interface StorageState {
   readonly view: MembershipView
   readonly epochLease: number
   readonly settledRing: string
-  readonly absenceRows: AbsenceRows
+  readonly absenceRows: RingPeerOptions['absenceRows']
   readonly hintRows: readonly StorageRow[]
   /** The minting id that the last run saved for this one. */
   readonly mintingId: Uint8Array | undefined
@@ -227,7 +227,7 @@ async function loadMemory(
 function newMemory(
   random: Random,
   firstEpoch: number | undefined,
-  absenceRows: AbsenceRows
+  absenceRows: RingPeerOptions['absenceRows']
 ): { readonly memory: Memory; readonly made: readonly StorageOperation[] } {
   const replica = toHex(random.bytes(8)) as ReplicaId
   const epochLease = firstEpoch ?? anyEpoch(replica)

@@ -15,7 +15,6 @@ import { emptyView } from '../../src/core/members/membership-view.ts'
 import { issueTicket, memberTerms } from '../../src/core/members/ticket.ts'
 import { prng } from '../../src/core/prng.ts'
 import { emptyContext } from '../../src/core/versions/causal-context.ts'
-import type { Effect } from '../../src/protocol/machine/effect.ts'
 import { RingPeer } from '../../src/protocol/ring-peer.ts'
 
 const { values } = parseArgs({ options: { members: { type: 'string', default: '60' }, joining: { type: 'string', default: '5' } } })
@@ -68,32 +67,19 @@ const longestMs = new Map<string, number>()
 let nowMs = 1000
 
 /** Runs one action and all the storage callbacks that follow. Each call is a separate step. */
-function step(name: string, act: (effects: Effect[]) => void): void {
-  const effects: Effect[] = []
-  timed(name, () => act(effects))
-  for (let effect = effects.shift(); effect !== undefined; effect = effects.shift()) {
-    const now = { ms: (nowMs += 0.01), wallMs: 1_800_000_000_000 + nowMs }
-    const asked = effect
-    if (asked.kind === 'write') {
-      effects.push(...(asked.then ?? []))
+function step(name: string, act: () => void): void {
+  const effects = peer.io.begin({ ms: (nowMs += 1), wallMs: 1_800_000_000_000 + nowMs })
+  timed(name, act)
+  for (const effect of effects) {
+    if (effect.kind === 'write') {
+      effects.push(...(effect.then ?? []))
       timed(`${name}: written`, () => {
-        asked.done?.(now, effects)
-        peer.written(now, effects)
+        effect.done?.()
+        peer.written()
       })
-    } else if (asked.kind === 'read')
-      timed(`${name}: read`, () =>
-        asked.done(
-          now,
-          asked.keys.map(() => undefined),
-          effects
-        )
-      )
-    else if (asked.kind === 'scan')
-      timed(`${name}: scanned`, () => {
-        asked.done(now, [], effects)
-        peer.scanned(now, effects)
-      })
-    else if (asked.kind === 'send' && asked.to === peer.self) timed(name, () => peer.receive(now, peer.self, asked.message, effects))
+    } else if (effect.kind === 'read') timed(`${name}: read`, () => effect.done(effect.keys.map(() => undefined)))
+    else if (effect.kind === 'scan') timed(`${name}: scanned`, () => effect.done([]))
+    else if (effect.kind === 'send' && effect.to === peer.self) timed(name, () => peer.receive(peer.self, effect.message))
   }
 }
 
@@ -103,18 +89,16 @@ function timed(name: string, act: () => void): void {
   longestMs.set(name, Math.max(longestMs.get(name) ?? 0, performance.now() - startMs))
 }
 
-const clock = (): { ms: number; wallMs: number } => ({ ms: (nowMs += 1), wallMs: 1_800_000_000_000 + nowMs })
 const members = Array.from({ length: memberCount }, (_, index) => recordOf(index + 1, 'up'))
 const newcomers = Array.from({ length: joiningCount }, (_, index) => recordOf(memberCount + index + 1, 'joining'))
 const first = members[0]?.peerId ?? ('' as PeerId)
 
-step('start', effects => peer.start(clock(), effects))
-step('the first member says hello', effects =>
-  peer.connected(clock(), first, members[0] === undefined ? undefined : { member: members[0], timeMs: 5 }, effects)
-)
-step('all members are told', effects => peer.receive(clock(), first, { type: 'view-records', records: members, wanted: [] }, effects))
-step('the first request', effects => peer.get(clock(), 1, { key: encodeUtf8('cart'), r: 2, sloppy: true, timeoutMs: 5000 }, effects))
-step('the first write', effects => {
+step('start', () => peer.start())
+step('the first member says hello', () => peer.connected(first, members[0] === undefined ? undefined : { member: members[0], timeMs: 5 }))
+step('all members are told', () => peer.receive(first, { type: 'view-records', records: members, wanted: [] }))
+while (peer.view.size <= memberCount) step('their records are checked', () => peer.wake())
+step('the first request', () => peer.reads.start(1, { key: encodeUtf8('cart'), r: 2, sloppy: true, timeoutMs: 5000 }))
+step('the first write', () => {
   const request = '00112233445566778899aabbccddeeff' as RequestId
   const put = {
     key: encodeUtf8('cart'),
@@ -125,14 +109,14 @@ step('the first write', effects => {
     sloppy: true,
     isUpdate: false
   }
-  peer.put(clock(), 2, { ...put, timeoutMs: 5000 }, effects)
+  peer.put(2, { ...put, timeoutMs: 5000 })
 })
 for (const newcomer of newcomers) {
-  step('another one joins', effects => void peer.gossip(clock(), encodeMember(newcomer), effects))
-  step('a timer', effects => peer.wake(clock(), effects))
+  step('another one joins', () => void peer.membership.gossip(encodeMember(newcomer)))
+  step('a timer', () => peer.wake())
 }
 for (const [index] of newcomers.entries())
-  step('one that joined is up', effects => void peer.gossip(clock(), encodeMember(recordOf(memberCount + index + 1, 'up', 2)), effects))
+  step('one that joined is up', () => void peer.membership.gossip(encodeMember(recordOf(memberCount + index + 1, 'up', 2))))
 
 console.log(`a peer that meets ${memberCount} members, of which ${joiningCount} more join; longest steps of each kind, in ms`)
 console.table(

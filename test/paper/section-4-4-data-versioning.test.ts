@@ -30,7 +30,7 @@ class Figure {
 
   constructor(cluster: Cluster, names: Readonly<Record<string, PeerId>>) {
     this.#cluster = cluster
-    this.#names = new Map(Object.entries(names).map(([name, peer]) => [cluster.peer(peer).ringPeer?.mintingId ?? '', name]))
+    this.#names = new Map(Object.entries(names).map(([name, peer]) => [cluster.peer(peer).ringPeer?.operations.mintingId ?? '', name]))
   }
 
   async write(version: string, at: PeerId, context: Seen, quorum: number): Promise<Seen> {

@@ -89,7 +89,7 @@ describe('4.5 Execution of get () and put () operations', () => {
   test('the coordinator generates the version: its own actor mints the dot', async () => {
     const cluster = await clusterOf(3)
     const written = await cluster.put(ada, 'k', 'v')
-    expect(written.dot?.actor.startsWith(cluster.peer(written.coordinator ?? ada).ringPeer?.mintingId ?? '?')).toBe(true)
+    expect(written.dot?.actor.startsWith(cluster.peer(written.coordinator ?? ada).ringPeer?.operations.mintingId ?? '?')).toBe(true)
   })
 
   test.each(['get', 'put'] as const)(
@@ -166,7 +166,7 @@ describe('4.6 Handling Failures: Hinted Handoff', () => {
     cluster.crash(ada)
     await cluster.run(10_000)
     expect((await cluster.put(ben, key, 'v', { quorum: 3 })).hinted).toEqual([dee])
-    expect(cluster.peer(dee).ringPeer?.hints()).toEqual([expect.objectContaining({ target: ada, count: 1 })])
+    expect(cluster.peer(dee).ringPeer?.hints.waiting()).toEqual([expect.objectContaining({ target: ada, count: 1 })])
     cluster.start(ada)
     await cluster.settle()
     await cluster.run(100)
@@ -240,6 +240,6 @@ describe('4.6 Handling Failures: Hinted Handoff', () => {
     cluster.peer(ben).pause(60_000)
     const startMs = cluster.time.nowMs
     expect(await cluster.put(ada, key, 'v', { quorum: 2 })).toMatchObject({ status: 'ok', hinted: [dee] })
-    expect(cluster.time.nowMs - startMs).toBeLessThan(waits.patienceMs * 2)
+    expect(cluster.time.nowMs - startMs).toBeLessThan(waits.replyMs * 2)
   })
 })

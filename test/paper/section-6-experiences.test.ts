@@ -404,7 +404,7 @@ describe('6.5 Balancing background vs. foreground tasks', () => {
 
   test('an admission controller gives background tasks less while foreground operations are slow, and more again when they are not; they still end', async () => {
     const cluster = await loadedCluster()
-    const rate = (peer: PeerId): number => cluster.peer(peer).ringPeer?.background.recordsPerSecond ?? Number.NaN
+    const rate = (peer: PeerId): number => cluster.peer(peer).ringPeer?.admission.recordsPerSecond ?? Number.NaN
     const atWork = async (rounds: number): Promise<void> => {
       for (let round = 0; round < rounds; round++) {
         for (const peer of [ada, ben, cyd, dee]) cluster.startPut(peer, `key-${round}`, 'v', { quorum: 2 }, () => undefined)

@@ -109,22 +109,22 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'delta-has-whole-context',
     breaks: "a put is replicated with the coordinator's whole context, and erases siblings that its caller has never seen",
     file: 'protocol/replica/replica-operation.ts',
-    find: 'write.minted(now, { dot, record: merged, delta,',
-    replace: 'write.minted(now, { dot, record: merged, delta: { context: merged.context, siblings: delta.siblings },'
+    find: 'record: merged }, dot, delta,',
+    replace: 'record: merged }, dot, { context: merged.context, siblings: delta.siblings },'
   },
   {
     name: 'last-write-wins',
     breaks: 'a record that arrives takes the place of the copy',
     file: 'protocol/replica/replica-operation.ts',
-    find: 'mergeHeld(copy, merge.record)',
-    replace: 'mergeHeld(emptyRecord, merge.record)'
+    find: 'mergeHeld(copy, theirs)',
+    replace: 'mergeHeld(emptyRecord, theirs)'
   },
   {
     name: 'retry-writes-again',
     breaks: 'a retry that meets its own write is written once more',
     file: 'protocol/replica/replica-operation.ts',
     find: 'if (repeated !== undefined) return',
-    replace: 'if (repeated !== undefined && now.ms < 0) return'
+    replace: 'if (repeated !== undefined && this.nowMs < 0) return'
   },
   {
     name: 'superseded-retry-writes-again',
@@ -146,8 +146,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'epoch-not-in-actor',
     breaks: 'a copy that is born again mints under the actor of the copy before it',
     file: 'protocol/replica/replica-operation.ts',
-    find: 'actorOf(this.#replicaId, mint.epoch)',
-    replace: 'actorOf(this.#replicaId, Math.min(mint.epoch, 1))'
+    find: 'actorOf(this.mintingId, mint.epoch)',
+    replace: 'actorOf(this.mintingId, Math.min(mint.epoch, 1))'
   },
 
   // Durability: nothing leaves before it is on the disk.
@@ -155,15 +155,15 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'effects-before-durable',
     breaks: 'what waits for a write leaves before the write is durable',
     file: 'protocol/replica/replica.ts',
-    find: "effects.push({ kind: 'write', batch, then, done,",
-    replace: "effects.push(...then, { kind: 'write', batch, done,"
+    find: "this.io.emit({ kind: 'write', batch, then, done,",
+    replace: "for (const early of then) this.io.emit(early); this.io.emit({ kind: 'write', batch, done,"
   },
   {
     name: 'same-dot-after-failed-write',
     breaks: 'a dot that others know is given to another write, because the disk of its coordinator failed',
     file: 'protocol/replica/replica-operation.ts',
-    find: 'if (isMinted) this.#replicaId',
-    replace: "if (isMinted && failure === 'overloaded') this.#replicaId"
+    find: 'if (isMinted) this.mintingId',
+    replace: "if (isMinted && failure === 'overloaded') this.mintingId"
   },
   {
     name: 'anybody-coordinates',
@@ -197,7 +197,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'failed-write-stays',
     breaks: 'a row whose write failed is kept in memory as if it were stored',
     file: 'protocol/replica/replica.ts',
-    find: 'if (slot.writing !== undefined) this.#listener.written(slot.key, false)',
+    find: 'if (slot.writing !== undefined) this.parts.hints.written(slot.key, false)',
     replace: 'if (slot.writing !== undefined) this.#hold(slot, slot.writing.row)'
   },
 
@@ -227,8 +227,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'refusal-counts',
     breaks: 'a replica that refused counts as one that acknowledged',
     file: 'protocol/requests/put-coordinator.ts',
-    find: "if (message.status !== 'ok') return this.#gaveUp(now, coordination, from, effects)",
-    replace: "if (message.status === 'overloaded') return this.#gaveUp(now, coordination, from, effects)"
+    find: "this.heard(from, status === 'ok')",
+    replace: "this.heard(from, status !== 'overloaded')"
   },
   {
     name: 'retry-gets-smaller-quorum',
@@ -241,30 +241,30 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'doubt-is-denied',
     breaks: 'a write whose coordinator vanished is reported as one that never was',
     file: 'protocol/requests/put-request.ts',
-    find: 'return pending.lost || pending.forwards.size > 0',
-    replace: 'return pending.forwards.size > 0'
+    find: 'return this.#isLost || this.#forwards.length > 0',
+    replace: 'return this.#forwards.length > 0'
   },
   {
     name: 'forward-taken-twice',
     breaks: 'a forwarded put that the network repeats is carried out again',
     file: 'protocol/requests/replica-server.ts',
-    find: 'if (this.#forwards.get(name) === true) return true',
-    replace: 'if (this.#forwards.get(name) === true) return false',
+    find: 'if (this.#forwards.get(name) === true) return',
+    replace: '',
     foundBy: 'scenarios/coordination.test.ts'
   },
   {
     name: 'empty-fallback-answers',
     breaks: 'fallbacks that hold nothing answer "not found" by themselves',
-    file: 'protocol/requests/get-coordinator.ts',
-    find: 'if (countedIn(rings.serving) === 0 && !isHeld) return false',
-    replace: 'if (countedIn(rings.serving) < 0) return false'
+    file: 'protocol/requests/quorum-read.ts',
+    find: 'if (countedIn(serving) === 0 && !isHeld) return false',
+    replace: ''
   },
   {
     name: 'read-by-one-ring',
     breaks: 'while somebody joins or leaves, a read asks a quorum of the next ring alone',
-    file: 'protocol/requests/get-coordinator.ts',
-    find: 'if (hasQuorum(rings.serving) && (rings.serving === rings.next || hasQuorum(rings.next))) return true',
-    replace: 'if (hasQuorum(rings.next)) return true',
+    file: 'protocol/requests/quorum-read.ts',
+    find: 'if (hasQuorum(serving) && (serving === next || hasQuorum(next))) return true',
+    replace: 'if (hasQuorum(next)) return true',
     foundBy: 'scenarios/reads-while-moving.test.ts'
   },
   {
@@ -279,8 +279,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'newcomer-vouches',
     breaks: 'an owner that has not got its copies yet answers as one that has',
     file: 'protocol/requests/replica-server.ts',
-    find: 'return this.#parts.gaps.isIn(partitionOfKey(this.#parts.routing.ring(), key))',
-    replace: 'return this.#parts.gaps.isIn(partitionOfKey(this.#parts.routing.ring(), key)) && key.length === 0',
+    find: 'hadGaps || (record === undefined && gaps.isIn(partition))',
+    replace: 'false',
     foundBy: 'scenarios/lost-copies.test.ts'
   },
   // Repairs.
@@ -309,32 +309,32 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'differences-not-given',
     breaks: 'anti-entropy finds what a co-owner lacks, and does not give it',
     file: 'protocol/anti-entropy/anti-entropy.ts',
-    find: 'giving.give(now, peer, lasting, effects)',
-    replace: 'giving.give(now, peer, lasting.slice(0, 0), effects)',
+    find: 'sender.give(peer, lasting)',
+    replace: 'sender.give(peer, [])',
     foundBy: 'scenarios/anti-entropy.test.ts'
   },
   {
     name: 'comparisons-never-begin',
     breaks: 'replicas that nobody reads are never compared',
     file: 'protocol/anti-entropy/anti-entropy.ts',
-    find: 'else if (index.isComplete && !routing.isJoining(routing.self))',
-    replace: 'else if (!index.isComplete && !routing.isJoining(routing.self))',
+    find: 'peer === undefined || !index.isComplete',
+    replace: 'peer === undefined || index.isComplete',
     foundBy: 'scenarios/anti-entropy.test.ts'
   },
   {
     name: 'compares-once',
     breaks: 'a write under way is taken for a lost one, as nobody looks whether a difference lasts',
     file: 'protocol/anti-entropy/anti-entropy.ts',
-    find: 'lacking.filter(difference => seen?.has(nameOf(difference)) === true)',
-    replace: 'lacking',
+    find: 'found.lacking.filter(difference => seen.has(nameOf(difference)))',
+    replace: 'found.lacking',
     foundBy: 'scenarios/anti-entropy.test.ts'
   },
   {
     name: 'trie-misses-writes',
     breaks: 'the Merkle trie in memory is not told of a write',
     file: 'protocol/partition/key-index.ts',
-    find: 'this.trie.replace(place, before, after)',
-    replace: 'if (after === undefined) this.trie.replace(place, before, after)'
+    find: 'this.trie.replace(place, before &&',
+    replace: 'if (after === undefined) this.trie.replace(place, before &&'
   },
   {
     name: 'index-row-not-written',
@@ -364,89 +364,89 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'hint-gone-before-acknowledged',
     breaks: 'a hint is deleted when it is sent, not when it is acknowledged',
     file: 'protocol/handoff/hinted-handoff.ts',
-    find: 'delivery.sent = entries',
-    replace: 'delivery.sent = entries; for (const entry of entries) this.#stored(now, delivery.target, entry, effects)'
+    find: "if (typeof reply === 'string') return reply",
+    replace: "if (typeof reply === 'string') return yield* all(entries, ({ key, copy }) => this.#dropHint(target, key, copy)), reply"
   },
   {
     name: 'hint-gone-though-refused',
     breaks: 'a hint is deleted though its target could not store it',
     file: 'protocol/handoff/hinted-handoff.ts',
-    find: 'const stored = new Set(message.stored)',
-    replace: 'const stored = new Set([...message.stored, ...delivery.sent.keys()])'
+    find: 'new Set(reply.stored)',
+    replace: 'new Set(entries.keys())'
   },
   {
     name: 'hint-gone-though-copy-changed',
     breaks: 'a hint is deleted though the copy says more than what was delivered',
     file: 'protocol/handoff/hinted-handoff.ts',
-    find: 'row !== undefined && recordHash(row.record) !== hash',
-    replace: "row !== undefined && hash === ''",
+    find: ' || recordHash(row.record) !== recordHash(delivered)',
+    replace: '',
     foundBy: 'scenarios/late-messages.test.ts'
   },
   {
     name: 'hint-lost-when-deletion-fails',
     breaks: 'a hint whose deletion failed is forgotten in memory and stays on the disk',
-    file: 'protocol/handoff/hinted-handoff.ts',
-    find: 'this.#book.keep(target, hint)',
-    replace: 'this.#book.forget(target, hint)'
+    file: 'protocol/handoff/hint-book.ts',
+    find: 'if (!isDurable) this.#set',
+    replace: 'if (!isDurable && !isRemoved) this.#set'
   },
   {
     name: 'copy-goes-with-first-hint',
     breaks: 'a fallback drops its copy while other owners still wait for theirs',
     file: 'protocol/handoff/hinted-handoff.ts',
-    find: 'isInCharge(this.#parts.routing, key) || this.#book.holds(key)',
-    replace: 'isInCharge(this.#parts.routing, key)',
+    find: 'isInCharge(routing, key) || this.holds(key)',
+    replace: 'isInCharge(routing, key)',
     foundBy: 'scenarios/hints.test.ts'
   },
   {
     name: 'hint-counts-twice',
     breaks: 'a hint that is stored again counts twice, so that the copy never goes',
     file: 'protocol/handoff/hint-book.ts',
-    find: 'this.#count(mapKey, weightOf(hint) - weightOf(before))',
-    replace: 'this.#count(mapKey, weightOf(hint) - (hint === undefined ? weightOf(before) : 0))'
+    find: 'Number(before !== undefined)',
+    replace: 'Number(before !== undefined && hint === undefined)'
   },
   {
     name: 'hints-forgotten-at-start',
     breaks: 'a peer that restarts does not know its hints',
-    file: 'protocol/handoff/hinted-handoff.ts',
-    find: 'if (parsed !== undefined) this.#book.restore(parsed.target, parsed.key, decodeNumber(value))',
-    replace: 'if (parsed !== undefined) decodeNumber(value)'
+    file: 'protocol/ring-peer.ts',
+    find: 'for (const row of options.hintRows) this.hints.restore(row)',
+    replace: ''
   },
   {
     name: 'stray-hints-wait-for-ever',
     breaks: 'a hint for a peer that owns the key no longer waits for that peer',
     file: 'protocol/handoff/hinted-handoff.ts',
-    find: 'return owners.length > 0 && !owners.includes(peer)',
-    replace: 'return owners.length > 0 && owners.length === 0'
+    find: 'owners.length > 0 && !owners.includes(target)',
+    replace: 'owners.length < 0'
   },
   {
     name: 'no-hint-for-silent-owner',
     breaks: 'an owner that stays silent gets no hint when nobody can stand in',
     file: 'protocol/requests/put-coordinator.ts',
-    find: 'if (coordination.dot !== undefined) this.#parts.hints.keep(now, owners, coordination.put.key, effects)',
-    replace: 'if (coordination.dot === undefined) this.#parts.hints.keep(now, owners, coordination.put.key, effects)'
+    find: 'if (this.#write !== undefined) spawn',
+    replace: 'if (this.#write === undefined) spawn'
   },
   {
     name: 'fallback-coordinator-hints-once',
     breaks: 'a fallback that coordinates keeps hints only for owners that cannot be reached at the moment',
     file: 'protocol/requests/sending-plan.ts',
-    find: 'for (const owner of owners) own.add(owner)',
-    replace: 'for (const owner of unreached) own.add(owner)',
+    find: 'isFallback || routing.isClosed() ? others :',
+    replace: 'routing.isClosed() ? others : isFallback ? others.filter(owner => !recipients.has(owner)) :',
     foundBy: 'scenarios/last-copies.test.ts'
   },
   {
     name: 'kept-by-stranger',
     breaks: 'a peer that does not own a key keeps what it is given for good',
-    file: 'protocol/requests/replica-server.ts',
-    find: 'if (!ownersOf(routing, key).includes(routing.self)) {',
-    replace: 'if (ownersOf(routing, key).length === 0) {',
+    file: 'protocol/handoff/receiver.ts',
+    find: "if (!ownersOf(routing, key).includes(routing.self)) return 'refused'",
+    replace: '',
     foundBy: 'scenarios/late-messages.test.ts'
   },
   {
     name: 'stand-in-gets-no-hint',
     breaks: 'a fallback is not told for whom it stands in',
     file: 'protocol/requests/put-coordinator.ts',
-    find: "message: { type: 'replicate', id, key: put.key, record, hintFor }",
-    replace: "message: { type: 'replicate', id, key: put.key, record, hintFor: hintFor.slice(0, 0) }",
+    find: 'record, hintFor })',
+    replace: 'record, hintFor: [] })',
     foundBy: 'scenarios/hints.test.ts'
   },
   {
@@ -463,23 +463,23 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'transfer-forgotten-after-crash',
     breaks: 'a transfer that a crash cut short is not taken up again',
     file: 'protocol/handoff/transfer.ts',
-    find: 'this.#running = serving !== ring || ring.digest !== this.#settledDigest',
-    replace: 'this.#running = this.pass > 1 && ring.digest !== this.#settledDigest'
+    find: 'else if (serving !== next || !this.isSettled) {',
+    replace: 'else if (this.parts.comparisons.ringChanges > 0 && !this.isSettled) {'
   },
   {
     name: 'obligation-lost-on-full-disk',
     breaks: 'an owner that lacks a copy counts as one that confirmed it, though the hint for it could not be stored',
-    file: 'protocol/handoff/giving.ts',
-    find: 'const isDone = allKept && rows !== undefined',
-    replace: 'const isDone = rows !== undefined',
+    file: 'protocol/handoff/sender.ts',
+    find: 'rows !== undefined && kept.every(Boolean)',
+    replace: 'rows !== undefined',
     foundBy: 'scenarios/last-copies.test.ts'
   },
   {
     name: 'newcomers-get-nothing',
     breaks: 'owners do not give newcomers their copies',
     file: 'protocol/handoff/transfer.ts',
-    find: 'if (!this.#isEmpty(partition)) this.giving.owe(now, owner, partition',
-    replace: 'if (now.ms < 0) this.giving.owe(now, owner, partition'
+    find: 'if (!this.#isEmpty(partition)) this.parts.sender.owe',
+    replace: 'if (partition < 0) this.parts.sender.owe'
   },
   {
     name: 'lost-owner-keeps-copy',
@@ -498,9 +498,9 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'lacking-counts-as-held',
     breaks: 'what an owner lacks of a partition is taken for confirmed, and not sent',
-    file: 'protocol/handoff/giving.ts',
-    find: 'this.give(now, handover.target, lacking, effects)',
-    replace: 'this.give(now, handover.target, lacking.slice(0, 0), effects)'
+    file: 'protocol/handoff/sender.ts',
+    find: 'this.add(lacking)',
+    replace: ''
   },
   {
     name: 'held-when-as-many',
@@ -513,29 +513,29 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'up-before-complete',
     breaks: 'a joining peer counts for quorums before it has what it owns',
     file: 'protocol/handoff/completion.ts',
-    find: 'if (this.#parts.owes(asker) || this.#parts.hints.has(asker) || !this.#parts.mayLetGo(asker)) continue',
-    replace: 'if (!this.#parts.mayLetGo(asker)) continue'
+    find: 'if (transfer.owes(peer) || isNeeded) continue',
+    replace: 'if (isNeeded) continue'
   },
   {
     name: 'never-left',
     breaks: 'a leaving peer never gets to leave',
     file: 'protocol/absence/departure.ts',
-    find: 'if (knowsOthers && (!this.#isDismissed || coordinator.active > 0)) return',
-    replace: 'if (knowsOthers) return'
+    find: 'knowsOthers && (!this.isDismissed || coordinator.open.size > 0)',
+    replace: 'knowsOthers'
   },
   {
     name: 'left-with-its-hints',
     breaks: 'a leaving peer is gone before its copies have found their owners',
     file: 'protocol/absence/departure.ts',
-    find: 'if (isLast ? this.#isAwaited(knowsOthers) : hints.waiting().length > 0) return',
-    replace: 'if (isLast && this.#isAwaited(knowsOthers)) return'
+    find: 'return hints.waiting().length === 0',
+    replace: 'return true'
   },
   {
     name: 'left-unheard',
     breaks: 'a leaving peer goes as soon as it has said so, heard or not',
     file: 'protocol/absence/departure.ts',
-    find: "membership.setStatus(now, 'left', effects, () => this.#asking(heirs))",
-    replace: "membership.setStatus(now, 'left', effects, () => [leftHeard])"
+    find: "if (!hasHeirs) return this.io.report({ type: 'left', isHeard: false })",
+    replace: "if (untilMs > 0) return this.io.report({ type: 'left', isHeard: hasHeirs })"
   },
   {
     name: 'heard-and-not-kept',
@@ -549,8 +549,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'left-without-heirs',
     breaks: 'a leaving peer takes the only copies along when those who were to get them are evicted',
     file: 'protocol/absence/departure.ts',
-    find: 'return replica.keys > 0 && this.#heirs.size > 0',
-    replace: 'return false'
+    find: 'return index.keys === 0 || this.#heirs.size === 0',
+    replace: 'return true'
   },
   {
     name: 'ring-by-number-of-members',
@@ -600,15 +600,15 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'never-evicted',
     breaks: 'a tab that is gone for good keeps its place in the ring',
     file: 'protocol/membership/membership.ts',
-    find: 'if (connected.size === 0 || now.ms - sinceMs < this.#parts.evictAfterMs) continue',
-    replace: 'if (now.ms < Number.MAX_SAFE_INTEGER) continue'
+    find: 'this.nowMs - sinceMs < this.#options.evictAfterMs',
+    replace: 'sinceMs < Number.MAX_SAFE_INTEGER'
   },
   {
     name: 'eviction-not-refuted',
     breaks: 'a peer that was evicted while it was away does not say that it is back',
     file: 'protocol/membership/membership.ts',
-    find: 'if (about !== undefined) this.#refute(now, about, effects)',
-    replace: 'if (about !== undefined && about.issuer === this.#parts.signer.peerId) this.#refute(now, about, effects)'
+    find: 'if (about !== undefined) this.#refute(about)',
+    replace: 'if (about?.issuer === this.#options.signer.peerId) this.#refute(about)'
   },
 
   // Deletes that are forgotten.
@@ -616,21 +616,21 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'reaped-before-the-grace',
     breaks: 'a delete is forgotten as soon as all owners hold it',
     file: 'protocol/anti-entropy/tombstone-reaper.ts',
-    find: 'atMs + time.graceMs <= time.at(now)',
-    replace: 'atMs <= time.at(now)'
+    find: 'atMs + time.graceMs <= time.at',
+    replace: 'atMs <= time.at'
   },
   {
     name: 'deletes-aged-by-the-wall-clock',
     breaks: 'a delete is as old as the calendar of the peer that wrote it says',
     file: 'protocol/replica/replica-operation.ts',
-    find: 'clusterMs: this.#parts.time.ofWrite(now)',
-    replace: 'clusterMs: Math.max(now.wallMs - 1_700_000_000_000, 1)'
+    find: 'this.parts.time.ofWrite(this.io.now)',
+    replace: 'Math.max(this.io.now.wallMs - 1_700_000_000_000, 1)'
   },
   {
     name: 'reaped-and-not-remembered',
     breaks: 'what was forgotten is taken back from the next owner, which is about to forget it',
     file: 'protocol/anti-entropy/tombstone-reaper.ts',
-    find: 'reaped.add(now, key, row.record)',
+    find: 'reaped.add(key, row.record)',
     replace: 'reaped.undo(key)'
   },
   {
@@ -692,7 +692,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'page-has-one-copy',
     breaks: 'of the copies of an item a page shows that of one owner instead of what all say together',
-    file: 'protocol/requests/range-reads.ts',
+    file: 'protocol/requests/range-coordinator.ts',
     find: 'record: mergeWithValues(copies.get(name)?.record ?? emptyRecord, record)',
     replace: 'record: mergeWithValues(emptyRecord, record)'
   },

@@ -1,29 +1,34 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { backgroundRecordsPerSecondMax, backgroundRecordsPerSecondMin, foregroundTargetMs } from '../../src/core/limits.ts'
 import { AdmissionControl } from '../../src/protocol/machine/admission-control.ts'
-import type { Instant } from '../../src/protocol/machine/instant.ts'
+import { Io } from '../../src/protocol/machine/io.ts'
 
-const at = (ms: number): Instant => ({ ms, wallMs: ms })
+const io = new Io(0)
 let admission: AdmissionControl
 let nowMs = 0
 
 beforeEach(() => {
-  admission = new AdmissionControl()
+  admission = new AdmissionControl({ io })
   nowMs = 0
 })
 
+function at(ms: number): AdmissionControl {
+  io.begin({ ms, wallMs: ms })
+  return admission
+}
+
 /** Half a second in which requests waited for the given times. */
 function interval(...waitsMs: readonly number[]): void {
-  for (const waitMs of waitsMs) admission.served(at(nowMs), waitMs)
+  for (const waitMs of waitsMs) at(nowMs).served(waitMs)
   nowMs += 500
-  admission.mayStart(at(nowMs))
+  at(nowMs).mayStart()
 }
 
 /** The work started in one second when as much as allowed is started. */
 function startedInASecond(): number {
   let started = 0
   for (const endMs = nowMs + 1000; nowMs < endMs; nowMs += 10) {
-    while (admission.mayStart(at(nowMs))) {
+    while (at(nowMs).mayStart()) {
       admission.spend(10)
       started += 10
     }
@@ -65,7 +70,7 @@ describe('background work', () => {
   test('continues at a minimum rate, however long requests wait', () => {
     interval(1)
     for (let round = 0; round < 20; round++) interval(slow)
-    const waitOn = (): void => admission.served(at(nowMs), slow)
+    const waitOn = (): void => at(nowMs).served(slow)
     waitOn()
     expect(startedInASecond()).toBeGreaterThan(backgroundRecordsPerSecondMin / 2)
   })
@@ -73,10 +78,10 @@ describe('background work', () => {
   test('keeps to its rate, and waits after overspending', () => {
     interval(1)
     for (let round = 0; round < 20; round++) interval(slow)
-    while (admission.mayStart(at(nowMs))) admission.spend(1)
+    while (at(nowMs).mayStart()) admission.spend(1)
     admission.spend(40)
-    const waitMs = admission.waitMs(at(nowMs))
+    const waitMs = at(nowMs).waitMs()
     expect(waitMs).toBeGreaterThan(0)
-    expect(admission.mayStart(at(nowMs + waitMs))).toBe(true)
+    expect(at(nowMs + waitMs).mayStart()).toBe(true)
   })
 })

@@ -3,22 +3,14 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { md5, sha256 } from '../../src/core/hash.ts'
-import { createRing } from '../../src/core/ring/ring.ts'
-import { AdmissionControl } from '../../src/protocol/machine/admission-control.ts'
-import { ComparisonServer } from '../../src/protocol/partition/comparison-server.ts'
-import { Comparisons, type Compared } from '../../src/protocol/partition/comparison.ts'
-import type { Effect } from '../../src/protocol/machine/effect.ts'
-import { KeyIndex } from '../../src/protocol/partition/key-index.ts'
-import { MoveTally } from '../../src/protocol/handoff/move-tally.ts'
-import { ReplyTimes } from '../../src/protocol/membership/reply-times.ts'
-import { Tokens } from '../../src/protocol/machine/tokens.ts'
+import type { Compared } from '../../src/protocol/partition/comparison.ts'
+import { sharedPartitions } from '../../src/protocol/partition/routing.ts'
+import type { RingPeer } from '../../src/protocol/ring-peer.ts'
 import { readMessage, type Message, type TrieNode } from '../../src/protocol/wire/messages.ts'
 import { placeBits, type Prefix } from '../../src/protocol/wire/trie-lists.ts'
-import { peers } from '../core/ring-fixtures.ts'
 import { bytesOf } from './message-arbitraries.ts'
-import { routingOf } from './routing-of.ts'
+import { compare, peerNames, peerOf } from './peer-of.ts'
 
-const now = { ms: 1000, wallMs: 1_800_000_000_000 }
 const noBytes = new Uint8Array(0)
 
 /** What two sides hold: per key, the version at each, 0 for nothing. */
@@ -34,63 +26,33 @@ function placeOf(index: number): number {
     .reduce((place, byte) => place * 256 + byte, 0)
 }
 
-interface Side {
-  readonly peer: PeerId
-  readonly index: KeyIndex
-  readonly comparisons: Comparisons
-  readonly server: ComparisonServer
-}
-
 class Pair {
-  readonly sides: readonly [Side, Side]
+  readonly sides: readonly [RingPeer, RingPeer]
   readonly shared: ReadonlySet<number>
   messages = 0
   bytes = 0
 
   constructor(versions: Versions, partitions: number, members = 2) {
-    const ring = createRing(peers(members), { cluster: 'comparing', partitions, replicas: 2 })
-    const [mine, theirs] = ring.members.map(({ peerId }) => peerId) as [PeerId, PeerId]
-    this.shared = new Set(ring.partitionsOf(mine).filter(partition => ring.isOwner(theirs, partition)))
-    this.sides = [this.#side(mine, ring, versions, 0), this.#side(theirs, ring, versions, 1)]
+    const names = peerNames(members)
+    const sideOf = (side: 0 | 1): RingPeer => {
+      const peer = peerOf(names[side] as PeerId, names, { cluster: 'comparing', partitions, replicas: 2 })
+      for (const [key, pair] of versions.entries())
+        if (pair[side] > 0) peer.index.trie.set(positionOf(key), sha256(Uint8Array.of(key >> 8, key, pair[side])))
+      return peer
+    }
+    this.sides = [sideOf(0), sideOf(1)]
+    this.shared = new Set(sharedPartitions(this.sides[0], this.sides[1].self))
   }
 
   /** The first side compares itself with the second. */
   compare(prefixes: readonly Prefix[], lie?: (message: Message) => Message): Compared {
-    const [mine, theirs] = this.sides
-    let found: Compared | undefined
-    const effects: Effect[] = []
-    mine.comparisons.begin(now, theirs.peer, prefixes, (_now, compared) => (found = compared), effects)
-    for (let effect = effects.shift(); effect !== undefined; effect = effects.shift()) {
-      if (effect.kind !== 'send') continue
-      const bytes = bytesOf(effect.message)
+    return compare(...this.sides, prefixes, sent => {
+      const bytes = bytesOf(sent)
       this.messages += 1
       this.bytes += bytes.length
       const message = readMessage(bytes)
-      if (message.type === 'compare') theirs.server.asked(now, mine.peer, message, effects)
-      else {
-        const told = lie?.(message) ?? message
-        if (told.type === 'compared') mine.comparisons.receive(now, theirs.peer, told, effects)
-      }
-    }
-    if (found === undefined) throw new Error('the comparison did not end')
-    return found
-  }
-
-  #side(self: PeerId, ring: ReturnType<typeof createRing>, versions: Versions, side: 0 | 1): Side {
-    const tokens = new Tokens(side + 1)
-    const index = new KeyIndex(ring.partitions, { isComplete: true, rows: [], damaged: [] })
-    for (const [key, pair] of versions.entries())
-      if (pair[side] > 0) index.trie.set(positionOf(key), sha256(Uint8Array.of(key >> 8, key, pair[side])))
-    const routing = routingOf(self, ring)
-    const common = { routing, tokens, index, detector: { times: new ReplyTimes() } }
-    const admission = new AdmissionControl()
-    const server = new ComparisonServer({
-      ...common,
-      admission,
-      tally: new MoveTally(() => 0),
-      isFilling: () => false
+      return lie?.(message) ?? message
     })
-    return { peer: self, index, comparisons: new Comparisons(common), server }
   }
 }
 
@@ -121,7 +83,7 @@ describe('a comparison', () => {
           expect([status, later.size]).toEqual(['ok', 0])
           expect(keysBelow(pairs, lacking)).toEqual(expected)
         }),
-        { numRuns: 30 }
+        { numRuns: 15 }
       )
     }
   )

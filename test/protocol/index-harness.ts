@@ -6,8 +6,10 @@ import { toMapKey } from '../../src/core/bytes.ts'
 import { emptyContext } from '../../src/core/versions/causal-context.ts'
 import type { Actor, RequestId } from '../../src/core/identifiers.ts'
 import { MerkleTrie } from '../../src/core/merkle/merkle-trie.ts'
-import { emptyRecord, putSibling } from '../../src/core/versions/record.ts'
+import { emptyRecord, putSibling, recordHashBytes } from '../../src/core/versions/record.ts'
 import type { BatchOperation, Effect, ScannedRow } from '../../src/protocol/machine/effect.ts'
+import { Io } from '../../src/protocol/machine/io.ts'
+import { spawn } from '../../src/protocol/machine/task.ts'
 import { KeyIndex, type IndexChange } from '../../src/protocol/partition/key-index.ts'
 import { partitionOfSumKey, sumOfRow, summedKey, type StoredSums } from '../../src/protocol/partition/partition-sums.ts'
 import { prefixes, type LocalRow } from '../../src/protocol/machine/storage-layout.ts'
@@ -48,6 +50,7 @@ export class IndexHarness {
   readonly counted: string[] = []
   index: KeyIndex
   nowMs = 0
+  #io = new Io(0)
   #writes: PendingWrite[] = []
   #scans: PendingScan[] = []
   /** Rows as a replica holds them, and keys that it is writing. */
@@ -56,8 +59,8 @@ export class IndexHarness {
 
   constructor(partitions: number) {
     this.partitions = partitions
-    this.index = new KeyIndex(partitions, nothingStored)
-    this.#step(effects => this.index.loader.start(this.#now(), effects))
+    this.index = new KeyIndex(this.#io, partitions, nothingStored)
+    this.#step(() => spawn(this.index.run()))
   }
 
   get writesUnderWay(): number {
@@ -82,7 +85,7 @@ export class IndexHarness {
       isDurable: undefined,
       done: isDurable => {
         this.#busy.delete(name)
-        index.settle(this.#now(), change, isDurable)
+        this.#step(() => change.settle(isDurable))
         if (!isDurable) return
         if (after === undefined) this.#rows.delete(name)
         else this.#rows.set(name, after)
@@ -119,20 +122,19 @@ export class IndexHarness {
     const scan = ready[number % Math.max(ready.length, 1)]
     if (scan === undefined) return
     this.#scans.splice(this.#scans.indexOf(scan), 1)
-    this.#step(effects => {
-      if (isRead) scan.effect.done(this.#now(), scan.rows ?? [], effects)
-      else scan.effect.fail(this.#now(), 'failed', effects)
+    this.#step(() => {
+      if (isRead) scan.effect.done(scan.rows ?? [])
+      else scan.effect.fail('failed')
     })
   }
 
   advance(ms: number): void {
     this.nowMs += ms
-    for (const machine of [this.index.loader, this.index.sums])
-      if (machine.deadline() <= this.nowMs) this.#step(effects => machine.wake(this.#now(), effects))
+    this.#step(() => this.#io.wake())
   }
 
   load(partition: number): void {
-    this.#step(effects => this.index.loader.load(partition, () => undefined, effects))
+    this.#step(() => spawn(this.index.load(partition)))
   }
 
   /** Unloads a partition's entries where that is allowed. */
@@ -151,14 +153,15 @@ export class IndexHarness {
       const version = [1, 2, 3].find(candidate => toMapKey(hashOf(candidate)) === toMapKey(value))
       if (version !== undefined) this.#rows.set(toMapKey(key.subarray(17)), rowOf(version))
     }
-    this.index = new KeyIndex(this.partitions, this.stored())
-    this.#step(effects => this.index.loader.start(this.#now(), effects))
+    this.#io = new Io(0)
+    this.index = new KeyIndex(this.#io, this.partitions, this.stored())
+    this.#step(() => spawn(this.index.run()))
   }
 
   /** Stops cleanly and restarts. */
   stopAndStart(): void {
     this.#finishWrites()
-    this.#step(effects => this.index.sums.rest(effects))
+    this.#step(() => this.index.sums.rest())
     this.restart(Number.POSITIVE_INFINITY)
   }
 
@@ -170,7 +173,7 @@ export class IndexHarness {
         this.readScan(0)
         this.answerScan(0, true)
       }
-      const deadline = Math.min(this.index.loader.deadline(), this.index.sums.deadline())
+      const deadline = this.#io.deadline()
       if (deadline === Number.POSITIVE_INFINITY && this.#writes.length === 0) return
       this.advance(Math.max(deadline - this.nowMs, 1))
     }
@@ -231,16 +234,16 @@ export class IndexHarness {
       .map(([, row]) => row)
   }
 
-  #page({ prefix, after, limit }: Extract<Effect, { kind: 'scan' }>): readonly ScannedRow[] {
+  #page({ prefix, after, before, limit }: Extract<Effect, { kind: 'scan' }>): readonly ScannedRow[] {
     const from = after === undefined ? '' : toMapKey(after)
     return this.#rowsOf(prefix)
-      .filter(({ key }) => toMapKey(key) > from)
+      .filter(({ key }) => toMapKey(key) > from && (before === undefined || toMapKey(key) < toMapKey(before)))
       .slice(0, limit)
   }
 
-  #step(step: (effects: Effect[]) => void): void {
-    const effects: Effect[] = []
-    step(effects)
+  #step(step: () => void): void {
+    const effects = this.#io.begin({ ms: this.nowMs, wallMs: this.nowMs })
+    step()
     for (const effect of effects) {
       if (effect.kind === 'scan') this.#scans.push({ effect, rows: undefined })
       else if (effect.kind === 'report' && effect.event.type === 'counted') this.counted.push(effect.event.name)
@@ -254,15 +257,11 @@ export class IndexHarness {
       batch,
       isDurable: undefined,
       done: isDurable =>
-        this.#step(effects => {
-          if (isDurable) done?.(this.#now(), effects)
-          else fail?.(this.#now(), 'failed', effects)
+        this.#step(() => {
+          if (isDurable) done?.()
+          else fail?.('failed')
         })
     })
-  }
-
-  #now(): { readonly ms: number; readonly wallMs: number } {
-    return { ms: this.nowMs, wallMs: this.nowMs }
   }
 }
 
@@ -273,6 +272,5 @@ export function wordsOf(trie: MerkleTrie, partition: number): unknown {
 }
 
 function hashOf(version: number): Uint8Array {
-  const change = new KeyIndex(8, nothingStored).change(Uint8Array.of(1), undefined, rowOf(version))
-  return change.after ?? new Uint8Array(0)
+  return recordHashBytes(rowOf(version).record)
 }

@@ -4,8 +4,10 @@ import { toMapKey } from '../../src/core/bytes.ts'
 import { encodeUtf8 } from '../../src/core/codec.ts'
 import { trieEntriesMax, triePinnedEntriesMax } from '../../src/core/limits.ts'
 import { position } from '../../src/core/ring/position.ts'
-import type { Effect } from '../../src/protocol/machine/effect.ts'
-import { indexOperation, KeyIndex } from '../../src/protocol/partition/key-index.ts'
+import { Io } from '../../src/protocol/machine/io.ts'
+import { spawn } from '../../src/protocol/machine/task.ts'
+import { indexOperation } from '../../src/protocol/partition/index-rows.ts'
+import { KeyIndex } from '../../src/protocol/partition/key-index.ts'
 import { quietMs, sumKey, sumOfRow } from '../../src/protocol/partition/partition-sums.ts'
 import { prefixes } from '../../src/protocol/machine/storage-layout.ts'
 import { IndexHarness, nothingStored, rowOf, wordsOf } from './index-harness.ts'
@@ -29,6 +31,12 @@ function contents(harness: IndexHarness): { readonly mine: unknown; readonly the
       index.trie.isHeld(partition) ? entries(trie, partition) : []
     ])
   return { mine: of(index.trie), theirs: of(harness.truth()) }
+}
+
+const io = new Io(0)
+
+function unknownOf({ trie }: KeyIndex): readonly number[] {
+  return Array.from({ length: partitions }, (_, partition) => partition).filter(partition => !trie.isKnown(partition))
 }
 
 type Act = (harness: IndexHarness) => void
@@ -89,10 +97,10 @@ describe('the index', () => {
     harness.settle()
     const change = harness.index.change(key, undefined, rowOf(1))
     expect(change.operations.map(({ key: [kind] }) => kind)).toEqual([prefixes.index[0], prefixes.sum[0]])
-    harness.index.settle({ ms: harness.nowMs, wallMs: 0 }, change, true)
+    change.settle(true)
     const second = harness.index.change(key, rowOf(1), rowOf(2))
     expect(second.operations.map(({ key: [kind] }) => kind)).toEqual([prefixes.index[0]])
-    harness.index.settle({ ms: harness.nowMs, wallMs: 0 }, second, true)
+    second.settle(true)
     harness.advance(quietMs - 1)
     expect(harness.writesUnderWay).toBe(0)
     harness.advance(1)
@@ -153,7 +161,7 @@ describe('the index', () => {
     harness.write(key, 2)
     harness.restart(1)
     expect(harness.scansUnderWay).toBe(1)
-    expect([...harness.index.unknown()]).toEqual([partitionOfKey(key)])
+    expect(unknownOf(harness.index)).toEqual([partitionOfKey(key)])
     expect(harness.index.keys).toBe(keys.length)
     harness.settle()
     expect(harness.index.isComplete).toBe(true)
@@ -181,8 +189,8 @@ describe('the index', () => {
     for (const each of keys) harness.write(each, 1)
     harness.stopAndStart()
     const { rows } = harness.stored()
-    const damaged = new KeyIndex(partitions, { isComplete: true, rows: rows.slice(1), damaged: [rows[0]?.key ?? key] })
-    expect([...damaged.unknown()]).toHaveLength(1)
+    const damaged = new KeyIndex(io, partitions, { isComplete: true, rows: rows.slice(1), damaged: [rows[0]?.key ?? key] })
+    expect(unknownOf(damaged)).toHaveLength(1)
     harness.downgrade()
     expect(harness.index.isComplete).toBe(false)
     harness.settle()
@@ -195,7 +203,7 @@ describe('the index', () => {
   test('skips rows in another format', () => {
     const harness = new IndexHarness(partitions)
     harness.settle()
-    const { key: storageKey } = indexOperation(key, rowOf(1))
+    const { key: storageKey } = indexOperation(key, undefined)
     harness.disk.set('t', { key: Uint8Array.of(116), value: new Uint8Array(8) })
     harness.disk.set(toMapKey(storageKey), { key: storageKey, value: new Uint8Array(7) })
     for (let partition = 0; partition < partitions; partition++) harness.load(partition)
@@ -218,7 +226,7 @@ describe('the index', () => {
 describe('what is kept in memory', () => {
   /** An index with few partitions and three times as many entries as fit in memory. */
   function crowded(): KeyIndex {
-    const index = new KeyIndex(partitions, { ...nothingStored, isComplete: true })
+    const index = new KeyIndex(io, partitions, { ...nothingStored, isComplete: true })
     const hash = new Uint8Array(8).fill(7)
     const perPartition = Math.ceil((3 * trieEntriesMax) / partitions)
     for (let partition = 0; partition < partitions; partition++) {
@@ -234,25 +242,26 @@ describe('what is kept in memory', () => {
     const change = index.change(early, undefined, rowOf(1))
     const [size, sum] = [index.trie.size, wordsOf(index.trie, 5)]
     const look = (): void => {
-      index.trim(partitions * 2)
+      // Room is made when another comparison ends.
+      spawn(index.withEntries([], () => undefined))
       expect(index.trie.isHeld(0)).toBe(true)
-      expect(index.trie.isHeld(change.partition)).toBe(true)
+      expect(index.trie.isHeld(partitionOfKey(early))).toBe(true)
       expect(index.trie.entriesHeld).toBeLessThanOrEqual(trieEntriesMax)
     }
-    index.withEntries({ ms: 0, wallMs: 0 }, [0], look, [])
+    spawn(index.withEntries([0], look))
     expect(index.trie.size).toBe(size)
     expect(wordsOf(index.trie, 5)).toEqual(sum)
-    index.settle({ ms: 0, wallMs: 0 }, change, true)
+    change.settle(true)
     expect(index.trie.size).toBe(size + 1)
   })
 
   test('has room for a bounded number of entries that comparisons look at, and always for one partition', () => {
-    const index = new KeyIndex(partitions, { ...nothingStored, isComplete: true })
+    const index = new KeyIndex(io, partitions, { ...nothingStored, isComplete: true })
     for (let partition = 0; partition < 4; partition++) index.trie.know(partition, { high: 1, low: 1, count: triePinnedEntriesMax * 0.6 })
     /** Which of the partitions are read from storage. */
     const asked = (...wanted: readonly number[]): readonly number[] => {
-      const effects: Effect[] = []
-      index.withEntries({ ms: 0, wallMs: 0 }, wanted, () => undefined, effects)
+      const effects = io.begin({ ms: 0, wallMs: 0 })
+      spawn(index.withEntries(wanted, () => undefined))
       return effects.flatMap(effect => (effect.kind === 'scan' ? [(effect.after?.[1] ?? 0) >> 5] : []))
     }
     expect(asked(0, 1)).toEqual([0])

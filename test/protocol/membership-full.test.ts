@@ -5,13 +5,13 @@ import { goneMembersMax, membersMax } from '../../src/core/limits.ts'
 import { encodeMember, signMember, type MemberRecord } from '../../src/core/members/member-record.ts'
 import { viewOf, type MembershipView } from '../../src/core/members/membership-view.ts'
 import { prng } from '../../src/core/prng.ts'
-import type { Effect } from '../../src/protocol/machine/effect.ts'
+import { Io } from '../../src/protocol/machine/io.ts'
 import { Membership } from '../../src/protocol/membership/membership.ts'
 import { memberKey } from '../../src/protocol/machine/storage-layout.ts'
-import { Tokens } from '../../src/protocol/machine/tokens.ts'
 import { peerName, simulatedSigner, simulatedVerifier } from '../../src/simulation/cluster/simulated-identity.ts'
+import { loneParts, now } from './peer-of.ts'
 
-const now = { ms: 1000, wallMs: 1_800_000_000_000 }
+const io = new Io(1)
 const own = { incarnation: 1, status: 'up', weight: 1, durable: true, zone: undefined, replica: 'a'.repeat(16) as ReplicaId } as const
 const recordOf = (index: number, sequence = 0): MemberRecord => {
   const signer = simulatedSigner(peerName(index))
@@ -26,21 +26,15 @@ const leftOf = (index: number): MemberRecord => {
 }
 
 function membershipOf(view: MembershipView): Membership {
-  return new Membership({
+  io.begin(now)
+  return new Membership(loneParts(io), {
     configuration: { cluster: 'full' },
     signer: simulatedSigner(peerName(0)),
     verifier: simulatedVerifier,
     random: prng(1),
-    tokens: new Tokens(1),
     own: { ...own, sequence: 0 },
     view,
-    evictAfterMs: 600_000,
-    connectedPeers: () => [],
-    neighbours: () => new Set(),
-    met: () => undefined,
-    changed: () => undefined,
-    heard: () => undefined,
-    rolledBack: () => undefined
+    evictAfterMs: 600_000
   })
 }
 
@@ -50,8 +44,8 @@ describe('a view at its limit of departed members', () => {
 
   test('deletes the oldest from disk too, in the batch that stores the next', () => {
     const member = membershipOf(view)
-    const effects: Effect[] = []
-    member.gossip(now, encodeMember(leftOf(goneMembersMax + 1)), effects)
+    const effects = io.begin(now)
+    member.gossip(encodeMember(leftOf(goneMembersMax + 1)))
     const writes = effects.filter(effect => effect.kind === 'write')
     expect(writes).toHaveLength(1)
     expect(writes[0]?.batch.map(({ type, key }) => ({ type, key }))).toEqual([
@@ -62,21 +56,21 @@ describe('a view at its limit of departed members', () => {
 
   test('makes an unknown peer rejoin if it claims an earlier run: it may have been evicted and forgotten', () => {
     const member = membershipOf(view)
-    const effects: Effect[] = []
-    member.connected(now, stranger, recordOf(goneMembersMax + 2, 0x10_0000), effects)
+    const effects = io.begin(now)
+    member.connected(stranger, recordOf(goneMembersMax + 2, 0x10_0000))
     expect(member.view.get(stranger)?.status).toBe('evicted')
     expect(effects.filter(({ kind }) => kind === 'write')).toHaveLength(2)
   })
 
   test('admits an unknown peer on its first run', () => {
     const member = membershipOf(view)
-    member.connected(now, stranger, recordOf(goneMembersMax + 2, 3), [])
+    member.connected(stranger, recordOf(goneMembersMax + 2, 3))
     expect(member.view.get(stranger)?.status).toBe('up')
   })
 
   test('numbers a new departure after all those that it knows', () => {
     const member = membershipOf(view)
-    member.setStatus(now, 'left', [])
+    member.setStatus('left')
     expect(member.record?.ending).toBe(goneMembersMax + 1)
   })
 })
@@ -88,21 +82,21 @@ describe('a full view', () => {
   const membership = (): Membership => membershipOf(view)
 
   test('ignores gossip about a newcomer without blaming the sender', () => {
-    expect(membership().gossip(now, encodeMember(newcomer), [])).toBe('ignore')
+    expect(membership().gossip(encodeMember(newcomer))).toBe('ignore')
   })
 
   test('survives the hello of a newcomer', () => {
     const member = membership()
-    const effects: Effect[] = []
-    member.connected(now, newcomer.peerId, newcomer, effects)
+    const effects = io.begin(now)
+    member.connected(newcomer.peerId, newcomer)
     expect(member.view.get(newcomer.peerId)).toBeUndefined()
     expect(effects).toContainEqual({ kind: 'report', event: { type: 'counted', name: 'refused.ERR_MEMBERS_FULL' } })
   })
 
   test('keeps the other records in a message that includes a newcomer', () => {
     const member = membership()
-    const effects: Effect[] = []
-    member.receive(now, peerName(2), { type: 'view-records', records: [news, newcomer], wanted: [] }, effects)
+    const effects = io.begin(now)
+    member.receive(peerName(2), { type: 'view-records', records: [news, newcomer], wanted: [] })
     expect(member.view.get(news.peerId)).toBe(news)
     expect(effects.filter(({ kind }) => kind === 'write')).toHaveLength(1)
   })

@@ -6,12 +6,12 @@ import { encodeMember, signMember, type MemberRecord } from '../../src/core/memb
 import { emptyView } from '../../src/core/members/membership-view.ts'
 import { issueTicket } from '../../src/core/members/ticket.ts'
 import { prng } from '../../src/core/prng.ts'
-import type { Effect } from '../../src/protocol/machine/effect.ts'
+import { Io } from '../../src/protocol/machine/io.ts'
 import { Membership } from '../../src/protocol/membership/membership.ts'
-import { Tokens } from '../../src/protocol/machine/tokens.ts'
 import { peerName, simulatedSigner, simulatedVerifier } from '../../src/simulation/cluster/simulated-identity.ts'
+import { loneParts, now } from './peer-of.ts'
 
-const now = { ms: 1000, wallMs: 1_800_000_000_000 }
+const io = new Io(1)
 const clusterKey = simulatedSigner(peerName(90))
 const otherKey = simulatedSigner(peerName(91))
 const own = {
@@ -31,21 +31,15 @@ function recordOf(index: number, issuer: typeof clusterKey | undefined): MemberR
 }
 
 function membership(): Membership {
-  return new Membership({
+  io.begin(now)
+  return new Membership(loneParts(io), {
     configuration: { cluster: 'shop', keys: [clusterKey.peerId] },
     signer: simulatedSigner(peerName(0)),
     verifier: simulatedVerifier,
     random: prng(1),
-    tokens: new Tokens(1),
     own,
     view: emptyView,
-    evictAfterMs: 600_000,
-    connectedPeers: () => [],
-    neighbours: () => new Set(),
-    met: () => undefined,
-    changed: () => undefined,
-    heard: () => undefined,
-    rolledBack: () => undefined
+    evictAfterMs: 600_000
   })
 }
 
@@ -55,16 +49,15 @@ const invented = [recordOf(2, undefined), recordOf(3, otherKey)]
 describe('a member record without a ticket of the cluster', () => {
   test('in gossip is not stored, forwarded or blamed on the sender', () => {
     const member = membership()
-    const effects: Effect[] = []
-    for (const record of invented) expect(member.gossip(now, encodeMember(record), effects)).toBe('ignore')
-    expect(member.gossip(now, encodeMember(invited), effects)).toBe('accept')
+    for (const record of invented) expect(member.gossip(encodeMember(record))).toBe('ignore')
+    expect(member.gossip(encodeMember(invited))).toBe('accept')
     expect(member.view.all().map(({ peerId }) => peerId)).toEqual([invited.peerId])
   })
 
   test('is skipped among the records that a member sends, and the others are accepted', () => {
     const member = membership()
-    const effects: Effect[] = []
-    member.receive(now, invited.peerId, { type: 'view-records', records: [...invented, invited], wanted: [] }, effects)
+    const effects = io.begin(now)
+    member.receive(invited.peerId, { type: 'view-records', records: [...invented, invited], wanted: [] })
     expect(member.view.all().map(({ peerId }) => peerId)).toEqual([invited.peerId])
     expect(effects.filter(effect => effect.kind === 'report' && effect.event.type === 'counted')).toHaveLength(invented.length)
   })
@@ -77,9 +70,10 @@ test.each([
   'B067: only a few of 10,000 $kind records in one second are checked, and a new record is accepted in the next second',
   ({ record, verdict, members }) => {
     const [member, bytes] = [membership(), encodeMember(record)]
-    const verdicts = Array.from({ length: 10_000 }, () => member.gossip(now, bytes, []))
+    const verdicts = Array.from({ length: 10_000 }, () => member.gossip(bytes))
     expect(verdicts.filter(each => each !== 'ignore')).toEqual(Array<string>(gossipPerSecondMax).fill(verdict))
     expect(member.view.all()).toHaveLength(members)
-    expect(member.gossip({ ...now, ms: now.ms + 1000 }, encodeMember(recordOf(4, clusterKey)), [])).toBe('accept')
+    io.begin({ ...now, ms: now.ms + 1000 })
+    expect(member.gossip(encodeMember(recordOf(4, clusterKey)))).toBe('accept')
   }
 )

@@ -8,7 +8,7 @@ import type { MemberRecord } from '../../src/core/members/member-record.ts'
 import { issueTicket } from '../../src/core/members/ticket.ts'
 import { emptyRecord, putSibling, type WholeRecord } from '../../src/core/versions/record.ts'
 import { sizesOnly } from '../../src/core/versions/record-values.ts'
-import { type Message, type PutStatus, type ReapMessage, type ReplicaStatus, writeMessage } from '../../src/protocol/wire/messages.ts'
+import { writeMessage, type Message, type MessageOf, type PutStatus, type ReplicaStatus } from '../../src/protocol/wire/messages.ts'
 
 const hex = (bytes: number): fc.Arbitrary<string> =>
   fc.uint8Array({ minLength: bytes, maxLength: bytes }).map(found => Array.from(found, byte => byte.toString(16).padStart(2, '0')).join(''))
@@ -97,10 +97,10 @@ const trieNode = fc.record({
   entries: packed(16)
 })
 
-const reap = <Type extends ReapMessage['type']>(
+const reap = <Type extends MessageOf<'reap' | 'reaped'>['type']>(
   type: Type,
   least: number
-): fc.Arbitrary<Omit<ReapMessage, 'type'> & { readonly type: Type }> =>
+): fc.Arbitrary<Omit<MessageOf<'reap' | 'reaped'>, 'type'> & { readonly type: Type }> =>
   fc.record({
     type: fc.constant(type),
     id,

@@ -1,12 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import type { ReplicaId } from '../../src/core/identifiers.ts'
 import { mintingIdMsMax } from '../../src/core/limits.ts'
-import type { RingPeer } from '../../src/protocol/ring-peer.ts'
-import { leaveMintingId, mintingIdOf } from '../../src/protocol/membership/minting-id.ts'
+import { leaveMintingId, mintingIdOf, type MintingRun } from '../../src/protocol/membership/minting-id.ts'
 
 const left = '0123456789abcdef' as ReplicaId
 const fresh = 'fedcba9876543210' as ReplicaId
-const leaver = { mintingId: left, member: { incarnation: 7, sequence: 3 } } as Pick<RingPeer, 'mintingId'> as RingPeer
+const leaver = { mintingId: left, member: { incarnation: 7, sequence: 3 } } as MintingRun
 const now = 1_700_000_000_000
 
 const last = { incarnation: 7, sequence: 5 }

@@ -2,17 +2,16 @@ import { describe, expect, test } from 'vitest'
 import type { PeerId, ReplicaId } from '../../src/core/identifiers.ts'
 import type { MemberRecord } from '../../src/core/members/member-record.ts'
 import { emptyView, mergeMember, type MembershipView } from '../../src/core/members/membership-view.ts'
-import type { Effect } from '../../src/protocol/machine/effect.ts'
-import { FailureDetector } from '../../src/protocol/membership/failure-detector.ts'
 import { Neighbourhood } from '../../src/protocol/membership/neighbourhood.ts'
 import { neighboursOf } from '../../src/protocol/membership/wanted-peers.ts'
-import { Tokens } from '../../src/protocol/machine/tokens.ts'
 import { ringMembers } from '../../src/core/members/membership-view.ts'
 import { createRing } from '../../src/core/ring/ring.ts'
+import { now, peerOf } from './peer-of.ts'
 
 const configuration = { cluster: 'shop', partitions: 1024, replicas: 3 }
 const name = (index: number): PeerId => `peer${String(index + 1111).replaceAll('0', 'z')}` as PeerId
 const self = name(0)
+const { io, detector } = peerOf(self, [self], configuration)
 
 function record(peerId: PeerId, sequence = 1): MemberRecord {
   const said = { incarnation: 1, status: 'up', weight: 1, durable: true, zone: undefined, addresses: [], ending: 0 } as const
@@ -32,7 +31,7 @@ function viewOf(count: number): MembershipView {
 }
 
 function neighbourhood(view: MembershipView, neighboursMax: number): Neighbourhood {
-  return new Neighbourhood({ signer: { peerId: self }, configuration, view, neighboursMax }, new FailureDetector(new Tokens(0), () => {}))
+  return new Neighbourhood({ io, detector }, { signer: { peerId: self }, configuration, view, neighboursMax })
 }
 
 /** The neighbours of each member of the view. */
@@ -43,8 +42,8 @@ function allNeighbours(view: MembershipView, most: number): ReadonlyMap<PeerId, 
 
 /** The peers that are wanted after the record of `peer` changed. */
 function wantedAfter(news: Neighbourhood, view: MembershipView, peer: PeerId): readonly PeerId[] | undefined {
-  const effects: Effect[] = []
-  news.update(mergeMember(view, record(peer, 2)).view, [peer], effects)
+  const effects = io.begin(now)
+  news.update(mergeMember(view, record(peer, 2)).view, [peer])
   const want = effects.find(effect => effect.kind === 'want')
   return want?.peers.map(wanted => wanted.peer)
 }

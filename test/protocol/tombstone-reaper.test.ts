@@ -5,48 +5,31 @@ import { encodeUtf8 } from '../../src/core/codec.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { replicaWorkMax } from '../../src/core/limits.ts'
 import { recordHash } from '../../src/core/versions/record.ts'
-import { createRing } from '../../src/core/ring/ring.ts'
-import { AdmissionControl } from '../../src/protocol/machine/admission-control.ts'
-import { ClusterTime } from '../../src/protocol/membership/cluster-time.ts'
+import { spawn } from '../../src/protocol/machine/task.ts'
 import type { Effect } from '../../src/protocol/machine/effect.ts'
-import { HintedHandoff } from '../../src/protocol/handoff/hinted-handoff.ts'
-import { KeyIndex } from '../../src/protocol/partition/key-index.ts'
-import { Replica } from '../../src/protocol/replica/replica.ts'
 import type { RowOperation } from '../../src/protocol/replica/row-operation.ts'
 import { partitionOfKey } from '../../src/protocol/partition/routing.ts'
 import { encodeNumber, encodeRow } from '../../src/protocol/machine/storage-layout.ts'
-import { ReapedKeys } from '../../src/protocol/replica/reaped-keys.ts'
 import { tombstoneKey } from '../../src/protocol/replica/tombstone-index.ts'
 import { TombstoneReaper } from '../../src/protocol/anti-entropy/tombstone-reaper.ts'
-import { ReplyTimes } from '../../src/protocol/membership/reply-times.ts'
-import { Tokens } from '../../src/protocol/machine/tokens.ts'
-import { peers } from '../core/ring-fixtures.ts'
-import { nothingStored, rowOf } from './index-harness.ts'
-import { routingOf } from './routing-of.ts'
+import type { RingPeer } from '../../src/protocol/ring-peer.ts'
+import { rowOf } from './index-harness.ts'
+import { now, peerNames, peerOf } from './peer-of.ts'
 
-const now = { ms: 1000, wallMs: 1_800_000_000_000 }
-const ring = createRing(peers(3), { cluster: 'reaping', partitions: 8, replicas: 3 })
+const configuration = { cluster: 'reaping', partitions: 8, replicas: 3 }
+const members = peerNames(3)
+const ring = peerOf(members[0] as PeerId, members, configuration).ring()
 const key = encodeUtf8('k')
 const [teller, self] = ring.owners(partitionOfKey(ring, key)) as [PeerId, PeerId]
-const routing = routingOf(self, ring)
+
 const row = rowOf(1)
 
 /** An owner that reaps, its replica and what it remembers. */
-function owner(): { readonly reaper: TombstoneReaper; readonly replica: Replica; readonly reaped: ReapedKeys } {
-  const tokens = new Tokens(1)
-  const reaped = new ReapedKeys()
-  const replica = new Replica(new KeyIndex(8, nothingStored), { written: () => undefined, changed: () => undefined })
-  const hints = new HintedHandoff({
-    routing,
-    tokens,
-    replica,
-    admission: new AdmissionControl(),
-    isMoving: () => false,
-    detector: { times: new ReplyTimes() }
-  })
-  const time = new ClusterTime(undefined, 1000)
-  time.follow(1_000_000)
-  return { reaper: new TombstoneReaper({ routing, tokens, replica, hints, reaped, time, mayReap: () => true }), replica, reaped }
+function owner(): Pick<RingPeer, 'io' | 'replica' | 'reaped'> & { readonly reaper: TombstoneReaper } {
+  const peer = peerOf(self, members, configuration)
+  const { io, replica, reaped, time } = peer
+  time.follow(2 * time.graceMs)
+  return { reaper: new TombstoneReaper(peer), io, replica, reaped }
 }
 
 function effectOf<Kind extends Effect['kind']>(effects: readonly Effect[], kind: Kind): Extract<Effect, { kind: Kind }> {
@@ -55,27 +38,27 @@ function effectOf<Kind extends Effect['kind']>(effects: readonly Effect[], kind:
 
 describe('an owner that has reaped a tombstone', () => {
   test('remembers it, even if a duplicate reap order is refused because the queue is full', () => {
-    const { reaper, replica, reaped } = owner()
+    const { reaper, io, replica, reaped } = owner()
     const told = (): Effect[] => {
-      const effects: Effect[] = []
+      const effects = io.begin(now)
       const entries = [{ key, hash: recordHash(row.record) }]
-      reaper.receive(now, teller, { type: 'reap', id: 1, ring: ring.digest, entries, isOrder: true }, effects)
+      spawn(reaper.answer(teller, { type: 'reap', id: 1, ring: ring.digest, entries, isOrder: true }))
       return effects
     }
 
-    const dropped: Effect[] = []
-    effectOf(told(), 'read').done(now, [encodeRow(row)], dropped)
-    effectOf(dropped, 'write').done?.(now, [])
-    expect(reaped.holds(now, key, recordHash(row.record))).toBe(true)
+    const dropped = told()
+    effectOf(dropped, 'read').done([encodeRow(row)])
+    effectOf(dropped, 'write').done?.()
+    expect(reaped.holds(key, recordHash(row.record))).toBe(true)
 
     for (let other = 0; other < replicaWorkMax; other++) {
       const idle: RowOperation = { from: teller, apply: () => 'wait', fail: () => undefined }
-      replica.change(now, encodeUtf8(`other ${other}`), idle, [])
+      replica.change(encodeUtf8(`other ${other}`), idle)
     }
     expect(told()).toContainEqual(
       expect.objectContaining({ message: expect.objectContaining({ type: 'reaped', entries: [], isOrder: true }) })
     )
-    expect(reaped.holds(now, key, recordHash(row.record))).toBe(true)
+    expect(reaped.holds(key, recordHash(row.record))).toBe(true)
   })
 })
 
@@ -89,14 +72,14 @@ describe('a delete without a time', () => {
     ['is counted from the first look on', deleted, 'put'],
     ['that a write has superseded since it was found leaves no row behind', written, 'delete']
   ])('%s', (_what, current, type) => {
-    const { reaper } = owner()
-    const [looked, settled]: [Effect[], Effect[]] = [[], []]
-    reaper.start(now)
-    reaper.wake({ ...now, ms: reaper.deadline() }, looked)
-    effectOf(looked, 'scan').done(now, [found], looked)
+    const { reaper, io } = owner()
+    spawn(reaper.run())
+    const looked = io.begin({ ...now, ms: io.deadline() })
+    io.wake()
+    effectOf(looked, 'scan').done([found])
     expect(looked.filter(({ kind }) => kind === 'write')).toEqual([])
-    effectOf(looked, 'read').done(now, [encodeRow(current)], settled)
-    const batches = settled.flatMap(effect => (effect.kind === 'write' ? effect.batch : []))
+    effectOf(looked, 'read').done([encodeRow(current)])
+    const batches = looked.flatMap(effect => (effect.kind === 'write' ? effect.batch : []))
     expect(batches.filter(operation => equalBytes(operation.key, found.key))).toEqual([expect.objectContaining({ type })])
   })
 })

@@ -3,7 +3,8 @@ import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../src/core/codec.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { contactKey } from '../../src/protocol/membership/contact-note.ts'
-import { indexedKey, indexOperation } from '../../src/protocol/partition/key-index.ts'
+import { indexOperation } from '../../src/protocol/partition/index-rows.ts'
+import { indexedKey } from '../../src/protocol/partition/key-index.ts'
 import { replicaIdKey } from '../../src/protocol/membership/membership.ts'
 import { epochLeaseKey, hintKey, memberKey, metaKey, prefixes, rowKey, spareKey } from '../../src/protocol/machine/storage-layout.ts'
 import { settledRingKey } from '../../src/protocol/handoff/transfer.ts'
@@ -56,7 +57,7 @@ function indexKey(key: string): Uint8Array {
 const copy = rowKey(encodeUtf8('k'))
 
 function replicaId(cluster: Cluster, peer: PeerId): string | undefined {
-  return cluster.peer(peer).ringPeer?.member?.replica
+  return cluster.peer(peer).ringPeer?.membership.record?.replica
 }
 
 describe('a damaged copy', () => {
@@ -171,7 +172,7 @@ describe('a damaged index row', () => {
     await cluster.run(1000)
     expect(damagedAt(cluster, ben)).toBe(0)
     expect(cluster.peer(ben).storage.rows(prefixes.index)).toHaveLength(1)
-    expect(cluster.peer(ben).ringPeer?.keys).toBe(1)
+    expect(cluster.peer(ben).ringPeer?.index.keys).toBe(1)
   })
 
   test('and a damaged copy of the same key count as absent together, and are refilled', async () => {

@@ -28,7 +28,7 @@ test('a coordinator that is not an owner keeps a hint for every owner, even a re
     new Set(
       cluster
         .peer(ada)
-        .ringPeer?.hints()
+        .ringPeer?.hints.waiting()
         .map(({ target }) => target)
     )
   ).toEqual(new Set(owners))

@@ -230,7 +230,7 @@ describe('leaving', () => {
     cluster.peer(dee).leave()
     await cluster.run(120_000)
     expect(cluster.departed.has(dee)).toBe(false)
-    const waiting = cluster.peer(dee).ringPeer?.hints() ?? []
+    const waiting = cluster.peer(dee).ringPeer?.hints.waiting() ?? []
     expect(waiting.map(({ target }) => target)).toEqual([ada])
     await expectNothingLost(cluster, ben)
     cluster.peer(ada).storage.isFull = false

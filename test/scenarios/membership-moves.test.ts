@@ -157,7 +157,7 @@ describe('progress', () => {
   test('is available during the handoff: the newcomer knows how much remains', async () => {
     const cluster = await filled(5, { disks: { writeMs: 40 } })
     const newcomer = cluster.add()
-    const underWay = (): MoveProgress['take'] | undefined => cluster.peer(newcomer).ringPeer?.moves.take
+    const underWay = (): MoveProgress['take'] | undefined => cluster.peer(newcomer).ringPeer?.moves.progress.take
     expect(await cluster.runUntil(() => (underWay()?.partitionsDone ?? 0) > 2 && (underWay()?.bytes ?? 0) > 0)).toBe(true)
     expect(underWay()?.partitionsDone).toBeLessThan(underWay()?.partitions ?? 0)
     expect(cluster.peer(newcomer).ringPeer?.status).toBe('joining')

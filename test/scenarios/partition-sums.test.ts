@@ -56,7 +56,7 @@ describe('the sums on disk', () => {
     const scans = indexScans(cluster, ben)
     cluster.start(ben)
     await cluster.run(100)
-    expect(cluster.peer(ben).ringPeer?.keys).toBe(keys.length)
+    expect(cluster.peer(ben).ringPeer?.index.keys).toBe(keys.length)
     expect(scans.count).toBe(0)
   })
 
@@ -71,7 +71,7 @@ describe('the sums on disk', () => {
     cluster.start(ben)
     await cluster.run(100)
     expect(scans.count).toBe(1)
-    expect(cluster.peer(ben).ringPeer?.keys).toBe(keys.length)
+    expect(cluster.peer(ben).ringPeer?.index.keys).toBe(keys.length)
   })
 
   test('of a storage that an earlier version wrote are made from its index rows', async () => {
@@ -86,7 +86,7 @@ describe('the sums on disk', () => {
     expect(storage.get(summedKey)).toBeDefined()
     expect(rowsOf(cluster, ben).sums).toBeGreaterThan(0)
     expect(wrongSums(cluster)).toEqual([])
-    expect(cluster.peer(ben).ringPeer?.keys).toBe(keys.length)
+    expect(cluster.peer(ben).ringPeer?.index.keys).toBe(keys.length)
   })
 
   test('that are corrupt are rebuilt, while the peer runs and at its start', async () => {
@@ -127,7 +127,7 @@ describe('a crash before any effect', () => {
       expect(await converged(cluster)).toBe(true)
       await cluster.run(quietMs * 2)
       expect(wrongSums(cluster)).toEqual([])
-      expect(cluster.peer(ben).ringPeer?.keys).toBe(keys.length)
+      expect(cluster.peer(ben).ringPeer?.index.keys).toBe(keys.length)
     }
     expect(crashes).toBeGreaterThan(30)
   }, 60_000)
@@ -171,7 +171,7 @@ describe('an exchange', () => {
     await cluster.settle()
     expect(await converged(cluster)).toBe(true)
     expect(scans.count).toBeGreaterThan(0)
-    expect(cluster.peer(ben).ringPeer?.keys).toBe(keys.length)
+    expect(cluster.peer(ben).ringPeer?.index.keys).toBe(keys.length)
     await cluster.run(quietMs * 2)
     expect(wrongSums(cluster)).toEqual([])
   })

@@ -9,7 +9,7 @@ import { divergences } from '../../src/simulation/checks/convergence.ts'
 import { ada, ben, clusterOf, cyd } from './cast.ts'
 
 function replicaId(cluster: Cluster, peer: PeerId): string | undefined {
-  return cluster.peer(peer).ringPeer?.member?.replica
+  return cluster.peer(peer).ringPeer?.membership.record?.replica
 }
 
 describe('a peer that restarts', () => {
@@ -17,12 +17,12 @@ describe('a peer that restarts', () => {
     const cluster = await clusterOf(3)
     await cluster.put(ada, 'k', 'v', { quorum: 3 })
     const before = { replica: replicaId(cluster, ben), ring: cluster.peer(ben).ringPeer?.ring().digest }
-    const said = cluster.peer(ben).ringPeer?.member
+    const said = cluster.peer(ben).ringPeer?.membership.record
     await cluster.restart(ben)
     await cluster.settle()
     expect(replicaId(cluster, ben)).toBe(before.replica)
     expect(cluster.peer(ben).ringPeer?.ring().digest).toBe(before.ring)
-    const now = cluster.peer(ben).ringPeer?.member
+    const now = cluster.peer(ben).ringPeer?.membership.record
     expect(now?.incarnation).toBe(said?.incarnation)
     expect(now?.sequence).toBeGreaterThan(said?.sequence ?? 0)
     expect(cluster.copyValues(ben, 'k')).toEqual(['v'])

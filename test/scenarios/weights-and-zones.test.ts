@@ -17,7 +17,7 @@ async function fill(cluster: Cluster, names = keys): Promise<void> {
 /** Zones of the peers that hold a key, sorted. */
 function zonesOf(cluster: Cluster, key: string): readonly (string | undefined)[] {
   return holders(cluster, key)
-    .map(peer => cluster.peer(peer).ringPeer?.member?.zone)
+    .map(peer => cluster.peer(peer).ringPeer?.membership.record?.zone)
     .toSorted()
 }
 
@@ -90,7 +90,7 @@ describe('three zones', () => {
     const cluster = await inZones(6)
     await fill(cluster, someKeys)
     const [north] = cluster.peers as [PeerId]
-    for (const peer of cluster.peers) if (cluster.peer(peer).ringPeer?.member?.zone === 'west') cluster.crash(peer)
+    for (const peer of cluster.peers) if (cluster.peer(peer).ringPeer?.membership.record?.zone === 'west') cluster.crash(peer)
     for (const key of someKeys) {
       const { values, context } = await cluster.get(north, key, { quorum: 2 })
       expect(values).toEqual([`value of ${key}`])

@@ -64,7 +64,7 @@ describe('an object reached through a cluster', () => {
     storage.isFull = true
     expect(cluster.put(ada, 'k', 'v', { quorum: 3, sloppy: false }).status).not.toBe('ok')
     storage.isFull = false
-    expect(cluster.running().map(({ ringPeer }) => ringPeer?.member?.weight)).toEqual([1, 2, 3])
+    expect(cluster.running().map(({ ringPeer }) => ringPeer?.membership.record?.weight)).toEqual([1, 2, 3])
     expect(cluster.random.below(10)).toBeLessThan(10)
   })
 

@@ -1,182 +1,106 @@
 /**
- * Drops the copies of a peer that was away while deletes were forgotten: those in the partitions that others know about, as far as they were born here
- * before it came back. The other owners refill it.
+ * Drops the copies of a peer that was away while tombstones were reaped: those from before its return, in partitions that another owner
+ * vouches for. The other owners then refill it.
  *
- * Kept are copies that a hint stands for, and writes that were coordinated here so shortly before the absence that their hints may not have been
- * written: those get their hints now. So nothing that was acknowledged goes before its owners have it; such a write may bring back a value that was
- * deleted meanwhile.
+ * Copies with a hint are kept. So are writes that were coordinated here just before the absence, and may have no hints yet; they get them
+ * now. So no acknowledged write goes before its owners have it, though such a write may bring a deleted value back.
  *
- * What to discard lies in storage until the peer is refilled: a discard that a crash cuts short goes on at the next start.
+ * The extent stays in storage until the peer is refilled, so a discard goes on after a crash.
  */
 import { epochOf, type PeerId } from '../../core/identifiers.ts'
-import { transferPageRows } from '../../core/limits.ts'
-import type { Effect, ScannedRow } from '../machine/effect.ts'
-import { hintStored, type HintedHandoff } from '../handoff/hinted-handoff.ts'
-import { forAll, type Ended } from '../machine/for-all.ts'
-import type { Instant } from '../machine/instant.ts'
-import type { Replica } from '../replica/replica.ts'
-import type { RowChange, RowOperation } from '../replica/row-operation.ts'
-import { ownersOf, partitionOfKey, type Routing } from '../partition/routing.ts'
+import type { Completion, CompletionParts } from '../handoff/completion.ts'
+import { hintsStored } from '../handoff/hint-book.ts'
+import type { BatchOperation, Effect, ScannedRow } from '../machine/effect.ts'
+import { Machine, storageRetryMs } from '../machine/io.ts'
 import { keyOfRow, metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
+import { spawn, type Task } from '../machine/task.ts'
+import type { ClusterTime } from '../membership/cluster-time.ts'
+import { ownersOf, partitionOfKey } from '../partition/routing.ts'
+import type { RowChange } from '../replica/row-operation.ts'
+import { updateAll } from '../replica/row-walk.ts'
 import { partitionSet, rowCodec, uint } from '../wire/fields.ts'
 
-/** Meta row of a discard's {@link Extent}; there while one is under way, and until the peer is refilled. */
+/** Meta row of the extent: the copies in `partitions` whose epoch is below `keptFrom`. */
 export const discardKey: Uint8Array = metaKey('discard')
+export const noDiscard: BatchOperation = { type: 'delete', key: discardKey }
+const extentRow = rowCodec('the extent of a discard', { keptFrom: uint(1), partitions: partitionSet(2) })
 
-/** Pause after the storage failed. */
-const retryAfterMs = 1000
-
-/** What is discarded: everything in these partitions that was born before the epoch `keptFrom`, which is 0 when there is nothing to discard. */
 interface Extent {
   readonly keptFrom: number
   readonly partitions: ReadonlySet<number>
 }
 
-export interface DiscardParts {
-  readonly routing: Routing
-  readonly replica: Replica
-  readonly hints: HintedHandoff
-  /** Cluster time until which all that was coordinated here has its copies or its hints. */
-  confirmedMs(): number
-  done(now: Instant, effects: Effect[]): void
+export interface DiscardParts extends CompletionParts {
+  readonly completion: Completion
+  readonly time: ClusterTime
+  readonly absence: { readonly confirmedMs: number }
 }
 
-export class Discard {
-  readonly #parts: DiscardParts
-  #extent: Extent
-  #isRunning = false
-  /** False while the extent is not durable. */
-  #isMarked = true
-  #after: Uint8Array | undefined
-  #retryAtMs = Number.POSITIVE_INFINITY
-
-  /** `stored` as read from {@link discardKey}. */
-  constructor(parts: DiscardParts, stored: Uint8Array | undefined) {
-    this.#parts = parts
-    this.#extent = extentRow.decode(stored) ?? NOTHING
-    this.#isRunning = this.#extent.keptFrom > 0
-  }
-
+export class Discard extends Machine<DiscardParts> {
   /** True until all old copies are gone. */
-  get isRunning(): boolean {
-    return this.#isRunning
+  isRunning: boolean
+  #extent: Extent | undefined
+  #giveUpAtMs = Number.POSITIVE_INFINITY
+
+  /** `stored` is from {@link discardKey}. */
+  constructor(parts: DiscardParts, stored: Uint8Array | undefined) {
+    super(parts)
+    this.#extent = extentRow.decode(stored)
+    this.isRunning = this.#extent !== undefined
   }
 
-  /** Names the discard that this peer has to be refilled after; 0 for none. */
+  /** Names the discard after which this peer has to be refilled; 0 for none. */
   get refill(): number {
-    return this.#extent.keptFrom
+    return this.#extent?.keptFrom ?? 0
   }
 
-  /** Partitions of which copies were discarded. */
-  get partitions(): ReadonlySet<number> {
-    return this.#extent.partitions
+  /** Without an extent, takes up the discard of the last run, if any. */
+  begin(extent: Extent | undefined = this.#extent): void {
+    if (extent === undefined) return
+    const isStored = extent === this.#extent
+    this.#extent = extent
+    this.isRunning = true
+    this.parts.transfer.hold()
+    spawn(this.#run(extent, isStored), undefined, () => extent !== this.#extent)
   }
 
-  /** Discards what was born before the epoch `keptFrom` in these partitions. */
-  begin(keptFrom: number, partitions: ReadonlySet<number>, effects: Effect[]): void {
-    this.#extent = { keptFrom, partitions }
-    this.#isRunning = true
-    this.#write(effects)
-  }
-
-  /** Goes on with a discard that the last run did not end. */
-  resume(effects: Effect[]): void {
-    if (this.#isRunning) this.#scan(effects)
-  }
-
-  /** The peer is refilled. */
-  refilled(effects: Effect[]): void {
-    if (this.#extent === NOTHING) return
-    this.#extent = NOTHING
-    // Should this fail, the next start refills this peer once more.
-    effects.push({ kind: 'write', batch: [{ type: 'delete', key: discardKey }] })
-  }
-
-  deadline(): number {
-    return this.#retryAtMs
-  }
-
-  wake(_now: Instant, effects: Effect[]): void {
-    this.#retryAtMs = Number.POSITIVE_INFINITY
-    if (this.#isMarked) this.#scan(effects)
-    else this.#write(effects)
-  }
-
-  #scanned(now: Instant, rows: readonly ScannedRow[], effects: Effect[]): void {
-    const drop = ({ key }: ScannedRow, ended: Ended): void =>
-      this.#parts.replica.change(now, keyOfRow(key), this.#drop(keyOfRow(key), ended), effects)
-    const done: Ended = (at, allDone, out) => {
-      if (allDone) this.#pageDone(at, rows, out)
-      else this.#retry(at)
-    }
-    forAll(now, rows, drop, done, effects)
-  }
-
-  #retry(now: Instant): void {
-    if (this.#isRunning) this.#retryAtMs = now.ms + retryAfterMs
-  }
-
-  #write(effects: Effect[]): void {
-    this.#isMarked = false
-    const extent = this.#extent
-    const done = (_now: Instant, out: Effect[]): void => {
-      if (extent !== this.#extent) return
-      this.#isMarked = true
-      this.#after = undefined
-      this.#scan(out)
-    }
-    effects.push({
-      kind: 'write',
-      batch: [{ type: 'put', key: discardKey, value: extentRow.encode(extent) }],
-      done,
-      fail: now => this.#retry(now)
+  /** True when another owner has given each discarded partition that has one. An owner that is away is awaited for one grace period. */
+  isRefilled(hasGiven: (member: PeerId) => boolean): boolean {
+    if (this.#extent === undefined || this.nowMs >= this.#giveUpAtMs) return true
+    const { routing } = this.parts
+    return [...this.#extent.partitions].every(partition => {
+      const owners = routing.ring().owners(partition)
+      if (!owners.includes(routing.self) || owners.length === 1) return true
+      return owners.some(owner => hasGiven(owner) && routing.isReachable(owner) && !routing.isJoining(owner))
     })
   }
 
-  #scan(effects: Effect[]): void {
-    const page = { prefix: prefixes.row, after: this.#after, limit: transferPageRows }
-    effects.push({ kind: 'scan', ...page, done: (now, rows, out) => this.#scanned(now, rows, out), fail: now => this.#retry(now) })
+  refilled(): void {
+    // If this write fails, the next start refills this peer again.
+    if (this.#extent !== undefined) this.io.emit({ kind: 'write', batch: [noDiscard] })
+    this.#extent = undefined
   }
 
-  #pageDone(now: Instant, rows: readonly ScannedRow[], effects: Effect[]): void {
-    this.#after = rows.at(-1)?.key ?? this.#after
-    if (rows.length === transferPageRows) return this.#scan(effects)
-    this.#isRunning = false
-    this.#parts.done(now, effects)
+  *#run(extent: Extent, isStored: boolean): Task {
+    const row: BatchOperation = { type: 'put', key: discardKey, value: extentRow.encode(extent) }
+    if (!isStored) while (!(yield* this.io.write([row]))) yield* this.io.sleep(storageRetryMs)
+    const keysOf = (rows: readonly ScannedRow[]): readonly Uint8Array[] => rows.map(({ key }) => keyOfRow(key))
+    yield* updateAll(this.parts, { prefix: prefixes.row }, keysOf, (key, found) => this.#discard(extent, key, found))
+    this.isRunning = false
+    this.#giveUpAtMs = this.nowMs + this.parts.time.graceMs
+    this.parts.transfer.release()
+    this.parts.completion.begin()
   }
 
-  #drop(key: Uint8Array, done: Ended): RowOperation {
-    return {
-      from: undefined,
-      apply: (_now, row) => this.#judge(key, row),
-      settled: (now, effects) => done(now, true, effects),
-      fail: (now, _failure, effects) => done(now, false, effects)
-    }
-  }
-
-  #judge(key: Uint8Array, row: LocalRow | undefined): RowChange {
-    const { hints, routing } = this.#parts
-    const { keptFrom, partitions } = this.#extent
-    if (row === undefined || row.epoch >= keptFrom || hints.holds(key)) return { row, operations: [], then: [] }
-    if (!partitions.has(partitionOfKey(routing.ring(), key))) return { row, operations: [], then: [keptNews(key)] }
-    if (!this.#isUnconfirmed(row))
-      return { row: undefined, operations: [], then: [{ kind: 'report', event: { type: 'key-discarded', key, record: row.record } }] }
+  #discard({ keptFrom, partitions }: Extent, key: Uint8Array, row: LocalRow | undefined): RowChange {
+    const { hints, routing, absence } = this.parts
+    if (row === undefined || row.epoch >= keptFrom || hints.holds(key)) return { row }
+    const { epoch, record } = row
+    const kept: Effect = { kind: 'report', event: { type: 'key-kept', key } }
+    if (!partitions.has(partitionOfKey(routing.ring(), key))) return { row, then: [kept] }
+    const mayBeOnlyHere = record.siblings.some(({ dot, clusterMs }) => epochOf(dot.actor) === epoch && clusterMs >= absence.confirmedMs)
+    if (!mayBeOnlyHere) return { row: undefined, then: [{ kind: 'report', event: { type: 'key-discarded', key, record } }] }
     const owners = ownersOf(routing, key).filter(owner => owner !== routing.self)
-    const hinted = owners.map((owner: PeerId) => hintStored(owner, key))
-    return { row, operations: hints.store(owners, key, row.record), then: [keptNews(key), ...hinted] }
-  }
-
-  /** True for a copy with a write that was coordinated here, under the copy's own epoch, and may be nowhere else, nor owed to anybody. */
-  #isUnconfirmed({ epoch, record }: LocalRow): boolean {
-    const confirmedMs = this.#parts.confirmedMs()
-    return record.siblings.some(({ dot, clusterMs }) => epochOf(dot.actor) === epoch && clusterMs >= confirmedMs)
+    return { row, operations: hints.store(owners, key, record), then: [kept, ...hintsStored(owners, key)] }
   }
 }
-
-function keptNews(key: Uint8Array): Effect {
-  return { kind: 'report', event: { type: 'key-kept', key } }
-}
-
-const NOTHING: Extent = { keptFrom: 0, partitions: new Set() }
-
-const extentRow = rowCodec('the extent of a discard', { keptFrom: uint(1), partitions: partitionSet(2) })

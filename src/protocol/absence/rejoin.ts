@@ -1,234 +1,115 @@
 /**
- * How a peer comes back from a long absence: it doubts its copies (`absence.ts`), keeps or discards them (`discard.ts`), and is refilled by the other owners.
+ * One return from a long absence. The peer *doubts* its copies until it has asked the members for their cluster time. Members that are
+ * far ahead, and hold all that they own, have carried on without it. The partitions that one of them vouches for are discarded
+ * (`discard.ts`): their copies are at that member, or were deleted. All other copies are kept.
  *
- * While it doubts or discards it is closed: it answers no read, takes no write of others and no part in exchanges, and says that it is overloaded, so
- * that whoever asks turns to the next. It counts as joining until it has got everything. Its own hints go home all the while, and its own callers'
- * writes are taken by others or, where nobody can be reached, kept with a hint for every owner. One that is leaving doubts and discards just so, and
- * gives away what is left.
+ * While a peer doubts or discards, it is *closed*: it serves no request for its copies, and counts as joining. Its hints are still
+ * delivered. Its callers' writes go to other coordinators, or are kept here with a hint for every owner.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import type { MemberStatus } from '../../core/members/member-record.ts'
-import { Absence, type AbsenceParts } from './absence.ts'
-import type { Completion } from '../handoff/completion.ts'
-import { Discard, type DiscardParts } from './discard.ts'
-import type { Effect } from '../machine/effect.ts'
+import { Machine, Timer } from '../machine/io.ts'
+import { otherMembers } from '../partition/routing.ts'
 import type { EpochLease } from '../replica/epoch-lease.ts'
-import type { Instant } from '../machine/instant.ts'
-import type { Membership } from '../membership/membership.ts'
-import type { Message, MessageOf } from '../wire/messages.ts'
-import type { Transfer } from '../handoff/transfer.ts'
-import type { GetCoordinator } from '../requests/get-coordinator.ts'
-import { nothingWritten } from '../requests/put-coordinator.ts'
+import type { OpenReads } from '../requests/open-reads.ts'
+import type { MessageOf } from '../wire/messages.ts'
+import type { Discard, DiscardParts } from './discard.ts'
+import type { Vouchers } from './vouchers.ts'
 
-/** What a peer's last run left about its absences. */
-export interface AbsenceRows {
-  readonly contact: Uint8Array | undefined
-  readonly discard: Uint8Array | undefined
-}
+/** First and longest pause before members are asked again, and the wait for the others after the first reply. */
+const rejoinMs = { ask: 500, askMax: 8000, others: 10_000 } as const
 
-export interface RejoinParts
-  extends
-    Omit<AbsenceParts, 'doubted' | 'decided' | 'note' | 'isWhole' | 'isSettled' | 'knowsMembers'>,
-    Omit<DiscardParts, 'confirmedMs' | 'done'> {
-  readonly rows: AbsenceRows
+export interface RejoinParts extends DiscardParts {
+  readonly discard: Discard
   readonly lease: EpochLease
-  /** True when somebody who had everything has given this peer all that it owns. */
-  hasAll(): boolean
-  membership(): Membership
-  transfer(): Transfer
-  completion(): Completion
-  gets(): GetCoordinator
+  readonly reads: OpenReads
+  readonly absence: DiscardParts['absence'] & {
+    readonly vouchers: Vouchers
+    isFarAhead(timeMs: number): boolean
+    decided(timeMs: number): void
+  }
 }
 
-export class Rejoin {
-  readonly #parts: RejoinParts
-  readonly #absence: Absence
-  readonly #discard: Discard
-  /** What this peer was when it began to doubt. */
-  #statusBefore: MemberStatus = 'up'
-  #keptFrom = 0
-  /** The ring then, the latest ending of a member that it knew of, and its own incarnation: either of these grows when somebody left or was evicted. */
-  #membersBefore = ''
-  #hasAgreed = false
-  #giveUpAtMs = Number.POSITIVE_INFINITY
-  #absences = 0
+export class Rejoin extends Machine<RejoinParts> {
+  /** The latest cluster time that a member told. */
+  toldMs: number
+  /** True once the view was compared with a member's. */
+  knowsMembers = false
+  readonly timer: Timer = new Timer(this.io, () => this.#ask())
+  readonly #id = this.io.nextId()
+  readonly #statusBefore = this.parts.membership.status
+  readonly #keptFrom = this.parts.lease.next
+  readonly #membersBefore: string
+  readonly #answered = new Set<PeerId>()
+  readonly #carriedOn = new Set<PeerId>()
+  #decideAtMs = Number.POSITIVE_INFINITY
+  #pauseMs: number = rejoinMs.ask
 
-  constructor(parts: RejoinParts) {
-    this.#parts = parts
-    const { rows } = parts
-    this.#absence = new Absence({
-      ...parts,
-      note: rows.contact,
-      isWhole: () => !this.isClosed && this.refill === 0 && parts.membership().status === 'up' && parts.hasAll(),
-      knowsMembers: () => this.#hasAgreed || this.#statusBefore === 'leaving',
-      isSettled: () => !parts.transfer().running,
-      doubted: (now, effects) => this.#doubted(now, effects),
-      decided: (now, livedOn, effects) => this.#decided(now, livedOn, effects)
-    })
-    const confirmedMs = (): number => this.#absence.confirmedMs
-    this.#discard = new Discard({ ...parts, confirmedMs, done: (now, effects) => this.#discarded(now, effects) }, rows.discard)
+  /** `isResumed`: the last run ended in doubt, so the stored view is no longer the one from before the absence. */
+  constructor(parts: RejoinParts, toldMs: number, isResumed: boolean) {
+    super(parts)
+    this.toldMs = toldMs
+    this.#membersBefore = isResumed ? '' : this.#members()
   }
 
-  /** True while this peer may tell nobody of its copies. */
-  get isClosed(): boolean {
-    return this.#absence.isDoubtful || this.#discard.isRunning
+  begin(): void {
+    const { transfer, membership, reads } = this.parts
+    this.timer.after(0)
+    transfer.hold()
+    if (this.#statusBefore !== 'leaving') membership.setStatus('joining')
+    reads.restart()
+    this.io.count('absence.doubted')
   }
 
-  /** How often this peer came to doubt its copies in this run: what it remembers from before may have been deleted and forgotten since. */
-  get absences(): number {
-    return this.#absences
+  replied(from: PeerId, { id, timeMs, isWhole }: MessageOf<'pong'>): void {
+    if (id !== this.#id || !otherMembers(this.parts.routing).includes(from)) return
+    const isAhead = this.parts.absence.isFarAhead(timeMs)
+    // A member that doubts or lacks copies cannot vouch yet. It is asked again.
+    if (!isAhead || isWhole) this.#answered.add(from)
+    if (isAhead && isWhole) this.#carriedOn.add(from)
+    this.#decideAtMs = Math.min(this.#decideAtMs, this.nowMs + rejoinMs.others)
+    this.#judge()
   }
 
-  /** Names the discard after which this peer has to be refilled; 0 for none. */
-  get refill(): number {
-    return this.#discard.refill
+  #ask(): void {
+    const { routing } = this.parts
+    this.timer.after(this.#pauseMs)
+    this.#pauseMs = Math.min(this.#pauseMs * 2, rejoinMs.askMax)
+    for (const peer of otherMembers(routing))
+      if (!this.#answered.has(peer) && routing.isReachable(peer))
+        this.io.send(peer, { type: 'ping', id: this.#id, timeMs: this.toldMs, missed: [] })
+    this.#judge()
   }
 
-  start(now: Instant, effects: Effect[]): void {
-    this.#absence.start(now)
-    if (this.isClosed) this.#parts.transfer().hold()
-    this.#discard.resume(effects)
+  /** Decides when all members have answered, or the time is over. Joining members are not waited for. */
+  #judge(): void {
+    const { routing, absence, discard, transfer, membership, completion } = this.parts
+    const haveAll = otherMembers(routing).every(peer => this.#answered.has(peer) || routing.isJoining(peer))
+    if (!(haveAll && (this.knowsMembers || this.#statusBefore === 'leaving')) && this.nowMs < this.#decideAtMs) return
+    this.timer.stop()
+    absence.decided(this.toldMs)
+    const partitions = this.#partitionsToDiscard()
+    this.io.count(partitions.size === 0 ? 'absence.kept' : 'absence.discarded')
+    if (partitions.size > 0) return discard.begin({ keptFrom: this.#keptFrom, partitions })
+    transfer.release()
+    if (membership.status === 'leaving') return
+    if (this.#statusBefore === 'joining') completion.begin()
+    else membership.setStatus(this.#statusBefore)
   }
 
-  /** A member was heard of: called before anything is made of it. `theirMs` is the cluster time of its hello. Whoever has left does not come back. */
-  met(now: Instant, from: PeerId, theirMs: number | undefined, effects: Effect[]): void {
-    if (this.#parts.membership().status !== 'left') this.#absence.met(now, from, theirMs, effects)
+  #partitionsToDiscard(): ReadonlySet<number> {
+    const { routing, membership, absence } = this.parts
+    // Reaping needs all owners. So if the ring never changed, nothing that this peer owns was reaped.
+    if (this.knowsMembers && this.#membersBefore === this.#members()) return new Set()
+    // A member that is away again could not refill this peer. One that has left gave its copies to the others.
+    const there = [...this.#carriedOn].filter(peer => routing.isReachable(peer))
+    return absence.vouchers.partitionsOf(
+      owner => there.includes(owner) || (there.length > 0 && membership.view.get(owner)?.status === 'left')
+    )
   }
 
-  /** While it doubts: it has compared its view with that of a member. */
-  agreed(): void {
-    this.#hasAgreed = true
-  }
-
-  receive(now: Instant, from: PeerId, message: MessageOf<'ping'> | MessageOf<'pong'>, effects: Effect[]): void {
-    this.#absence.receive(now, from, message, effects)
-  }
-
-  /** True for what a closed peer, or one that has left and is about to go, does not serve: whoever waits for an answer has been told. */
-  refuses(from: PeerId, message: Message, effects: Effect[]): boolean {
-    const isServing = !this.isClosed && this.#parts.membership().status !== 'left'
-    if (isServing || !SERVED.has(message.type)) return false
-    const answer = refusal(message)
-    if (answer !== undefined) effects.push({ kind: 'send', to: from, lane: 'request', message: answer })
-    return true
-  }
-
-  deadline(): number {
-    return Math.min(this.#absence.deadline(), this.#discard.deadline())
-  }
-
-  wake(now: Instant, effects: Effect[]): void {
-    if (this.#absence.deadline() <= now.ms) this.#absence.wake(now, effects)
-    if (this.#discard.deadline() <= now.ms) this.#discard.wake(now, effects)
-  }
-
-  /** Another owner holds all that is here of these partitions. */
-  heldBy(now: Instant, peer: PeerId, partitions: readonly number[], effects: Effect[]): void {
-    this.#absence.heldBy(now, peer, partitions, effects)
-  }
-
-  /** The note of contacts on the disk is damaged. */
-  noteAgain(): void {
-    this.#absence.noteAgain()
-  }
-
-  /**
-   * True when each partition that was discarded was given by another of its owners, as far as there are others. A peer that waits for one that is away
-   * goes on without it after a grace.
-   */
-  isRefilled(now: Instant, hasGiven: (member: PeerId) => boolean): boolean {
-    if (this.refill === 0 || now.ms >= this.#giveUpAtMs) return true
-    const { routing } = this.#parts
-    const ring = routing.ring()
-    return [...this.#discard.partitions].every(partition => {
-      const owners = ring.owners(partition)
-      const others = owners.filter(owner => owner !== routing.self)
-      if (others.length === owners.length || others.length === 0) return true
-      return others.some(owner => hasGiven(owner) && routing.isReachable(owner) && !routing.isJoining(owner))
-    })
-  }
-
-  /** Every member has given what it had. */
-  completed(effects: Effect[]): void {
-    this.#discard.refilled(effects)
-  }
-
-  #doubted(now: Instant, effects: Effect[]): void {
-    const { membership, transfer, lease, gets } = this.#parts
-    this.#absences += 1
-    this.#statusBefore = membership().status
-    this.#keptFrom = lease.next
-    this.#hasAgreed = false
-    this.#membersBefore = this.#absence.isResumed ? '' : this.#members()
-    transfer().hold()
-    if (this.#statusBefore !== 'leaving') membership().setStatus(now, 'joining', effects)
-    gets().doubted(now, effects)
-    effects.push({ kind: 'report', event: { type: 'counted', name: 'absence.doubted' } })
-  }
-
-  #decided(now: Instant, livedOn: ReadonlySet<PeerId>, effects: Effect[]): void {
-    const partitions = this.#wasNeverMissed ? new Set<number>() : this.#vouchedFor(livedOn)
-    effects.push({ kind: 'report', event: { type: 'counted', name: partitions.size === 0 ? 'absence.kept' : 'absence.discarded' } })
-    if (partitions.size > 0) return this.#discard.begin(this.#keptFrom, partitions, effects)
-    const { membership, transfer, completion } = this.#parts
-    transfer().release(now, effects)
-    if (membership().status === 'leaving') return
-    if (this.#statusBefore === 'joining') completion().await(now, effects)
-    else membership().setStatus(now, this.#statusBefore, effects)
-  }
-
-  /** True when the ring has not changed: nothing was forgotten that this peer owns, as all owners have to hold a delete before it is. */
-  get #wasNeverMissed(): boolean {
-    return this.#hasAgreed && this.#membersBefore === this.#members()
-  }
-
+  /** Changes with the ring, and also when a member left or was evicted and the ring is the same again. */
   #members(): string {
-    const { view, record } = this.#parts.membership()
-    return `${this.#parts.routing.ring().digest} ${view.lastEnding} ${record?.incarnation ?? 0}`
-  }
-
-  /** Partitions that another owner knows about: it lived on, or left and gave away what it had. */
-  #vouchedFor(livedOn: ReadonlySet<PeerId>): ReadonlySet<number> {
-    const { view } = this.#parts.membership()
-    return this.#absence.vouchedFor(owner => livedOn.has(owner) || (livedOn.size > 0 && view.get(owner)?.status === 'left'))
-  }
-
-  #discarded(now: Instant, effects: Effect[]): void {
-    this.#giveUpAtMs = now.ms + this.#parts.time.graceMs
-    const { transfer, completion } = this.#parts
-    transfer().release(now, effects)
-    completion().await(now, effects)
-  }
-}
-
-/** What others ask of this peer's copies. */
-const SERVED: ReadonlySet<Message['type']> = new Set<Message['type']>([
-  'fetch',
-  'fetch-range',
-  'replicate',
-  'handoff',
-  'forward-put',
-  'transfer-query',
-  'compare',
-  'reap'
-])
-
-/** The answer to what is turned away, where somebody waits for one. */
-function refusal(message: Message): Message | undefined {
-  switch (message.type) {
-    case 'fetch':
-      return { type: 'fetched', id: message.id, status: 'failed', record: undefined, hasGaps: false }
-    case 'fetch-range':
-      return { type: 'fetched-range', id: message.id, status: 'failed', entries: [], isEnd: false, hasGaps: false }
-    case 'replicate':
-      return { type: 'replicated', id: message.id, status: 'failed' }
-    case 'handoff':
-      return { type: 'handed-off', id: message.id, stored: [], copies: [] }
-    case 'compare':
-      return { type: 'compared', id: message.id, isOwner: false, later: [], nodes: [] }
-    case 'forward-put':
-      return { type: 'put-result', id: message.id, status: 'not-owner', ...nothingWritten }
-    default:
-      return undefined
+    const { view, record } = this.parts.membership
+    return `${this.parts.routing.ring().digest} ${view.lastEnding} ${record?.incarnation ?? 0}`
   }
 }

@@ -1,201 +1,124 @@
 /**
- * What happens to rows that the storage found damaged: a read, a scan, the start or the scrub came upon bytes whose checksum fails.
+ * Repairs rows whose checksum failed, wherever they were found: by a read, a scan, the start or the scrub.
  *
- * What this peer still knows in memory it writes again; what it does not know counts as absent, durably, so that the next start counts it the
- * same and anti-entropy brings it from the other owners. The copy that comes back is born again, under a new epoch: what this one had
- * written is not known any more.
+ * A row that is still known in memory is written again. Any other is deleted, so that the next start sees the same and anti-entropy
+ * brings it from the other owners. A copy that comes back gets a new epoch, because the old one's writes are no longer known.
  *
- * - A replica row: written again from memory, else deleted with its index row, so that the next exchange refills it.
- * - A value with a row of its own: counts as one that was never heard of, so that the next exchange brings it back.
- * - An index row or a tombstone row: made again from its replica row.
- * - The sum of a partition: written again from memory; one found at the start is counted anew.
- * - A hint: written again from memory. One found at the start is owed to nobody known for certain, so the copy is owed to all of today's owners.
- *   Where there is no copy either, the key of the hint itself may be what rotted: the rows are walked once for copies that nobody is owed.
- * - A kept copy: deleted. The next read brings it back.
- * - A member record, the own identity, the epoch lease, the settled ring, the note of contacts: written again from memory. Found at the start, members are learnt again
- *   from the others, and the peer takes a new replica id (`store/storage-state.ts`): it may have forgotten what it minted.
+ * Rows that are found damaged at the start are not in memory. Members are then learnt from other peers again, and the peer takes a new
+ * replica id if it may have forgotten what it minted (`store/storage-state.ts`).
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
-import type { PeerId } from '../../core/identifiers.ts'
 import { mendsMax } from '../../core/limits.ts'
+import type { Absence } from '../absence/absence.ts'
+import { noDiscard } from '../absence/discard.ts'
+import type { CompletionParts } from '../handoff/completion.ts'
+import { settledRingKey } from '../handoff/transfer.ts'
+import type { BatchOperation } from '../machine/effect.ts'
+import { Machine } from '../machine/io.ts'
+import { encodeRow, epochLeaseKey, keyOfRow, parseHintKey, parseValueKey, prefixes, rowKey } from '../machine/storage-layout.ts'
+import { spawn, type Task } from '../machine/task.ts'
 import { contactKey } from '../membership/contact-note.ts'
-import type { BatchOperation, Effect } from '../machine/effect.ts'
+import { takeMintingId } from '../membership/minting-id.ts'
+import { indexHeaderBytes } from '../partition/index-rows.ts'
+import { indexedRow } from '../partition/key-index.ts'
+import { ownersOf } from '../partition/routing.ts'
 import type { EpochLease } from '../replica/epoch-lease.ts'
-import type { HintedHandoff } from '../handoff/hinted-handoff.ts'
-import type { Instant } from '../machine/instant.ts'
-import { keyOfIndexRow } from '../partition/index-rows.ts'
-import { indexedKey, indexedRow } from '../partition/key-index.ts'
-import { discardKey } from '../absence/discard.ts'
-import { replicaIdKey, type Membership } from '../membership/membership.ts'
-import { mintingIdKey } from '../membership/minting-id.ts'
-import { summedKey, type PartitionSums } from '../partition/partition-sums.ts'
-import type { Rejoin } from '../absence/rejoin.ts'
-import type { Replica } from '../replica/replica.ts'
-import type { RowOperation } from '../replica/row-operation.ts'
-import { ownersOf, type Routing } from '../partition/routing.ts'
-import {
-  encodeRow,
-  epochLeaseKey,
-  keyOfRow,
-  parseHintKey,
-  parseValueKey,
-  prefixes,
-  rowKey,
-  type LocalRow
-} from '../machine/storage-layout.ts'
 import { parseTombstoneKey, tombstoneOperations } from '../replica/tombstone-index.ts'
-import { loseValue } from '../replica/value-rows.ts'
-import type { Moving } from '../handoff/moving.ts'
-import { settledRingKey, type Transfer } from '../handoff/transfer.ts'
 
-export interface DamagedRowsParts {
-  readonly routing: Routing
-  readonly replica: Replica
-  readonly hints: HintedHandoff
-  readonly membership: Membership
+export interface DamagedRowsParts extends CompletionParts {
   readonly lease: EpochLease
-  readonly rejoin: Rejoin
-  readonly transfer: Transfer
-  readonly moving: Pick<Moving, 'lost'>
-  readonly sums: PartitionSums
-  /** Rows that never change and are none of the protocol's: the peer's key pair and its cluster. */
+  readonly absence: Absence
+  /** Rows of the store that never change: the peer's key pair and its cluster. */
   readonly fixedRows: readonly BatchOperation[]
 }
 
-export class DamagedRows {
-  readonly #parts: DamagedRowsParts
-  /** Rows that are being mended, by storage key: they are found again meanwhile. */
+export class DamagedRows extends Machine<DamagedRowsParts> {
+  /** Rows under repair. They may be found again meanwhile. */
   readonly #mending = new Set<string>()
 
-  constructor(parts: DamagedRowsParts) {
-    this.#parts = parts
-  }
-
-  /** The rows at these storage keys are damaged. Those past the bound are left to whoever finds them next. */
-  found(now: Instant, storageKeys: readonly Uint8Array[], effects: Effect[]): void {
+  /** A row beyond the bound, or whose repair fails, waits until it is found again. */
+  found(storageKeys: readonly Uint8Array[]): void {
     for (const storageKey of storageKeys) {
       const name = toMapKey(storageKey)
       if (this.#mending.has(name) || this.#mending.size >= mendsMax) continue
-      effects.push({ kind: 'report', event: { type: 'row-damaged', storageKey } })
-      this.#mend(now, storageKey, effects)
+      this.io.report({ type: 'row-damaged', storageKey })
+      this.#mending.add(name)
+      spawn(this.#mend(storageKey), () => this.#mending.delete(name))
     }
   }
 
-  #mend(now: Instant, storageKey: Uint8Array, effects: Effect[]): void {
-    const { sums } = this.#parts
+  *#mend(storageKey: Uint8Array): Task<unknown> {
+    const { gaps, transfer, values, index, membership } = this.parts
+    const gone: BatchOperation = { type: 'delete', key: storageKey }
     switch (storageKey[0]) {
       case prefixes.row[0]:
-        this.#parts.moving.lost(now, keyOfRow(storageKey), effects)
-        return this.#mendCopy(now, storageKey, keyOfRow(storageKey), effects)
-      case prefixes.value[0]: {
-        const { key, dot } = parseValueKey(storageKey)
-        return loseValue(now, this.#parts.replica, key, dot, effects)
-      }
+        gaps.lost(keyOfRow(storageKey))
+        // If this peer stops before the copy is back, the next start asks for it.
+        transfer.unsettle()
+        return yield* this.#mendCopy(gone, keyOfRow(storageKey))
+      case prefixes.value[0]:
+        return yield* values.lose(parseValueKey(storageKey))
       case prefixes.index[0]:
-        return this.#mendCopy(now, storageKey, keyOfIndexRow(storageKey), effects)
+        return yield* this.#mendCopy(gone, storageKey.subarray(indexHeaderBytes))
       case prefixes.tombstone[0]:
-        return this.#mendCopy(now, storageKey, parseTombstoneKey(storageKey)?.key ?? storageKey, effects)
+        return yield* this.#mendCopy(gone, parseTombstoneKey(storageKey)?.key ?? storageKey)
       case prefixes.hint[0]:
-        return this.#mendHint(now, storageKey, effects)
+        return yield* this.#mendHint(gone)
       case prefixes.sum[0]:
-        return sums.mend(now, storageKey) ? undefined : this.#write(storageKey, undefined, effects)
+        return index.sums.mend(storageKey) || (yield* this.io.write([gone]))
       case prefixes.member[0]:
-        return this.#write(storageKey, this.#parts.membership.rowAt(storageKey), effects)
+        return yield* this.io.write([membership.rowAt(storageKey) ?? gone])
       case prefixes.kept[0]:
-        return this.#write(storageKey, undefined, effects)
+        return yield* this.io.write([gone])
       default:
-        return this.#mendMeta(storageKey, effects)
+        return yield* this.#mendMeta(gone)
     }
   }
 
-  /** A replica row and the rows about it are mended together, in turn with whatever else happens to the key. */
-  #mendCopy(now: Instant, storageKey: Uint8Array, key: Uint8Array, effects: Effect[]): void {
-    this.#change(now, storageKey, key, row => [...copyRows(key, row), ...this.#forgotten(key, row)], effects, { isReindexed: true })
+  /** Writes a copy again with its index and tombstone rows. */
+  #mendCopy(gone: BatchOperation, key: Uint8Array): Task<boolean> {
+    const { replica, hints, routing } = this.parts
+    return replica.update(key, row => {
+      if (row === undefined) return { row, operations: [gone, { type: 'delete', key: rowKey(key) }], isReindexed: true }
+      // A transfer may have skipped the damaged row. Then the copy is neither owned nor owed.
+      const owners = ownersOf(routing, key)
+      const owed = owners.includes(routing.self) || hints.holds(key) ? [] : hints.store(owners, key, row.record)
+      const copy: BatchOperation = { type: 'put', key: rowKey(key), value: encodeRow(row) }
+      return { row, operations: [gone, copy, ...tombstoneOperations(key, undefined, row), ...owed], isReindexed: true }
+    })
   }
 
-  /** Hints for a copy of which this peer is no owner and nobody is owed: a walk after a change of the ring may have passed over the damaged row. */
-  #forgotten(key: Uint8Array, row: LocalRow | undefined): readonly BatchOperation[] {
-    const { hints, routing } = this.#parts
-    const owners = ownersOf(routing, key)
-    return row === undefined || owners.includes(routing.self) || hints.holds(key) ? [] : hints.store(owners, key, row.record)
+  /**
+   * The target of a hint that is not in memory is uncertain, so the copy is owed to all owners. Without a copy, the hint's key may be the
+   * damaged part. Then a new transfer pass finds the copy; after a crash, the next start makes that pass.
+   */
+  *#mendHint(gone: BatchOperation): Task {
+    const { replica, hints, routing, transfer } = this.parts
+    const { target, key } = parseHintKey(gone.key) ?? { target: routing.self, key: gone.key }
+    const copy = { isFound: false }
+    const isDurable = yield* replica.update(key, row => {
+      if (row === undefined) return { row, operations: [gone, { type: 'delete', key: settledRingKey }] }
+      copy.isFound = true
+      const targets = hints.find(target, key) === undefined ? ownersOf(routing, key).filter(owner => owner !== routing.self) : [target]
+      return { row, operations: [gone, ...hints.store(targets, key, row.record)] }
+    })
+    if (isDurable && !copy.isFound) transfer.restart()
   }
 
-  #mendHint(now: Instant, storageKey: Uint8Array, effects: Effect[]): void {
-    const hint = parseHintKey(storageKey)
-    let isLost = false
-    const owed = (row: LocalRow | undefined): readonly BatchOperation[] => {
-      const rows = hint === undefined ? undefined : this.#owed(hint.target, hint.key, row)
-      isLost = rows === undefined
-      // Should the walk be cut short by a crash, the next start makes up for it.
-      return rows ?? [{ type: 'delete', key: settledRingKey }]
-    }
-    const walk = (at: Instant, out: Effect[]): void => {
-      if (isLost) this.#parts.transfer.walkAgain(at, out)
-    }
-    this.#change(now, storageKey, hint?.key ?? storageKey, owed, effects, { then: walk })
+  *#mendMeta({ key }: BatchOperation): Task {
+    const { lease, absence, membership, transfer, index, fixedRows } = this.parts
+    if (equalBytes(key, epochLeaseKey)) return lease.renew()
+    if (equalBytes(key, contactKey)) return absence.noteAgain()
+    const rows = [
+      membership.identityRow(),
+      transfer.settledRow(),
+      index.sums.summedRow(),
+      indexedRow,
+      takeMintingId,
+      noDiscard,
+      ...fixedRows
+    ]
+    const row = rows.find(each => equalBytes(each.key, key))
+    if (row !== undefined) yield* this.io.write([row])
   }
-
-  /** The hint rows in the place of a damaged one; `undefined` when nothing tells who is owed what. */
-  #owed(target: PeerId, key: Uint8Array, row: LocalRow | undefined): readonly BatchOperation[] | undefined {
-    const { hints, routing } = this.#parts
-    const known = hints.rowsAt(target, key)
-    if (known !== undefined || row === undefined) return known
-    return hints.store(
-      ownersOf(routing, key).filter(owner => owner !== routing.self),
-      key,
-      row.record
-    )
-  }
-
-  #mendMeta(storageKey: Uint8Array, effects: Effect[]): void {
-    const { lease, membership, rejoin, sums, transfer } = this.#parts
-    if (equalBytes(storageKey, epochLeaseKey)) lease.renew(effects)
-    else if (equalBytes(storageKey, replicaIdKey)) this.#write(storageKey, membership.identityRow(), effects)
-    else if (equalBytes(storageKey, settledRingKey)) this.#write(storageKey, transfer.settledRow(), effects)
-    else if (equalBytes(storageKey, contactKey)) rejoin.noteAgain()
-    else if (equalBytes(storageKey, discardKey) || equalBytes(storageKey, mintingIdKey)) this.#write(storageKey, undefined, effects)
-    else if (equalBytes(storageKey, indexedKey)) this.#write(storageKey, indexedRow, effects)
-    else if (equalBytes(storageKey, summedKey)) this.#write(storageKey, sums.summedRow(), effects)
-    else for (const row of this.#parts.fixedRows) if (equalBytes(storageKey, row.key)) this.#write(storageKey, row, effects)
-  }
-
-  /** Mends a row in turn with whatever else happens to `key`: deletes it and writes in its place what `rows` says. */
-  #change(
-    now: Instant,
-    storageKey: Uint8Array,
-    key: Uint8Array,
-    rows: (row: LocalRow | undefined) => readonly BatchOperation[],
-    effects: Effect[],
-    { isReindexed = false, then = () => undefined }: { readonly isReindexed?: boolean; then?(now: Instant, effects: Effect[]): void }
-  ): void {
-    this.#mending.add(toMapKey(storageKey))
-    const operation: RowOperation = {
-      from: undefined,
-      apply: (_now, row) => ({ row, operations: [{ type: 'delete', key: storageKey }, ...rows(row)], then: [], isReindexed }),
-      settled: (at, out) => {
-        this.#ended(storageKey)
-        then(at, out)
-      },
-      fail: () => this.#ended(storageKey)
-    }
-    this.#parts.replica.change(now, key, operation, effects)
-  }
-
-  #write(storageKey: Uint8Array, row: BatchOperation | undefined, effects: Effect[]): void {
-    this.#mending.add(toMapKey(storageKey))
-    // Where this fails, the row is found again.
-    const done = (): void => this.#ended(storageKey)
-    effects.push({ kind: 'write', batch: [row ?? { type: 'delete', key: storageKey }], done, fail: done })
-  }
-
-  #ended(storageKey: Uint8Array): void {
-    this.#mending.delete(toMapKey(storageKey))
-  }
-}
-
-/** The rows of a copy that is known in memory; of one that is not, their deletion. The replica adds the index row. A tombstone row is forgotten by the reaper. */
-function copyRows(key: Uint8Array, row: LocalRow | undefined): readonly BatchOperation[] {
-  const copy: BatchOperation =
-    row === undefined ? { type: 'delete', key: rowKey(key) } : { type: 'put', key: rowKey(key), value: encodeRow(row) }
-  return [copy, ...tombstoneOperations(key, undefined, row)]
 }

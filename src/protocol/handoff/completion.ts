@@ -1,164 +1,124 @@
 /**
- * How a joining peer learns that it has got everything, and a leaving one that it is not needed any more: it asks every member again and again until
- * each has said "I have given you all that you are to own in this ring".
+ * How a joining peer learns that it has everything, and a leaving peer that it is no longer needed. It queries the reachable members
+ * until each has replied "I have given you all that you own in these rings".
  *
- * Whoever is asked compares what it holds with the asker, gives it what it lacks, and then says so, and whose copies it never got itself. A member that is gone is not
- * waited for: a busy one still answers a ping.
+ * A member that gets the query sends what the peer lacks, and replies afterwards. The reply names the peers whose copies the member
+ * never got itself. A dead member is not waited for; a busy one still answers pings.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import type { Effect } from '../machine/effect.ts'
-import { ping, type FailureDetector } from '../membership/failure-detector.ts'
+import { Machine, Timer } from '../machine/io.ts'
+import type { FailureDetector } from '../membership/failure-detector.ts'
+import type { Membership } from '../membership/membership.ts'
+import type { Neighbourhood } from '../membership/neighbourhood.ts'
 import { digestOfBoth } from '../membership/rings.ts'
-import type { HintedHandoff } from './hinted-handoff.ts'
-import type { Instant } from '../machine/instant.ts'
+import { keepers } from '../membership/wanted-peers.ts'
+import type { ComparisonServer } from '../partition/comparison-server.ts'
+import { waits } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
-import { waits, type Routing } from '../partition/routing.ts'
-import type { Tokens } from '../machine/tokens.ts'
+import type { Transfer, TransferParts } from './transfer.ts'
 
-/** How often a joining peer looks whether there is somebody to ask. */
-const queryEveryMs = 500
-/** Silence after which a member that was asked about this ring is asked again. One that has something left to give answers when it has given it. */
-const askAgainMs = 2000
-/** Time that members get to be met; after it those that were not are taken for gone. */
-const meetWithinMs = 2000
+/** How often the members are looked at, when a query is repeated, and how long a member has to connect for the first time. */
+const completionMs = { look: 500, repeat: 2000, meet: 2000 } as const
 
-export interface CompletionParts {
-  readonly routing: Routing
-  readonly tokens: Tokens
-  readonly hints: HintedHandoff
+export interface CompletionParts extends TransferParts {
+  readonly transfer: Transfer
   readonly detector: FailureDetector
-  /** A peer has given this one everything that it is to own in a ring. */
-  gave(now: Instant, from: PeerId, done: MessageOf<'transfer-done'>, effects: Effect[]): void
-  /** Peers that have not given this one their copies of what that peer owns. */
-  lackedFor(peer: PeerId): readonly PeerId[]
-  /** Changes with each end of all giving: what was begun before must be begun again. */
-  pass(): number
-  /** Gives a peer what it lacks of all that it owns. */
-  fill(now: Instant, owner: PeerId, effects: Effect[]): void
-  /** True while this peer may hold what another owns and has not confirmed. */
-  owes(peer: PeerId): boolean
-  /** Members that store something and can be reached, without this peer. */
-  reachableMembers(): readonly PeerId[]
-  /** True unless this member is leaving, and a restart would make this peer forget it or it has not said that it gave everything. */
-  mayLetGo(member: PeerId): boolean
-  /** Names the discard after which this peer has to be refilled; 0 for none. */
-  ownRefill(): number
-  /** True for a joining peer that is the only one to store anything: it has all there is. */
-  isAlone(): boolean
-  /** True while there are such members that no connection was ever open to. */
-  hasUnmetMembers(): boolean
-  /** True when those who have given what they had make up for what this peer discarded. */
-  isRefilled(now: Instant, hasGiven: (member: PeerId) => boolean): boolean
-  /** This peer has everything that it owns in the current ring. */
-  complete(now: Instant, effects: Effect[]): void
+  readonly membership: Membership
+  readonly neighbourhood: Neighbourhood
+  readonly comparisonServer: ComparisonServer
+  readonly discard: { readonly refill: number; isRefilled(hasGiven: (member: PeerId) => boolean): boolean }
+  /** All reachable members have the same rings as this peer, and have given it what it owns. */
+  completed(): void
 }
 
-export class Completion {
-  readonly #parts: CompletionParts
-  /** Peers that asked for everything: in which ring, after which discard, and in which pass that began to be given. */
-  readonly #askers = new Map<PeerId, { readonly rings: string; readonly refill: number; pass: number | undefined }>()
-  /** While this peer asks: who has given it everything in which ring. */
-  readonly #givers = new Map<PeerId, string>()
-  /** About which ring each member was last asked, and when. */
-  readonly #asked = new Map<PeerId, { readonly rings: string; readonly atMs: number }>()
-  /** When each member that has not answered yet was last pinged. */
-  readonly #probedMs = new Map<PeerId, number>()
-  #queryAtMs = Number.POSITIVE_INFINITY
-  #meetUntilMs = Number.NEGATIVE_INFINITY
+export class Completion extends Machine<CompletionParts> {
+  /** Queries of other peers, with the pass in which their copies began to be sent. A new pass has to begin again. */
+  readonly #queries = new Map<PeerId, { readonly rings: string; readonly refill: number; pass?: object }>()
+  /** For which rings each member has given everything. */
+  readonly #given = new Map<PeerId, string>()
+  readonly #queried = new Map<PeerId, { readonly rings: string; readonly atMs: number }>()
+  readonly #pingedAtMs = new Map<PeerId, number>()
+  readonly #timer = new Timer(this.io, () => this.#query())
+  /** Set while this peer queries. */
+  #beganAtMs: number | undefined
 
-  constructor(parts: CompletionParts) {
-    this.#parts = parts
+  /** This peer is joining or leaving. */
+  begin(): void {
+    if (this.#beganAtMs !== undefined) return
+    this.#beganAtMs = this.nowMs
+    this.#query()
   }
 
-  /** This peer is joining or leaving: asks all members until each has given it what it owns. */
-  await(now: Instant, effects: Effect[]): void {
-    if (this.#queryAtMs !== Number.POSITIVE_INFINITY) return
-    this.#queryAtMs = now.ms
-    this.#meetUntilMs = now.ms + meetWithinMs
-    this.wake(now, effects)
+  queried(from: PeerId, { rings, refill }: MessageOf<'transfer-query'>): void {
+    const known = this.#queries.get(from)
+    if (known?.rings !== rings || known.refill !== refill) this.#queries.set(from, { rings, refill })
+    this.answerQueries()
   }
 
-  receive(now: Instant, from: PeerId, message: MessageOf<'transfer-query'> | MessageOf<'transfer-done'>, effects: Effect[]): void {
-    if (message.type === 'transfer-query') {
-      const { rings, refill } = message
-      const known = this.#askers.get(from)
-      if (known?.rings !== rings || known.refill !== refill) this.#askers.set(from, { rings, refill, pass: undefined })
-      this.answerAskers(now, effects)
-    } else {
-      this.#givers.set(from, message.rings)
-      this.#parts.gave(now, from, message, effects)
-      this.answerAskers(now, effects)
-      this.#judge(now, effects)
-    }
+  given(from: PeerId, done: MessageOf<'transfer-done'>): void {
+    this.#given.set(from, done.rings)
+    this.parts.comparisonServer.gave(from)
+    this.parts.gaps.gave(from, done)
+    this.parts.transfer.settle()
+    this.answerQueries()
+    this.#judge()
   }
 
-  /** Gives those who asked what they lack, and tells them once they have got everything. */
-  answerAskers(now: Instant, effects: Effect[]): void {
-    if (this.#askers.size === 0) return
-    const { routing } = this.#parts
+  /** Sends the querying peers what they lack, and replies to those that have everything. */
+  answerQueries(): void {
+    if (this.#queries.size === 0) return
+    const { routing, transfer, gaps, membership } = this.parts
     const rings = digestOfBoth(routing.rings())
-    for (const [asker, asked] of this.#askers) {
-      if (!routing.isReachable(asker)) {
-        // Whoever is gone asks again when it is back.
-        this.#askers.delete(asker)
-        continue
-      }
-      if (asked.rings !== rings) continue
-      if (asked.pass !== this.#parts.pass()) {
-        asked.pass = this.#parts.pass()
-        this.#parts.fill(now, asker, effects)
-      }
-      if (this.#parts.owes(asker) || this.#parts.hints.has(asker) || !this.#parts.mayLetGo(asker)) continue
-      this.#askers.delete(asker)
-      effects.push({
-        kind: 'send',
-        to: asker,
-        lane: 'request',
-        message: { type: 'transfer-done', rings, lacking: this.#parts.lackedFor(asker) }
-      })
+    for (const [peer, query] of this.#queries) {
+      // It queries again when it is back.
+      if (!routing.isReachable(peer)) this.#queries.delete(peer)
+      if (!this.#queries.has(peer) || query.rings !== rings) continue
+      if (query.pass !== transfer.pass) transfer.fill(peer)
+      query.pass = transfer.pass
+      // A leaving peer may go once its status is durable here, and it has given this peer everything.
+      const isNeeded = membership.view.get(peer)?.status === 'leaving' && (!membership.isKept(peer) || gaps.lacks(peer))
+      if (transfer.owes(peer) || isNeeded) continue
+      this.#queries.delete(peer)
+      this.io.send(peer, { type: 'transfer-done', rings, lacking: gaps.lackedFor(peer) })
     }
   }
 
-  deadline(): number {
-    return this.#queryAtMs
-  }
-
-  wake(now: Instant, effects: Effect[]): void {
-    this.#queryAtMs = now.ms + queryEveryMs
-    const rings = digestOfBoth(this.#parts.routing.rings())
-    for (const member of this.#parts.reachableMembers()) {
-      if (this.#givers.get(member) === rings) continue
-      this.#probe(now, member, effects)
-      const asked = this.#asked.get(member)
-      if (asked?.rings === rings && now.ms - asked.atMs < askAgainMs) continue
-      this.#asked.set(member, { rings, atMs: now.ms })
-      const message = { type: 'transfer-query', rings, refill: this.#parts.ownRefill() } as const
-      effects.push({ kind: 'send', to: member, lane: 'request', message })
+  #query(): void {
+    const { routing, neighbourhood, discard } = this.parts
+    const rings = digestOfBoth(routing.rings())
+    this.#timer.after(completionMs.look)
+    for (const member of neighbourhood.concerned()) {
+      if (!routing.isReachable(member) || this.#given.get(member) === rings) continue
+      this.#ping(member)
+      const last = this.#queried.get(member)
+      if (last?.rings === rings && this.nowMs - last.atMs < completionMs.repeat) continue
+      this.#queried.set(member, { rings, atMs: this.nowMs })
+      this.io.send(member, { type: 'transfer-query', rings, refill: discard.refill })
     }
-    this.#judge(now, effects)
+    this.#judge()
   }
 
-  #probe(now: Instant, member: PeerId, effects: Effect[]): void {
-    const { detector, tokens } = this.#parts
-    const sinceMs = this.#probedMs.get(member)
-    if (sinceMs !== undefined && now.ms < detector.times.dueMs(member, sinceMs, waits.patienceMs)) return
-    this.#probedMs.set(member, now.ms)
-    effects.push({ kind: 'send', to: member, lane: 'request', message: ping(tokens) })
-    if (sinceMs !== undefined) detector.missed(now, member, sinceMs, effects)
+  #ping(member: PeerId): void {
+    const { detector } = this.parts
+    const lastMs = this.#pingedAtMs.get(member)
+    if (lastMs !== undefined && this.nowMs < detector.times.dueMs(member, lastMs, waits.replyMs)) return
+    this.#pingedAtMs.set(member, this.nowMs)
+    detector.ping(member)
+    if (lastMs !== undefined) detector.missed(member, lastMs)
   }
 
-  #judge(now: Instant, effects: Effect[]): void {
-    if (this.#queryAtMs === Number.POSITIVE_INFINITY) return
-    if (now.ms < this.#meetUntilMs && this.#parts.hasUnmetMembers()) return
-    const rings = digestOfBoth(this.#parts.routing.rings())
-    const members = this.#parts.reachableMembers()
-    const hasGiven = (member: PeerId): boolean => this.#givers.get(member) === rings
-    const isGiven = members.length === 0 ? this.#parts.isAlone() : members.every(hasGiven)
-    if (!isGiven || !this.#parts.isRefilled(now, hasGiven)) return
-    this.#queryAtMs = Number.POSITIVE_INFINITY
-    this.#givers.clear()
-    this.#asked.clear()
-    this.#probedMs.clear()
-    this.#parts.complete(now, effects)
+  #judge(): void {
+    if (this.#beganAtMs === undefined) return
+    const { routing, neighbourhood, detector, membership, discard } = this.parts
+    const members = neighbourhood.concerned()
+    if (this.nowMs < this.#beganAtMs + completionMs.meet && members.some(member => detector.opinion(member) === 'unknown')) return
+    const reachable = members.filter(member => routing.isReachable(member))
+    const hasGiven = (member: PeerId): boolean => this.#given.get(member) === digestOfBoth(routing.rings())
+    const isAlone = (): boolean => membership.status === 'joining' && keepers(membership.view, routing.self).length === 0
+    if (!(reachable.length === 0 ? isAlone() : reachable.every(hasGiven)) || !discard.isRefilled(hasGiven)) return
+    this.#beganAtMs = undefined
+    this.#timer.stop()
+    for (const map of [this.#given, this.#queried, this.#pingedAtMs]) map.clear()
+    this.parts.completed()
   }
 }

@@ -7,9 +7,9 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { lackedPeersMax } from '../../core/limits.ts'
-import { sendRequest, type Effect } from '../machine/effect.ts'
-import type { Instant } from '../machine/instant.ts'
+import { Machine, Timer } from '../machine/io.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
+import type { Membership } from '../membership/membership.ts'
 import type { Neighbourhood } from '../membership/neighbourhood.ts'
 import { digestOfBoth, ownersInBoth, type Rings } from '../membership/rings.ts'
 import type { KeyIndex } from '../partition/key-index.ts'
@@ -21,17 +21,14 @@ const askAgainMs = 1000
 
 export interface GapsParts {
   readonly routing: Routing
-  /** True once this peer knows all that another member knew. */
-  knowsMembers(): boolean
+  readonly membership: Pick<Membership, 'knowsMembers'>
   readonly detector: Pick<FailureDetector, 'connectedPeers'>
-  readonly neighbourhood: Pick<Neighbourhood, 'view' | 'isGone' | 'isAlone'>
+  readonly neighbourhood: Pick<Neighbourhood, 'isGone' | 'isAlone'>
   readonly index: Pick<KeyIndex, 'isSurelyEmpty'>
-  /** Another owner holds all that is here of these partitions. */
-  heldBy(now: Instant, peer: PeerId, partitions: readonly number[], effects: Effect[]): void
+  readonly absence: { heldBy(peer: PeerId, partitions: readonly number[]): void }
 }
 
-export class Gaps {
-  readonly #parts: GapsParts
+export class Gaps extends Machine<GapsParts> {
   /** By partition, and whether each was an owner: others may hold a part only, which they got while an owner could not be reached. */
   readonly #lacking = new Map<number, Map<PeerId, boolean>>()
   /** Partitions of which one that was an owner has given everything, and whether a durable one has. */
@@ -40,80 +37,66 @@ export class Gaps {
   readonly #empty = new Set<number>()
   /** Who has given everything in which ring, since the rings changed. */
   readonly #givers = new Map<PeerId, string>()
-  #before: Rings
-  #askAtMs = Number.POSITIVE_INFINITY
+  #before = this.parts.routing.rings()
+  readonly #timer = new Timer(this.io, () => this.#query())
   #isWorkedThrough = false
-
-  constructor(parts: GapsParts) {
-    this.#parts = parts
-    this.#before = parts.routing.rings()
-  }
 
   /** True for an owner, as far as this peer can know: one that joins and has only heard of others, or met a client, does not know whose place it takes. */
   isOwner(partition: number): boolean {
-    const { routing, neighbourhood, detector } = this.#parts
+    const { routing, neighbourhood, detector } = this.parts
     const hasMet = !neighbourhood.isAlone || detector.connectedPeers().length > 0
     return !(this.#isNew && hasMet) && ownersInBoth(routing.rings(), partition).includes(routing.self)
   }
 
   /** True while this peer lacks copies that it needs to answer for a partition. */
   isIn(partition: number): boolean {
-    return this.#of(partition).length > 0
+    return this.#lacking.has(partition) && this.#of(partition).length > 0
   }
 
   /** True while copies that this peer lacks are on their way here. */
   get isFilling(): boolean {
-    const { routing } = this.#parts
-    const isOwned = (partition: number): boolean => routing.ring().isOwner(routing.self, partition)
-    return [...this.#lacking.keys()].some(partition => isOwned(partition) && this.#of(partition).some(peer => routing.isReachable(peer)))
+    const hasSource = (partition: number): boolean => this.#of(partition).some(peer => this.parts.routing.isReachable(peer))
+    return this.#lacking.size > 0 && this.#owned().some(hasSource)
   }
 
   /** True while a peer that leaves has not said that it gave everything: once it is gone, nobody could tell. */
   lacks(peer: PeerId): boolean {
-    const { routing, neighbourhood } = this.#parts
-    if (neighbourhood.view.get(peer)?.status !== 'leaving') return false
-    const ring = routing.ring()
-    for (const [partition, peers] of this.#lacking) if (peers.has(peer) && ring.isOwner(routing.self, partition)) return true
-    return false
+    return this.#owned().some(partition => this.#lacking.get(partition)?.has(peer))
   }
 
   /** True while nothing is lacking of what this peer owns: a restart may forget the rest. */
   get isEmpty(): boolean {
-    const { routing } = this.#parts
-    const ring = routing.ring()
-    return [...this.#lacking.keys()].every(partition => !ring.isOwner(routing.self, partition))
+    return this.#owned().length === 0
   }
 
   /** True when of each partition that this peer owns one who had everything has given it: it can vouch for what others held of it. */
   get hasAll(): boolean {
-    const { routing } = this.#parts
-    const ring = routing.ring()
-    return [...this.#lacking.keys()].every(partition => this.#given.has(partition) || !ring.isOwner(routing.self, partition))
+    return this.#owned().every(partition => this.#given.has(partition))
   }
 
   /** This peer has restarted, and may have lacked copies before: all that it owns is asked for. */
-  restarted(now: Instant, effects: Effect[]): void {
-    const { routing } = this.#parts
+  doubtAll(): void {
+    const { routing } = this.parts
     const rings = routing.rings()
     if (routing.isJoining(routing.self)) return
     for (const partition of rings.next.partitionsOf(routing.self)) this.#lackOwners(partition, ownersInBoth(rings, partition))
-    if (this.#lacking.size > 0) this.wake(now, effects)
+    this.#query()
   }
 
   /** A copy of which this peer is an owner was lost: that it is not here is no answer until the other owners have been asked. */
-  lost(now: Instant, key: Uint8Array): void {
-    const { routing } = this.#parts
+  lost(key: Uint8Array): void {
+    const { routing } = this.parts
     const partition = partitionOfKey(routing.ring(), key)
     const owners = ownersInBoth(routing.rings(), partition)
     if (!owners.includes(routing.self)) return
     this.#given.delete(partition)
     this.#lackOwners(partition, owners)
-    if (this.#lacking.size > 0) this.#askAtMs = now.ms
+    this.#timer.after(0)
   }
 
   /** One of the rings changed. */
-  ringChanged(now: Instant, effects: Effect[]): void {
-    const { routing } = this.#parts
+  ringChanged(): void {
+    const { routing } = this.parts
     const { self } = routing
     const before = this.#before
     const rings = routing.rings()
@@ -126,7 +109,7 @@ export class Gaps {
     for (const partition of new Set([...rings.next.partitionsOf(self), ...rings.serving.partitionsOf(self)])) {
       if (!this.#isNew && ownersInBoth(before, partition).includes(self)) continue
       const others = [...(this.#isNew ? [] : ownersInBoth(before, partition)), ...rings.serving.owners(partition)]
-      if (!this.#parts.index.isSurelyEmpty(partition)) this.#empty.delete(partition)
+      if (!this.parts.index.isSurelyEmpty(partition)) this.#empty.delete(partition)
       else {
         this.#empty.add(partition)
         for (const peer of new Set(others))
@@ -134,14 +117,14 @@ export class Gaps {
       }
       this.#lackOwners(partition, others)
     }
-    for (const [peer, partitions] of held) this.#parts.heldBy(now, peer, partitions, effects)
-    if (this.#lacking.size > 0) this.wake(now, effects)
+    for (const [peer, partitions] of held) this.parts.absence.heldBy(peer, partitions)
+    this.#query()
   }
 
   /** A peer has given this one everything that it is to own in a ring, but for what it never got itself: that is still lacking. */
-  gave(now: Instant, from: PeerId, { rings, lacking }: MessageOf<'transfer-done'>, effects: Effect[]): void {
+  gave(from: PeerId, { rings, lacking }: MessageOf<'transfer-done'>): void {
     this.#givers.set(from, rings)
-    const { routing } = this.#parts
+    const { routing } = this.parts
     if (rings !== digestOfBoth(routing.rings())) return
     // A tab that is gone for good lacks in nothing that a durable peer gives, see `#of`.
     const isClosedTab = (peer: PeerId): boolean => routing.isDurable(from) && !routing.isDurable(peer) && !this.#mayGive(peer)
@@ -158,13 +141,13 @@ export class Gaps {
       }
       if (peers?.size === 0) this.#end(partition)
     }
-    if (held.length > 0 && lacking.length === 0) this.#parts.heldBy(now, from, held, effects)
-    if (this.#lacking.size > 0) this.#askAtMs = Math.min(this.#askAtMs, now.ms + askAgainMs)
+    if (held.length > 0 && lacking.length === 0) this.parts.absence.heldBy(from, held)
+    if (this.#lacking.size > 0) this.#timer.by(this.nowMs + askAgainMs)
   }
 
   /** Peers whose copies of what another peer owns never came here: it cannot have got them from this one. Where nobody gave everything, those that are gone count. */
   lackedFor(peer: PeerId): readonly PeerId[] {
-    const ring = this.#parts.routing.ring()
+    const ring = this.parts.routing.ring()
     const lacking = [...this.#lacking]
       .filter(([partition]) => ring.isOwner(peer, partition))
       .flatMap(([partition, peers]) => (this.#given.has(partition) ? this.#of(partition) : [...peers.keys()]))
@@ -176,30 +159,31 @@ export class Gaps {
     this.#isWorkedThrough = true
   }
 
-  deadline(): number {
-    return this.#askAtMs
+  #query(): void {
+    const { routing } = this.parts
+    if (this.#lacking.size > 0) this.#timer.after(askAgainMs)
+    // A joining peer queries all members anyway.
+    if (routing.isJoining(routing.self)) return
+    for (const to of this.#reachableSources()) this.io.send(to, { type: 'transfer-query', rings: digestOfBoth(routing.rings()), refill: 0 })
   }
 
-  wake(now: Instant, effects: Effect[]): void {
-    const { routing } = this.#parts
-    const ring = routing.ring()
-    this.#askAtMs = this.#lacking.size > 0 ? now.ms + askAgainMs : Number.POSITIVE_INFINITY
-    // One that is joining asks everybody anyway.
-    if (routing.isJoining(routing.self)) return
-    const asked = new Set<PeerId>()
-    for (const partition of this.#lacking.keys())
-      if (ring.isOwner(routing.self, partition)) for (const peer of this.#of(partition)) if (routing.isReachable(peer)) asked.add(peer)
-    const rings = digestOfBoth(routing.rings())
-    for (const to of asked) sendRequest(effects, to, { type: 'transfer-query', rings, refill: 0 })
+  /** The partitions with gaps that this peer owns in the next ring. */
+  #owned(): readonly number[] {
+    const { routing } = this.parts
+    return [...this.#lacking.keys()].filter(partition => routing.ring().isOwner(routing.self, partition))
+  }
+
+  #reachableSources(): ReadonlySet<PeerId> {
+    return new Set(this.#owned().flatMap(partition => this.#of(partition).filter(peer => this.parts.routing.isReachable(peer))))
   }
 
   get #isNew(): boolean {
-    const { routing, knowsMembers } = this.#parts
-    return routing.isJoining(routing.self) && !knowsMembers()
+    const { routing, membership } = this.parts
+    return routing.isJoining(routing.self) && !membership.knowsMembers
   }
 
   #of(partition: number): readonly PeerId[] {
-    const { routing } = this.#parts
+    const { routing } = this.parts
     const owners = routing.ring().owners(partition)
     const given = this.#given.get(partition)
     const lacked = [...(this.#lacking.get(partition) ?? [])]
@@ -215,7 +199,7 @@ export class Gaps {
 
   /** What is lacking of partitions that were given away is the business of their owners. */
   #forget(before: Rings): void {
-    const { self } = this.#parts.routing
+    const { self } = this.parts.routing
     if (this.#isWorkedThrough)
       for (const partition of this.#lacking.keys()) if (!ownersInBoth(before, partition).includes(self)) this.#end(partition)
     this.#isWorkedThrough = false
@@ -228,7 +212,7 @@ export class Gaps {
   }
 
   #lackOwners(partition: number, owners: readonly PeerId[]): void {
-    for (const peer of owners) if (peer !== this.#parts.routing.self && this.#mayGive(peer)) this.#add(partition, peer, true)
+    for (const peer of owners) if (peer !== this.parts.routing.self && this.#mayGive(peer)) this.#add(partition, peer, true)
   }
 
   #add(partition: number, peer: PeerId, isOwner: boolean): void {
@@ -243,7 +227,7 @@ export class Gaps {
 
   /** One that was evicted may be there all the same. */
   #mayGive(peer: PeerId): boolean {
-    const { routing, neighbourhood } = this.#parts
+    const { routing, neighbourhood } = this.parts
     return !neighbourhood.isGone(peer) || routing.isReachable(peer)
   }
 }

@@ -1,164 +1,124 @@
-/**
- * Which hints wait here, by target and key: what the hint rows on the disk say, and what the rows on their way there will say.
- *
- * A hint whose row could not be written is none, one whose deletion failed waits still. A hint that is being deleted no longer holds a
- * copy of its key here; until that is durable it is not forgotten either.
- */
+/** The hints that wait here, by target and key. A change counts as soon as its row is on the way to the disk, and is undone if that fails. */
 import { toMapKey } from '../../core/bytes.ts'
+import { Counts } from '../../core/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import type { BatchOperation } from '../machine/effect.ts'
-import { encodeNumber, hintKey } from '../machine/storage-layout.ts'
+import { hintBytesPerTargetMax } from '../../core/limits.ts'
+import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
+import type { BatchOperation, Effect, ScannedRow } from '../machine/effect.ts'
+import { Machine } from '../machine/io.ts'
+import { decodeNumber, encodeNumber, hintKey, parseHintKey } from '../machine/storage-layout.ts'
+
+/** Estimated size of a hint's own row. */
+const hintRowBytes = 64
 
 export interface Hint {
   readonly key: Uint8Array
   readonly bytes: number
-  /** True while it is decided whether it goes: it was delivered, or is made over to today's owners. It is not delivered again meanwhile. */
-  closing: boolean
-  /** True while its deletion is on the way to the disk. */
-  isDeleting: boolean
+  /** What the target is known to hold of the key: this record, or some version. Not durable, and only saves sending values. */
+  held: StoredRecord | 'some-version' | undefined
 }
 
-interface Target {
-  readonly hints: Map<string, Hint>
-  bytes: number
-}
+export class HintBook<Parts> extends Machine<Parts> {
+  /** A target's hints are in the order in which they are delivered. */
+  protected readonly targets: Map<PeerId, { readonly hints: Map<string, Hint>; bytes: number }> = new Map()
+  /** True when hints were added since deliveries were last started. */
+  hasNews = false
+  readonly #targetsByKey = new Counts<string>()
+  readonly #deleting = new Counts<PeerId>()
+  /** By key: what the write under way has replaced. */
+  readonly #undo = new Map<string, { readonly target: PeerId; readonly before: Hint | undefined; readonly isRemoved: boolean }[]>()
 
-export class HintBook {
-  readonly #targets = new Map<PeerId, Target>()
-  /** How many targets each key is hinted for. */
-  readonly #targetsByKey = new Map<string, number>()
-  /** Hints whose rows are on the way to the disk, by key, each with the one whose place it took. */
-  readonly #unwritten = new Map<string, { readonly peer: PeerId; readonly hint: Hint; readonly before: Hint | undefined }[]>()
-
-  /** Hints waiting, by target. */
   waiting(): readonly { readonly target: PeerId; readonly count: number; readonly bytes: number }[] {
-    return [...this.#targets].map(([target, { hints, bytes }]) => ({ target, count: hints.size, bytes }))
+    const targets = new Set([...this.targets.keys(), ...this.#deleting.keys()])
+    return [...targets].map(target => ({ target, count: this.count(target), bytes: this.targets.get(target)?.bytes ?? 0 }))
   }
 
-  /** Peers that hints wait for. */
-  targets(): Iterable<PeerId> {
-    return this.#targets.keys()
+  /** A hint that was removed counts until its deletion is durable. */
+  count(target: PeerId): number {
+    return (this.targets.get(target)?.hints.size ?? 0) + (this.#deleting.get(target) ?? 0)
   }
 
-  /** Hints for a peer, the oldest first, those that it did not take last. */
-  of(peer: PeerId): Iterable<Hint> {
-    return this.#targets.get(peer)?.hints.values() ?? []
+  find(target: PeerId, key: Uint8Array): Hint | undefined {
+    return this.targets.get(target)?.hints.get(toMapKey(key))
   }
 
-  find(peer: PeerId, key: Uint8Array): Hint | undefined {
-    return this.#targets.get(peer)?.hints.get(toMapKey(key))
+  /** Bytes of the key and the values that a hint stands for; 0 without a hint. */
+  sizeOf(target: PeerId, key: Uint8Array): number {
+    return (this.find(target, key)?.bytes ?? hintRowBytes) - hintRowBytes
   }
 
-  has(peer: PeerId): boolean {
-    return this.#targets.has(peer)
-  }
-
-  /** Hints waiting for a peer. */
-  count(peer: PeerId): number {
-    return this.#targets.get(peer)?.hints.size ?? 0
-  }
-
-  bytes(peer: PeerId): number {
-    return this.#targets.get(peer)?.bytes ?? 0
-  }
-
-  /** True while a hint that is not being deleted needs the copy of `key` here. */
+  /** True while a hint needs the copy of `key` here. */
   holds(key: Uint8Array): boolean {
-    return this.#targetsByKey.has(toMapKey(key))
+    return this.targets.size > 0 && this.#targetsByKey.has(toMapKey(key))
   }
 
-  /** Lets a hint that its target did not take wait behind the others for it. */
-  defer(peer: PeerId, key: Uint8Array): void {
-    const hints = this.#targets.get(peer)?.hints
-    const mapKey = toMapKey(key)
-    const hint = hints?.get(mapKey)
-    if (hints === undefined || hint === undefined) return
-    hints.delete(mapKey)
-    hints.set(mapKey, hint)
+  /** At the bound a fallback refuses further writes. It never drops a hint. */
+  isFull(target: PeerId, moreBytes: number): boolean {
+    return (this.targets.get(target)?.bytes ?? 0) + moreBytes > hintBytesPerTargetMax
   }
 
-  /** Notes a hint that is on the disk. */
-  restore(peer: PeerId, key: Uint8Array, bytes: number): void {
-    this.#set(peer, toMapKey(key), { key, bytes, closing: false, isDeleting: false })
+  /** Takes over a hint row that was found at the start. */
+  restore(row: ScannedRow): void {
+    const parsed = parseHintKey(row.key)
+    if (parsed !== undefined)
+      this.#set(parsed.target, toMapKey(parsed.key), { key: parsed.key, bytes: decodeNumber(row.value), held: undefined })
   }
 
-  /** Notes a hint and returns its row, which is about to be written: {@link written} must be told of the end. */
-  note(peer: PeerId, key: Uint8Array, bytes: number): BatchOperation {
-    const mapKey = toMapKey(key)
-    const notes = this.#unwritten.get(mapKey) ?? []
-    const hint = { key, bytes, closing: false, isDeleting: false }
-    notes.push({ peer, hint, before: this.#targets.get(peer)?.hints.get(mapKey) })
-    this.#unwritten.set(mapKey, notes)
-    this.#set(peer, mapKey, hint)
-    return hintRow(peer, hint)
+  /** Adds hints. Returns their rows, which must be written with the key's row. */
+  store(targets: readonly PeerId[], key: Uint8Array, record: StoredRecord, held?: Hint['held']): readonly BatchOperation[] {
+    return targets.map(target => {
+      const bytes = key.length + valueBytes(record) + hintRowBytes
+      this.hasNews = true
+      this.#change(target, key, { key, bytes, held: held ?? this.find(target, key)?.held })
+      return { type: 'put', key: hintKey(target, key), value: encodeNumber(bytes) }
+    })
   }
 
-  /** The row of a hint that is noted, none while it is being deleted; `undefined` for a hint that nobody knows of. */
-  rowsAt(peer: PeerId, key: Uint8Array): readonly BatchOperation[] | undefined {
-    const hint = this.find(peer, key)
-    if (hint === undefined) return undefined
-    return hint.isDeleting ? [] : [hintRow(peer, hint)]
-  }
-
-  /** The write under way for `key` ended. Where it failed, the hints that it would have stored are none. */
+  /** The write under way for `key` ended. */
   written(key: Uint8Array, isDurable: boolean): void {
-    if (this.#unwritten.size === 0) return
-    const mapKey = toMapKey(key)
-    const notes = this.#unwritten.get(mapKey) ?? []
-    this.#unwritten.delete(mapKey)
-    if (isDurable) return
-    for (const { peer, hint, before } of notes.reverse()) if (this.#isCurrent(peer, hint)) this.#set(peer, mapKey, before)
+    if (this.#undo.size === 0) return
+    const name = toMapKey(key)
+    for (const { target, before, isRemoved } of this.#undo.get(name)?.reverse() ?? []) {
+      if (isRemoved) this.#deleting.add(target, -1)
+      if (!isDurable) this.#set(target, name, before)
+    }
+    this.#undo.delete(name)
   }
 
-  /** Marks a hint whose deletion is on the way to the disk: it does not hold the copy here any more. */
-  markDeleting(peer: PeerId, key: Uint8Array): Hint | undefined {
-    const hint = this.find(peer, key)
-    if (hint === undefined || hint.isDeleting) return undefined
-    hint.isDeleting = true
-    this.#count(toMapKey(key), -1)
-    return hint
+  /** Removes a hint. Returns the deletion of its row, which must be written with the key's row. */
+  protected remove(target: PeerId, key: Uint8Array): BatchOperation {
+    this.#change(target, key, undefined)
+    this.#deleting.add(target, 1)
+    return { type: 'delete', key: hintKey(target, key) }
   }
 
-  /** The deletion failed: the hint waits still. */
-  keep(peer: PeerId, hint: Hint | undefined): void {
-    if (hint === undefined || !this.#isCurrent(peer, hint)) return
-    hint.isDeleting = false
-    this.#count(toMapKey(hint.key), 1)
+  /** Moves a hint behind the others of its target, so that it does not block them. */
+  protected defer(target: PeerId, key: Uint8Array): void {
+    const [hints, hint] = [this.targets.get(target)?.hints, this.find(target, key)]
+    if (hint !== undefined && hints?.delete(toMapKey(key)) === true) hints.set(toMapKey(key), hint)
   }
 
-  /** The deletion is durable. A hint for the same key that came meanwhile is another one, and stays. */
-  forget(peer: PeerId, hint: Hint | undefined): void {
-    if (hint !== undefined && this.#isCurrent(peer, hint)) this.#set(peer, toMapKey(hint.key), undefined)
+  #change(target: PeerId, key: Uint8Array, hint: Hint | undefined): void {
+    const name = toMapKey(key)
+    const undo = this.#undo.get(name) ?? []
+    undo.push({ target, before: this.find(target, key), isRemoved: hint === undefined })
+    this.#undo.set(name, undo)
+    this.#set(target, name, hint)
   }
 
-  #isCurrent(peer: PeerId, hint: Hint): boolean {
-    return this.find(peer, hint.key) === hint
-  }
-
-  /** Replaces what is noted for a target and a key. */
-  #set(peer: PeerId, mapKey: string, hint: Hint | undefined): void {
-    const target = this.#targets.get(peer) ?? { hints: new Map<string, Hint>(), bytes: 0 }
-    const before = target.hints.get(mapKey)
-    if (hint === undefined) target.hints.delete(mapKey)
-    else target.hints.set(mapKey, hint)
-    target.bytes += (hint?.bytes ?? 0) - (before?.bytes ?? 0)
-    this.#count(mapKey, weightOf(hint) - weightOf(before))
-    if (target.hints.size > 0) this.#targets.set(peer, target)
-    else this.#targets.delete(peer)
-  }
-
-  #count(mapKey: string, change: number): void {
-    const targets = (this.#targetsByKey.get(mapKey) ?? 0) + change
-    if (targets > 0) this.#targetsByKey.set(mapKey, targets)
-    else this.#targetsByKey.delete(mapKey)
+  #set(target: PeerId, name: string, hint: Hint | undefined): void {
+    const entry = this.targets.get(target) ?? { hints: new Map<string, Hint>(), bytes: 0 }
+    const before = entry.hints.get(name)
+    if (hint === undefined) entry.hints.delete(name)
+    else entry.hints.set(name, hint)
+    entry.bytes += (hint?.bytes ?? 0) - (before?.bytes ?? 0)
+    this.#targetsByKey.add(name, Number(hint !== undefined) - Number(before !== undefined))
+    if (entry.hints.size > 0) this.targets.set(target, entry)
+    else this.targets.delete(target)
   }
 }
 
-function hintRow(peer: PeerId, { key, bytes }: Hint): BatchOperation {
-  return { type: 'put', key: hintKey(peer, key), value: encodeNumber(bytes) }
-}
-
-/** 1 for a hint that holds a copy here, 0 for none. */
-function weightOf(hint: Hint | undefined): number {
-  return hint === undefined || hint.isDeleting ? 0 : 1
+/** The events that say that these hints are durable. */
+export function hintsStored(targets: readonly PeerId[], key: Uint8Array): readonly Effect[] {
+  return targets.map(target => ({ kind: 'report', event: { type: 'hint-stored', target, key } }))
 }

@@ -1,150 +1,78 @@
-/** Counts what a peer gives and takes because the ring changed (`move-progress.ts` says what the counts mean), and says when that is worth a report. */
-import type { PeerId } from '../../core/identifiers.ts'
-import type { Effect } from '../machine/effect.ts'
-import type { Instant } from '../machine/instant.ts'
+/** Counts what a peer gives and takes because the ring changed, and reports it. `machine/move-progress.ts` says what the counts mean. */
+import { Machine, Timer } from '../machine/io.ts'
 import type { MoveCount, MoveProgress } from '../machine/move-progress.ts'
+import type { HintedHandoff } from './hinted-handoff.ts'
 
-/** Time between two reports, in milliseconds. */
 const reportEveryMs = 250
 
-/** Counts one direction. */
+/** One direction. */
 class Tally {
-  /** Records of the partitions that are left, by name of the partition and its owner. */
-  readonly #left = new Map<string, number>()
-  #isOver = false
-  #done = 0
-  #recordsSeen = 0
-  #records = 0
-  #bytes = 0
+  /** Records of each partition that is left, by partition and owner. */
+  readonly left = new Map<string, number>()
+  /** True when nothing was left at the last ring change. The next move is counted from zero. */
+  isOver = false
+  partitionsDone = 0
+  recordsCompared = 0
+  recordsMoved = 0
+  bytesMoved = 0
 
-  /** True when everything was done before the ring changed. */
-  get isOver(): boolean {
-    return this.#isOver
-  }
-
-  /** A partition with so many records is to be moved. */
-  add(name: string, records: number): void {
-    if (this.#isOver) this.reset()
-    this.#left.set(name, Math.max(records, this.#left.get(name) ?? 0))
-  }
-
-  /** So many records of those that were compared had to travel. */
-  moved(records: number, bytes: number): void {
-    this.#records += records
-    this.#bytes += bytes
-  }
-
-  /** A partition is done. False when it was not to be moved. */
-  finish(name: string): boolean {
-    const records = this.#left.get(name)
-    if (records === undefined) return false
-    this.#left.delete(name)
-    this.#recordsSeen += records
-    this.#done += 1
-    return true
-  }
-
-  /** What is left is another matter now; where nothing is, all that moves from now on is counted anew. */
-  ringChanged(): void {
-    this.#isOver = this.#left.size === 0
-    this.#left.clear()
-  }
-
-  /** The counts; `underWay` of the bytes have not arrived. What is left is taken to be like what was compared. */
-  count(underWay: number): MoveCount {
-    let recordsLeft = 0
-    for (const records of this.#left.values()) recordsLeft += records
-    const bytesPerRecord = this.#bytes / Math.max(this.#recordsSeen, this.#records, 1)
-    return {
-      partitions: this.#done + this.#left.size,
-      partitionsDone: this.#done,
-      bytes: this.#bytes + Math.round(recordsLeft * bytesPerRecord),
-      bytesDone: Math.max(this.#bytes - underWay, 0)
-    }
-  }
-
-  reset(): void {
-    this.#isOver = false
-    this.#done = 0
-    this.#recordsSeen = 0
-    this.#records = 0
-    this.#bytes = 0
+  /** The partitions that are left are estimated from those that were compared. */
+  count(bytesUnderWay: number): MoveCount {
+    const { partitionsDone, bytesMoved } = this
+    const recordsLeft = [...this.left.values()].reduce((sum, records) => sum + records, 0)
+    const bytes = bytesMoved + Math.round((recordsLeft * bytesMoved) / Math.max(this.recordsCompared, this.recordsMoved, 1))
+    return { partitions: partitionsDone + this.left.size, partitionsDone, bytes, bytesDone: Math.max(bytesMoved - bytesUnderWay, 0) }
   }
 }
 
-/** Both directions. */
-export class MoveTally {
-  readonly #give = new Tally()
-  readonly #take = new Tally()
-  /** Bytes of copies that wait to be delivered. */
-  readonly #waitingBytes: () => number
-  #hasNews = false
-  #reportAtMs = Number.NEGATIVE_INFINITY
+type Direction = keyof MoveProgress
 
-  constructor(waitingBytes: () => number) {
-    this.#waitingBytes = waitingBytes
-  }
+export class MoveTally extends Machine<{ readonly hints: Pick<HintedHandoff, 'waiting'> }> {
+  #tallies = { give: new Tally(), take: new Tally() }
+  #reportedAtMs = Number.NEGATIVE_INFINITY
+  readonly #report = new Timer(this.io, () => {
+    this.#reportedAtMs = this.nowMs
+    this.io.report({ type: 'progress', moves: this.progress })
+  })
 
   get progress(): MoveProgress {
-    return { give: this.#give.count(this.#waitingBytes()), take: this.#take.count(0) }
+    const hintBytes = this.parts.hints.waiting().reduce((sum, { bytes }) => sum + bytes, 0)
+    return { give: this.#tallies.give.count(hintBytes), take: this.#tallies.take.count(0) }
   }
 
-  /** The ring changed: what is owed to whom is found out anew. */
+  /** What is left is found out again. */
   ringChanged(): void {
-    this.#give.ringChanged()
-    this.#take.ringChanged()
+    for (const tally of Object.values(this.#tallies)) {
+      tally.isOver = tally.left.size === 0
+      tally.left.clear()
+    }
   }
 
-  /** An owner is to be given a partition. */
-  owes(target: PeerId, partition: number, records: number): void {
-    this.#begin()
-    this.#give.add(`${target}/${partition}`, records)
-    this.#hasNews = true
+  /** A partition with so many records is to move; to `target`, if it is given. */
+  planned(direction: Direction, partition: number, records: number, target = ''): void {
+    if (this.#tallies.give.isOver && this.#tallies.take.isOver) this.#tallies = { give: new Tally(), take: new Tally() }
+    if (this.#tallies[direction].isOver) this.#tallies[direction] = new Tally()
+    const { left } = this.#changing(direction)
+    left.set(`${partition}/${target}`, Math.max(records, left.get(`${partition}/${target}`) ?? 0))
   }
 
-  /** An owner lacks so many records. */
-  gives(records: number, bytes: number): void {
-    this.#give.moved(records, bytes)
-    this.#hasNews = true
+  moved(direction: Direction, records: number, bytes: number): void {
+    const tally = this.#changing(direction)
+    tally.recordsMoved += records
+    tally.bytesMoved += bytes
   }
 
-  /** An owner holds all of a partition, or a hint makes sure of it. */
-  gave(target: PeerId, partition: number): void {
-    this.#hasNews = this.#give.finish(`${target}/${partition}`) || this.#hasNews
+  finished(direction: Direction, partition: number, target = ''): void {
+    const records = this.#tallies[direction].left.get(`${partition}/${target}`)
+    if (records === undefined) return
+    const tally = this.#changing(direction)
+    tally.left.delete(`${partition}/${target}`)
+    tally.recordsCompared += records
+    tally.partitionsDone += 1
   }
 
-  /** Somebody holds so many records of a partition, and not all of them are here. */
-  lacks(partition: number, records: number): void {
-    this.#begin()
-    this.#take.add(String(partition), records)
-    this.#hasNews = true
-  }
-
-  takes(bytes: number): void {
-    this.#take.moved(1, bytes)
-    this.#hasNews = true
-  }
-
-  /** All that somebody held of a partition is here. */
-  took(partition: number): void {
-    this.#hasNews = this.#take.finish(String(partition)) || this.#hasNews
-  }
-
-  /** A change begins: what the one before gave and took is not part of it. */
-  #begin(): void {
-    if (!this.#give.isOver || !this.#take.isOver) return
-    this.#give.reset()
-    this.#take.reset()
-  }
-
-  /** When the next report is due. */
-  deadline(): number {
-    return this.#hasNews ? this.#reportAtMs : Number.POSITIVE_INFINITY
-  }
-
-  wake(now: Instant, effects: Effect[]): void {
-    this.#hasNews = false
-    this.#reportAtMs = now.ms + reportEveryMs
-    effects.push({ kind: 'report', event: { type: 'progress', moves: this.progress } })
+  #changing(direction: Direction): Tally {
+    this.#report.by(Math.max(this.#reportedAtMs + reportEveryMs, this.nowMs))
+    return this.#tallies[direction]
   }
 }

@@ -1,314 +1,259 @@
 /**
- * What a ring change means for the copies here (the paper, section 4.9): what is held and not owned is owed to the owners, and goes once they have it. Who has become
- * an owner asks for what it lacks (`completion.ts`, `gaps.ts`).
+ * What a ring change means for the copies here (the paper, section 4.9): a partition that is held and not owned is owed to its owners.
  *
- * A partition is worked through with each owner: `giving.ts` gives it what it lacks, until it has confirmed all of
- * it. **Only when every current owner has confirmed the very set of records that is still here are the copies of a partition dropped**
- * (`dropping.ts`); until then they are served. A partition that changed meanwhile is compared again. Who owns a partition in the serving ring keeps its copies
- * until the change has ended, and then all is compared once more.
+ * **Its copies are dropped only when every current owner has confirmed exactly the records that are still here.** A partition that
+ * changed meanwhile is compared again. An owner in the serving ring keeps its copies until the change has ended; then a second pass
+ * compares and drops them. A copy with a hint stays until the hint is delivered.
  *
- * The digest of the last ring that was worked through is kept in storage. While it is not the current one, a start works through the ring anew: what had
- * been done is found done by comparing sums. An owner that cannot be asked for minutes is owed hints, which are durable, and counts as one
- * that confirmed: its copies stay here until the hints are delivered.
+ * The digest of the last ring that was *settled*, with nothing left to give or to get, is kept in storage. A start that finds another
+ * digest makes a new pass.
  */
-import type { PeerId } from '../../core/identifiers.ts'
 import { encodeUtf8 } from '../../core/codec.ts'
+import type { PeerId } from '../../core/identifiers.ts'
 import { equalSums, type TrieSum } from '../../core/merkle/trie-sum.ts'
-import { Dropping } from './dropping.ts'
-import type { BatchOperation, Effect } from '../machine/effect.ts'
-import { Giving, type GivingParts } from './giving.ts'
-import { forAll, type Ended } from '../machine/for-all.ts'
-import type { Instant } from '../machine/instant.ts'
-import type { Replica } from '../replica/replica.ts'
-import { ownersInBoth, type Rings } from '../membership/rings.ts'
-import { ownersOwed, partitionOfKey } from '../partition/routing.ts'
+import type { BatchOperation } from '../machine/effect.ts'
+import { Machine, storageRetryMs } from '../machine/io.ts'
 import { metaKey } from '../machine/storage-layout.ts'
+import { all, spawn, type Task } from '../machine/task.ts'
+import { ownersInBoth, type Rings } from '../membership/rings.ts'
+import { indexedKeys, indexRange } from '../partition/index-rows.ts'
+import { isInCharge, ownersOwed, partitionOfKey } from '../partition/routing.ts'
+import { updateAll } from '../replica/row-walk.ts'
+import type { Gaps } from './gaps.ts'
+import type { Sender, SenderParts } from './sender.ts'
 
-/** Meta row with the digest of the last ring whose change was worked through. */
+/** Meta row with the digest of the settled ring. */
 export const settledRingKey: Uint8Array = metaKey('settled-ring')
+const unsettled: BatchOperation = { type: 'delete', key: settledRingKey }
 
-const FORGET: BatchOperation = { type: 'delete', key: settledRingKey }
-
-/** Pause after the storage failed; and after the ring changed, which often changes again at once, or a partition did while it was compared. */
-const pauseMs = { failed: 1000, changed: 100 } as const
-
-export interface TransferParts extends Omit<GivingParts, 'gave' | 'confirmed'> {
-  readonly replica: Replica
-  /** True while this peer has all copies of what it owns. */
-  isFilled(): boolean
-  /** The ring is worked through, or with one of the owners it is. */
-  progressed(now: Instant, effects: Effect[]): void
+export interface TransferParts extends SenderParts {
+  readonly sender: Sender
+  readonly gaps: Gaps
+  readonly completion: { answerQueries(): void }
 }
 
-/** A partition that is owed to some of its owners. */
-interface Owed {
-  readonly targets: readonly PeerId[]
-  /** Owners that have not confirmed it. */
-  readonly waiting: Set<PeerId>
-  /** What was here when the others did. */
-  sums: TrieSum[]
+/** One pass over all partitions. A ring change replaces it, which stops its tasks. */
+class Pass {
+  /** The rings that it began with. */
+  rings: Rings | undefined
+  /** True once it is known which partitions are owed. */
+  isPlanned = false
+  /** The serving ring has changed since it began. */
+  isOutdated = false
+  /** By partition: the owners, those that have not confirmed, and the sums that the others confirmed. */
+  readonly owed: Map<number, { readonly targets: readonly PeerId[]; readonly waiting: Set<PeerId>; readonly sums: TrieSum[] }> = new Map()
+  /** Confirmed partitions. The first one is being dropped. */
+  readonly dropping: number[] = []
 }
 
-export class Transfer {
-  readonly giving: Giving
-  readonly #parts: TransferParts
-  readonly #dropping: Dropping
-  readonly #owed = new Map<number, Owed>()
-  /** Digest of the last ring that was worked through. */
+export class Transfer extends Machine<TransferParts> {
+  pass: Pass = new Pass()
+  /** True until the pass has ended. */
+  isRunning = false
   #settledDigest: string
-  /** The rings that are being worked through. */
-  #rings: Rings | undefined
-  /** True once the serving ring was another one than when they began to be: it may be the same again. */
-  #isOutdated = false
-  #keeping = 0
-  /** Changes whenever all that is under way ends. */
-  pass = 0
-  #running = false
-  /** True once it is known which partitions are owed to whom. */
-  #isPlanned = false
-  /** True while this peer doubts its copies, and once it has left: it gives nothing. */
+  #digestWrites = 0
+  /** True while this peer doubts its copies, and once it has left. It gives nothing then. */
   #isHeld = false
-  #retryAtMs = Number.POSITIVE_INFINITY
 
-  /** `settledDigest` as read from {@link settledRingKey}, empty in a new storage. */
+  /** `settledDigest` is from {@link settledRingKey}, and empty in a new storage. */
   constructor(parts: TransferParts, settledDigest: string) {
-    this.#parts = parts
+    super(parts)
     this.#settledDigest = settledDigest
-    this.giving = new Giving({
-      ...parts,
-      gave: (now, effects) => parts.progressed(now, effects),
-      confirmed: (...confirmation) => this.#confirmed(...confirmation)
-    })
-    this.#dropping = new Dropping({ ...parts, dropped: (now, partition, effects) => this.#done(now, partition, effects) })
   }
 
-  /** True while the ring has not been worked through. */
-  get running(): boolean {
-    return this.#running
-  }
-
-  /** True while a key's partition is owed to some of its owners: none of its copies may go before they all have it. */
-  isMoving(key: Uint8Array): boolean {
-    if (!this.#running) return false
-    return !this.#isPlanned || this.#owed.has(partitionOfKey(this.#parts.routing.ring(), key))
-  }
-
-  /** True while there may be something here that a peer owns and has not confirmed. */
-  owes(peer: PeerId): boolean {
-    return (this.#running && !this.#isPlanned) || this.giving.isGivingTo(peer)
-  }
-
-  /** True when the last run had worked through this ring, and had got what it owns in it. */
   get isSettled(): boolean {
-    return this.#settledDigest === this.#parts.routing.ring().digest
+    return this.#settledDigest === this.parts.routing.ring().digest
   }
 
-  /** This peer has got all copies of what it owns. */
-  filled(effects: Effect[]): void {
-    const { serving, next: ring } = this.#parts.routing.rings()
-    if (this.#running || serving !== ring || this.isSettled || !this.#parts.isFilled()) return
-    this.#settledDigest = ring.digest
-    this.#keep({ type: 'put', key: settledRingKey, value: encodeUtf8(ring.digest) }, effects)
+  /** True while the key's partition may be owed. None of its copies may go before all owners have confirmed it. */
+  isMoving(key: Uint8Array): boolean {
+    return this.isRunning && (!this.pass.isPlanned || this.pass.owed.has(partitionOfKey(this.parts.routing.ring(), key)))
   }
 
-  /** This peer has just started: a pass that its last run did not end is done again. */
-  start(now: Instant, effects: Effect[]): void {
-    if (this.pass === 0) this.ringChanged(now, effects)
+  /** True while there may be a copy here that the peer owns and does not have. */
+  owes(peer: PeerId): boolean {
+    return (this.isRunning && !this.pass.isPlanned) || this.parts.sender.isSendingTo(peer) || this.parts.hints.count(peer) > 0
   }
 
-  /** Makes nothing of the copies here until {@link release}. */
+  /** Takes up what the last run left unfinished. */
+  start(): void {
+    const { isSettled } = this
+    if (this.pass.rings === undefined) this.ringChanged()
+    if (!isSettled) this.parts.gaps.doubtAll()
+  }
+
+  ringChanged(): void {
+    if (this.#isHeld) return
+    const { serving, next } = this.parts.routing.rings()
+    // The same partitions are owed to the same owners, so the pass goes on.
+    if (this.isRunning && this.pass.rings?.next === next) this.pass.isOutdated = true
+    else if (serving !== next || !this.isSettled) {
+      this.unsettle()
+      this.restart()
+    } else {
+      this.#newPass(false)
+      this.progressed()
+    }
+  }
+
+  /** Begins a new pass. */
+  restart(): void {
+    if (!this.#isHeld) this.#spawn(this.#plan(this.#newPass(true)))
+  }
+
+  /** Gives and drops nothing until {@link release}. */
   hold(): void {
     this.#isHeld = true
-    this.#stop()
-    this.#running = true
+    this.#newPass(true)
   }
 
-  /** The copies that are left count again. Some belong in no ring: their hints were delivered meanwhile, and they stayed. */
-  release(now: Instant, effects: Effect[]): void {
+  /** Always makes a new pass: copies whose hints were delivered meanwhile have stayed. */
+  release(): void {
     this.#isHeld = false
-    this.unsettle(effects)
-    this.ringChanged(now, effects)
+    this.unsettle()
+    this.ringChanged()
   }
 
-  /** One of the rings changed. While they differ, copies stay that will have to go. */
-  ringChanged(now: Instant, effects: Effect[]): void {
+  /** Marks the ring as settled if nothing is left to give or to get. */
+  settle(): void {
+    const { serving, next } = this.parts.routing.rings()
+    if (!this.isRunning && serving === next && !this.isSettled && this.parts.gaps.isEmpty) this.#writeDigest(next.digest)
+  }
+
+  /** The copies here no longer match the settled ring. If it comes back, it needs another pass, also after a crash. */
+  unsettle(): void {
+    if (this.#settledDigest !== '') this.#writeDigest('')
+  }
+
+  /** The row at {@link settledRingKey}, or its deletion. */
+  settledRow(): BatchOperation {
+    return this.isRunning || this.#settledDigest === ''
+      ? unsettled
+      : { type: 'put', key: settledRingKey, value: encodeUtf8(this.#settledDigest) }
+  }
+
+  /** An owner asks for whatever it lacks of its partitions. */
+  fill(owner: PeerId): void {
     if (this.#isHeld) return
-    const { serving, next: ring } = this.#parts.routing.rings()
-    // What is given is the same: it goes on, and is looked at once more at its end.
-    if (this.#running && this.#rings?.next === ring) {
-      this.#isOutdated = true
-      return
+    for (const partition of this.parts.routing.ring().partitionsOf(owner))
+      if (!this.#isEmpty(partition)) this.parts.sender.owe(owner, partition)
+  }
+
+  /** This peer has left. Its heirs have confirmed everything, and later writes reach them from their coordinators. */
+  dropAll(): void {
+    this.pass.isPlanned = true
+    for (const partition of this.#heldPartitions()) this.#drop(partition)
+    this.#endPass()
+  }
+
+  /** A leaving peer may not have to wait for a tab that went away (see `ownersOwed`). */
+  unreachable(peer: PeerId): void {
+    const { routing, sender } = this.parts
+    if (routing.isLeaving() && !routing.isDurable(peer) && sender.isSendingTo(peer)) this.restart()
+  }
+
+  confirmed(target: PeerId, partition: number, sum: TrieSum): void {
+    const { index, routing, moves } = this.parts
+    const { rings } = this.pass
+    const owed = this.pass.owed.get(partition)
+    if (owed?.waiting.delete(target) !== true) return
+    moves.finished('give', partition, target)
+    owed.sums.push(sum)
+    if (owed.waiting.size > 0) return
+    this.pass.owed.delete(partition)
+    // By the rings that the pass began with: a write that it took as an owner in those may not be durable yet.
+    const isOwner = rings !== undefined && ownersInBoth(rings, partition).includes(routing.self)
+    if (isOwner || index.isSurelyEmpty(partition)) this.#endPass()
+    else if (owed.sums.every(found => equalSums(found, index.sumOf(partition)))) this.#drop(partition)
+    else this.#owe(partition, owed.targets)
+  }
+
+  /** The pass has ended, or one owner has confirmed everything. */
+  progressed(): void {
+    if (!this.isRunning) this.parts.gaps.workedThrough()
+    this.parts.completion.answerQueries()
+  }
+
+  #newPass(isRunning: boolean): Pass {
+    this.parts.sender.stop()
+    this.isRunning = isRunning
+    this.pass = new Pass()
+    return this.pass
+  }
+
+  #spawn(task: Task): void {
+    const { pass } = this
+    spawn(
+      task,
+      () => this.#endPass(),
+      () => pass !== this.pass
+    )
+  }
+
+  *#plan(pass: Pass): Task {
+    const { routing, replica, hints } = this.parts
+    const targetsOf = (partition: number): readonly PeerId[] =>
+      routing.ring().isOwner(routing.self, partition) ? [] : ownersOwed(routing, partition)
+    pass.rings = routing.rings()
+    // A scan can miss rows that are on their way to the disk, so their keys get hints first.
+    const hint = (key: Uint8Array): Task<boolean> => hints.keep(targetsOf(partitionOfKey(routing.ring(), key)), key)
+    while ((yield* all(replica.keysUnderWay(), hint)).includes(false)) yield* this.io.sleep(storageRetryMs)
+    for (const partition of this.#heldPartitions()) this.#owe(partition, targetsOf(partition))
+    pass.isPlanned = true
+  }
+
+  #owe(partition: number, targets: readonly PeerId[]): void {
+    const { routing, sender, moves, index } = this.parts
+    if (targets.length > 0) this.pass.owed.set(partition, { targets, waiting: new Set(targets), sums: [] })
+    for (const target of targets) {
+      sender.owe(target, partition)
+      if (!routing.rings().serving.isOwner(target, partition)) moves.planned('give', partition, index.sumOf(partition).count, target)
     }
-    this.#stop()
-    this.#running = serving !== ring || ring.digest !== this.#settledDigest
-    if (this.#running) {
-      this.unsettle(effects)
-      this.#begin(now, effects)
-      return
+  }
+
+  #drop(partition: number): void {
+    if (this.pass.dropping.push(partition) === 1) this.#spawn(this.#dropConfirmed(this.pass))
+  }
+
+  *#dropConfirmed(pass: Pass): Task {
+    const { routing, hints, index } = this.parts
+    // After another ring change, the new owners have not confirmed the copy.
+    const stays = (key: Uint8Array): boolean => pass !== this.pass || isInCharge(routing, key) || hints.holds(key)
+    while (pass.dropping[0] !== undefined) {
+      const range = indexRange(index.trie.partitionBits, pass.dropping[0])
+      yield* updateAll(this.parts, range, indexedKeys, (key, row) => ({ row: stays(key) ? row : undefined }))
+      pass.dropping.shift()
     }
-    this.#parts.progressed(now, effects)
   }
 
-  /**
-   * From now on copies may arrive that are right in no other ring. Should the one before come back meanwhile, it has to be worked through again, also
-   * after a crash.
-   */
-  unsettle(effects: Effect[]): void {
-    if (this.#settledDigest === '') return
-    this.#settledDigest = ''
-    this.#keep(FORGET, effects)
+  /** Ends the pass if nothing is left of it. */
+  #endPass(): void {
+    const { isPlanned, isOutdated, owed, dropping, rings } = this.pass
+    if (!this.isRunning || !isPlanned || owed.size + dropping.length > 0) return
+    // The ring has changed in this step, and `ringChanged` follows.
+    if (rings !== undefined && rings.next !== this.parts.routing.ring()) return
+    if (isOutdated) return this.restart()
+    this.isRunning = false
+    this.settle()
+    this.progressed()
   }
 
-  /** Works through the ring once more: a copy of which this peer is no owner may have lost its hints. */
-  walkAgain(now: Instant, effects: Effect[]): void {
-    if (this.#isHeld) return
-    this.#stop()
-    this.#running = true
-    this.#begin(now, effects)
-  }
-
-  /** This peer has left: its heirs have confirmed all that is here, and whoever coordinated a write since then cares for them. */
-  dropAll(now: Instant, effects: Effect[]): void {
-    this.#isPlanned = true
-    for (let partition = 0; partition < this.#parts.routing.ring().partitions; partition++)
-      if (!this.#isEmpty(partition)) this.#dropping.add(partition, effects)
-    this.#settle(now, effects)
-  }
-
-  /** The row of the last ring that was worked through; none while that is under way. */
-  settledRow(): BatchOperation | undefined {
-    if (this.#running) return undefined
-    return { type: 'put', key: settledRingKey, value: encodeUtf8(this.#settledDigest) }
-  }
-
-  /** An owner asks for what it lacks of all that it owns. */
-  fill(now: Instant, owner: PeerId, effects: Effect[]): void {
-    if (this.#isHeld) return
-    for (const partition of this.#parts.routing.ring().partitionsOf(owner))
-      if (!this.#isEmpty(partition)) this.giving.owe(now, owner, partition, now.ms + pauseMs.changed)
-    this.giving.pump(now, effects)
-  }
-
-  /** That peer does not answer any more. Whoever leaves may not have to wait for it, where it is a tab. */
-  unreachable(now: Instant, peer: PeerId, effects: Effect[]): void {
-    const { routing } = this.#parts
-    if (routing.isLeaving() && !routing.isDurable(peer) && this.owes(peer)) this.walkAgain(now, effects)
-  }
-
-  deadline(): number {
-    return Math.min(this.giving.deadline(), this.#dropping.deadline(), this.#retryAtMs)
-  }
-
-  wake(now: Instant, effects: Effect[]): void {
-    if (this.giving.deadline() <= now.ms) this.giving.pump(now, effects)
-    if (this.#dropping.deadline() <= now.ms) this.#dropping.wake(now, effects)
-    if (this.#retryAtMs > now.ms) return
-    this.#retryAtMs = Number.POSITIVE_INFINITY
-    this.#begin(now, effects)
-  }
-
-  /**
-   * Writes down which ring was worked through, or that none is. Until a ring before is surely forgotten, nothing changes on the disk without forgetting
-   * it: else a start that finds itself in it again would take for settled what came or went meanwhile.
-   */
-  #keep(operation: BatchOperation, effects: Effect[]): void {
-    this.#parts.index.alsoWritten = operation === FORGET ? [FORGET] : []
-    const keeping = ++this.#keeping
-    const ended = (alsoWritten: readonly BatchOperation[]): void => {
-      if (keeping === this.#keeping) this.#parts.index.alsoWritten = alsoWritten
-    }
-    effects.push({ kind: 'write', batch: [operation], done: () => ended([]), fail: () => ended([FORGET]) })
-  }
-
-  #stop(): void {
-    this.pass += 1
-    this.#rings = undefined
-    this.#isPlanned = false
-    this.#owed.clear()
-    this.giving.stop()
-    this.#dropping.stop()
-    this.#retryAtMs = Number.POSITIVE_INFINITY
-  }
-
-  /** Rows that are on their way to the disk might not be there when it is scanned, so hints for their keys come first. */
-  #begin(now: Instant, effects: Effect[]): void {
-    const pass = this.pass
-    this.#rings = this.#parts.routing.rings()
-    this.#isOutdated = false
-    const keep = (key: Uint8Array, ended: Ended): void =>
-      this.#parts.hints.keep(now, this.#targets(partitionOfKey(this.#parts.routing.ring(), key)), key, effects, ended)
-    const done: Ended = (at, allKept, out) => {
-      if (pass !== this.pass) return
-      if (allKept) this.#offer(at, out)
-      else this.#retryAtMs = at.ms + pauseMs.failed
-    }
-    forAll(now, this.#parts.replica.keysUnderWay(), keep, done, effects)
-  }
-
-  /** Who is owed a partition: its owners, unless this peer is one. */
-  #targets(partition: number): readonly PeerId[] {
-    const { routing } = this.#parts
-    return routing.ring().isOwner(routing.self, partition) ? [] : ownersOwed(routing, partition)
-  }
-
-  #offer(now: Instant, effects: Effect[]): void {
-    const { partitions } = this.#parts.routing.ring()
-    for (let partition = 0; partition < partitions; partition++) {
-      const targets = this.#isEmpty(partition) ? [] : this.#targets(partition)
-      if (targets.length > 0) this.#owe(now, partition, targets, now.ms + pauseMs.changed)
-    }
-    this.#isPlanned = true
-    this.giving.pump(now, effects)
-    this.#settle(now, effects)
+  #heldPartitions(): readonly number[] {
+    return Array.from({ length: this.parts.index.trie.partitions }, (_, partition) => partition).filter(each => !this.#isEmpty(each))
   }
 
   #isEmpty(partition: number): boolean {
-    const { trie } = this.#parts.index
-    return trie.isKnown(partition) && trie.sum(trie.partitionBits, partition).count === 0
+    return this.parts.index.trie.isKnown(partition) && this.parts.index.sizeOf(partition) === 0
   }
 
-  #owe(now: Instant, partition: number, targets: readonly PeerId[], notBeforeMs: number): void {
-    this.#owed.set(partition, { targets, waiting: new Set(targets), sums: [] })
-    const { serving } = this.#parts.routing.rings()
-    for (const target of targets) {
-      this.giving.owe(now, target, partition, notBeforeMs)
-      if (!serving.isOwner(target, partition)) this.#parts.tally.owes(target, partition, this.#parts.index.sumOf(partition).count)
-    }
-  }
-
-  #confirmed(now: Instant, target: PeerId, partition: number, sum: TrieSum, effects: Effect[]): void {
-    const owed = this.#owed.get(partition)
-    if (owed === undefined || !owed.waiting.delete(target)) return
-    this.#parts.tally.gave(target, partition)
-    owed.sums.push(sum)
-    if (owed.waiting.size > 0) return
-    const { index, routing } = this.#parts
-    const current = index.sumOf(partition)
-    // By the rings that this pass began with: what an owner in these took since may still be on its way to the disk.
-    const isOwner = this.#rings !== undefined && ownersInBoth(this.#rings, partition).includes(routing.self)
-    const isDone = isOwner || index.isSurelyEmpty(partition)
-    if (isDone) this.#done(now, partition, effects)
-    else if (!owed.sums.every(found => equalSums(found, current))) this.#owe(now, partition, owed.targets, now.ms + pauseMs.changed)
-    else {
-      this.#owed.delete(partition)
-      this.#dropping.add(partition, effects)
-    }
-  }
-
-  #done(now: Instant, partition: number, effects: Effect[]): void {
-    this.#owed.delete(partition)
-    this.#settle(now, effects)
-  }
-
-  /** All that was owed is done: the ring is worked through. */
-  #settle(now: Instant, effects: Effect[]): void {
-    if (!this.#running || !this.#isPlanned || this.#owed.size > 0 || !this.#dropping.isIdle) return
-    const { next: ring } = this.#parts.routing.rings()
-    // The ring has just changed, and is about to be worked through.
-    if (this.#rings !== undefined && this.#rings.next !== ring) return
-    if (!this.#isHeld && this.#isOutdated) return this.walkAgain(now, effects)
-    this.#running = false
-    this.filled(effects)
-    this.#parts.progressed(now, effects)
+  /** Until an old digest is surely deleted, every batch that changes a copy deletes it too. Otherwise a crash could leave it valid. */
+  #writeDigest(digest: string): void {
+    const { replica } = this.parts
+    const write = ++this.#digestWrites
+    this.#settledDigest = digest
+    replica.alsoWritten = digest === '' ? [unsettled] : []
+    spawn(this.io.write([this.settledRow()]), isDurable => {
+      if (write === this.#digestWrites) replica.alsoWritten = isDurable ? [] : [unsettled]
+    })
   }
 }

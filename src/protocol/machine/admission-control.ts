@@ -9,7 +9,8 @@
  * starting nothing for a while. A floor lets every join end; a machine that is too slow for its requests alone stays at it.
  */
 import { backgroundRecordsPerSecondMax, backgroundRecordsPerSecondMin, foregroundTargetMs, hintBatchMax } from '../../core/limits.ts'
-import type { Instant } from './instant.ts'
+import { Machine } from './io.ts'
+import type { Task } from './task.ts'
 
 const judgeEveryMs = 500
 /** Records a second that are added after half a second without complaint. */
@@ -26,7 +27,7 @@ export function workOf(records: number, bytes: number): number {
   return records + bytes / recordBytes
 }
 
-export class AdmissionControl {
+export class AdmissionControl extends Machine {
   #perSecond = backgroundRecordsPerSecondMax
   /** Records that may be started now; below zero what was started too early. */
   #allowance = hintBatchMax
@@ -41,22 +42,27 @@ export class AdmissionControl {
   }
 
   /** A request waited so long for a copy of this peer. */
-  served(now: Instant, waitMs: number): void {
-    this.#judge(now.ms)
+  served(waitMs: number): void {
+    this.#judge(this.nowMs)
     this.#served += 1
     if (waitMs > foregroundTargetMs) this.#slow += 1
   }
 
   /** True when more background work may be started. */
-  mayStart(now: Instant): boolean {
-    this.#judge(now.ms)
-    this.#refill(now.ms)
+  mayStart(): boolean {
+    this.#judge(this.nowMs)
+    this.#refill(this.nowMs)
     return this.#allowance > 0
   }
 
   /** How long until more may be started, in milliseconds. */
-  waitMs(now: Instant): number {
-    return this.mayStart(now) ? 0 : Math.ceil(((1 - this.#allowance) / this.#perSecond) * 1000)
+  waitMs(): number {
+    return this.mayStart() ? 0 : Math.ceil(((1 - this.#allowance) / this.#perSecond) * 1000)
+  }
+
+  /** Waits until more may be started. */
+  *turn(): Task {
+    while (!this.mayStart()) yield* this.io.sleep(this.waitMs())
   }
 
   /** So much was started. */

@@ -4,11 +4,9 @@
  * A write carries the effects that may leave only after it is durable, so "acknowledge before it is on disk" cannot be
  * written by accident.
  */
-import type { Dot } from '../../core/versions/dot.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import type { StoredRecord, WholeRecord } from '../../core/versions/record.ts'
-import type { KeyCopy, Message, PutStatus } from '../wire/messages.ts'
-import type { Instant } from './instant.ts'
+import type { KeyCopy, Message, MessageOf } from '../wire/messages.ts'
 import type { MoveProgress } from './move-progress.ts'
 
 /** One change of a storage batch. */
@@ -22,53 +20,55 @@ export interface ScannedRow {
   readonly value: Uint8Array
 }
 
+/** Which rows a scan reads. */
+export interface Page {
+  readonly prefix: Uint8Array
+  readonly after?: Uint8Array | undefined
+  readonly from?: Uint8Array | undefined
+  readonly before?: Uint8Array | undefined
+  readonly isBackwards?: boolean
+  readonly limit: number
+  /** The page ends with the row at which the values reach this size. @default no bound */
+  readonly bytesMax?: number
+}
+
+/** How the quorum of a read ended. */
+export interface QuorumOutcome {
+  readonly status: 'ok' | 'quorum' | 'overloaded'
+  readonly replied: readonly PeerId[]
+  readonly r: number
+  readonly n: number
+}
+
 /** How a caller's get ended. */
-export interface GetOutcome {
+export interface GetOutcome extends Omit<QuorumOutcome, 'status'> {
   readonly kind: 'get'
   /** `too-large`: the record has more than a read returns; `unfinished`: not all of its values came in time. Then it is the part that did. */
   readonly status: 'ok' | 'quorum' | 'overloaded' | 'too-large' | 'unfinished'
   readonly record: WholeRecord
   /** True when this peer's own replica answered with all of the record. */
   readonly isHere?: boolean
-  readonly replied: readonly PeerId[]
-  readonly r: number
-  readonly n: number
 }
 
 /** How a caller's read of a range ended: one page of it. */
-export interface RangeOutcome {
+export interface RangeOutcome extends QuorumOutcome {
   readonly kind: 'range'
-  readonly status: 'ok' | 'quorum'
   /** In order; deletes included, and values that did not fit left out. */
   readonly entries: readonly (KeyCopy & Pick<GetOutcome, 'isHere'>)[]
   /** True when nothing of the range is left. */
   readonly isEnd: boolean
-  readonly replied: readonly PeerId[]
-  readonly r: number
-  readonly n: number
 }
 
 /** How a caller's put ended. */
-export interface PutOutcome {
+export interface PutOutcome extends Omit<MessageOf<'put-result'>, 'type' | 'id'> {
   readonly kind: 'put'
-  readonly status: PutStatus
   /** False when the write certainly did not happen and will not. */
   readonly mayHaveHappened: boolean
-  readonly dot: Dot | undefined
-  /** Stamp of the dot's actor (`causal-context.ts`): how late the write is among those of its key. */
-  readonly stamp: number
-  /** Hybrid time of the write; 0 where the request had been carried out before. */
-  readonly wallTime: number
   readonly coordinator: PeerId | undefined
-  readonly acknowledged: readonly PeerId[]
-  readonly hinted: readonly PeerId[]
   /** True when a durable peer is among those who acknowledged. */
   readonly durable: boolean
-  /** Siblings that the coordinator holds after the write. */
-  readonly siblings: number
   readonly request: RequestId
   readonly w: number
-  readonly n: number
 }
 
 /** An eviction was kept and told to the others. */
@@ -117,10 +117,12 @@ export type ProtocolEvent =
   | { readonly type: 'counted'; readonly name: string }
 
 /** The step that takes a result of the storage. */
-export type Then<Result> = (now: Instant, result: Result, effects: Effect[]) => void
+export type Then<Result> = (result: Result) => void
+
+export type Lane = 'request' | 'bulk'
 
 export type Effect =
-  | { readonly kind: 'send'; readonly to: PeerId; readonly lane: 'request' | 'bulk'; readonly message: Message }
+  | { readonly kind: 'send'; readonly to: PeerId; readonly lane: Lane; readonly message: Message }
   /** Spread to every peer of the cluster, best effort. */
   | { readonly kind: 'broadcast'; readonly bytes: Uint8Array }
   /** Read rows. Absent and damaged ones are `undefined`. */
@@ -130,25 +132,13 @@ export type Effect =
       readonly done: Then<readonly (Uint8Array | undefined)[]>
       readonly fail: Then<StorageFailure>
     }
-  | {
-      readonly kind: 'scan'
-      readonly prefix: Uint8Array
-      readonly after?: Uint8Array | undefined
-      readonly from?: Uint8Array | undefined
-      readonly before?: Uint8Array | undefined
-      readonly isBackwards?: boolean
-      readonly limit: number
-      /** Stop behind the row with which the values are so many bytes. @default never */
-      readonly bytesMax?: number
-      readonly done: Then<readonly ScannedRow[]>
-      readonly fail: Then<StorageFailure>
-    }
+  | (Page & { readonly kind: 'scan'; readonly done: Then<readonly ScannedRow[]>; readonly fail: Then<StorageFailure> })
   /** Write atomically. `then` is performed once the batch is durable, and never where it failed. */
   | {
       readonly kind: 'write'
       readonly batch: readonly BatchOperation[]
       readonly then?: readonly Effect[]
-      readonly done?: (now: Instant, effects: Effect[]) => void
+      readonly done?: () => void
       readonly fail?: Then<StorageFailure>
     }
   /** Answer a caller of this peer. */
@@ -157,23 +147,5 @@ export type Effect =
   | { readonly kind: 'want'; readonly peers: readonly { readonly peer: PeerId; readonly addresses: readonly string[] }[] }
   | { readonly kind: 'report'; readonly event: ProtocolEvent }
 
-/** What a caller, a quorum or the membership waits for. */
-export function sendRequest(effects: Effect[], to: PeerId, message: Message): void {
-  effects.push({ kind: 'send', to, lane: 'request', message })
-}
-
-/** What may take its time: the network lets requests pass it. */
-export function sendBulk(effects: Effect[], to: PeerId, message: Message): void {
-  effects.push({ kind: 'send', to, lane: 'bulk', message })
-}
-
 /** Why storage could not do what an effect asked. */
 export type StorageFailure = 'full' | 'failed'
-
-/** A part of a peer that has something to do at certain times. */
-export interface Timed {
-  /** Time passed `deadline()`. */
-  wake(now: Instant, effects: Effect[]): void
-  /** When `wake` is wanted next, in `Instant.ms`; `Infinity` for never. */
-  deadline(): number
-}

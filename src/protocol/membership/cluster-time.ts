@@ -8,7 +8,7 @@
  * Deletes are forgotten at an age in cluster time (`tombstone-reaper.ts`), and by the same time a peer that comes back knows whether any were (`absence.ts`).
  */
 import { clusterTimeLeadMsMax } from '../../core/limits.ts'
-import type { Instant } from '../machine/instant.ts'
+import type { Instant } from '../machine/io.ts'
 import { decodeNote } from './contact-note.ts'
 
 /** Shortest silence that counts as one. */

@@ -12,12 +12,8 @@
  *
  * A wrong suspicion costs a hint, never a write. No opinion is taken over from other peers.
  */
-import { DeadlineQueue } from '../../core/deadline-queue.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import type { Effect } from '../machine/effect.ts'
-import type { Instant } from '../machine/instant.ts'
-import type { Tokens } from '../machine/tokens.ts'
-import type { MessageOf } from '../wire/messages.ts'
+import { Machine, Timer } from '../machine/io.ts'
 import { ReplyTimes } from './reply-times.ts'
 
 /** Time between two probes of a suspect, doubled each time up to the longest: each probe of a distant one is a dial. */
@@ -35,43 +31,31 @@ interface Health {
   suspected: boolean
   heardMs: number
   probeAfterMs: number
-  /** When it is probed next, while it is suspected. */
-  probeAtMs: number
-  /** While it has missed a reply and is checked: when it was pinged, and when it counts as silent. */
-  check: { readonly sentAtMs: number; readonly workMs: number; readonly isRepeated: boolean } | undefined
+  /** Ends its check, or sends the next probe while it is suspected. */
+  readonly timer: Timer
 }
 
-export class FailureDetector {
-  readonly #tokens: Tokens
-  readonly #changed: (now: Instant, peer: PeerId, reachable: boolean, effects: Effect[]) => void
+export interface FailureDetectorParts {
+  readonly neighbourhood: { isDistant(peer: PeerId): boolean }
+  reachabilityChanged(peer: PeerId, reachable: boolean): void
+}
+
+export class FailureDetector extends Machine<FailureDetectorParts> {
   readonly #peers = new Map<PeerId, Health>()
-  #isDistant: (peer: PeerId) => boolean = () => false
-  readonly #due = new DeadlineQueue<PeerId>()
   /** How long each peer is waited for. */
   readonly times: ReplyTimes = new ReplyTimes()
-  /** Peers that are being checked. */
-  readonly #checked = new Set<PeerId>()
+  /** Peers that missed a reply and were pinged. */
+  readonly #checks = new Map<PeerId, { readonly sentAtMs: number; readonly workMs: number; readonly isRepeated: boolean }>()
   #startedMs = Number.NEGATIVE_INFINITY
 
-  /** `changed` is called whenever a peer becomes reachable or stops being so. */
-  constructor(tokens: Tokens, changed: (now: Instant, peer: PeerId, reachable: boolean, effects: Effect[]) => void) {
-    this.#tokens = tokens
-    this.#changed = changed
-  }
-
-  start(now: Instant): void {
-    this.#startedMs = now.ms
-  }
-
-  /** True for distant members: those that no connection is kept to. */
-  expect(isDistant: (peer: PeerId) => boolean): void {
-    this.#isDistant = isDistant
+  start(): void {
+    this.#startedMs = this.nowMs
   }
 
   isReachable(peer: PeerId): boolean {
     const health = this.#peers.get(peer)
     if (health?.suspected === true) return false
-    return health?.connected === true || this.#isDistant(peer)
+    return health?.connected === true || this.parts.neighbourhood.isDistant(peer)
   }
 
   /** `unknown` for a peer that was never connected since the start. */
@@ -86,8 +70,8 @@ export class FailureDetector {
   }
 
   /** True while a peer that has just started may still meet this one: a request can wait for it. */
-  isAwaited(now: Instant, peer: PeerId): boolean {
-    return !this.#peers.has(peer) && now.ms - this.#startedMs < meetingMs
+  isAwaited(peer: PeerId): boolean {
+    return !this.#peers.has(peer) && this.nowMs - this.#startedMs < meetingMs
   }
 
   /** Peers with an open connection, suspects included. */
@@ -95,135 +79,111 @@ export class FailureDetector {
     return [...this.#peers].filter(([, health]) => health.connected).map(([peer]) => peer)
   }
 
-  connected(now: Instant, peer: PeerId, effects: Effect[]): void {
+  connected(peer: PeerId): void {
     const wasReachable = this.isReachable(peer)
-    this.#checked.delete(peer)
-    this.#peers.set(peer, healthOf(now, true))
-    if (!wasReachable) this.#changed(now, peer, true, effects)
+    this.#checks.delete(peer)
+    this.#peers.get(peer)?.timer.stop()
+    this.#meet(peer, true)
+    if (!wasReachable) this.parts.reachabilityChanged(peer, true)
   }
 
-  disconnected(now: Instant, peer: PeerId, effects: Effect[]): void {
+  disconnected(peer: PeerId): void {
     const health = this.#peers.get(peer)
     if (health === undefined) return
     const wasReachable = this.isReachable(peer)
     health.connected = false
-    this.#endCheck(peer, health)
+    this.#checks.delete(peer)
     // Perhaps the connection was dead and the peer is not: a dial tells.
-    if (health.suspected && this.#isDistant(peer)) this.#probeAt(now.ms, peer, health)
-    if (wasReachable && !this.isReachable(peer)) this.#changed(now, peer, false, effects)
+    if (health.suspected && this.parts.neighbourhood.isDistant(peer)) health.timer.after(0)
+    if (wasReachable && !this.isReachable(peer)) this.parts.reachabilityChanged(peer, false)
   }
 
   /** A distant peer could not be dialled. */
-  unreachable(now: Instant, peer: PeerId, effects: Effect[]): void {
-    const wasReachable = this.isReachable(peer)
-    const health = this.#peers.get(peer) ?? healthOf(now, false)
-    this.#peers.set(peer, health)
-    if (health.connected || health.suspected) return
-    health.suspected = true
-    this.#probeAt(now.ms + health.probeAfterMs, peer, health)
-    if (wasReachable) this.#changed(now, peer, false, effects)
+  unreachable(peer: PeerId): void {
+    const health = this.#peers.get(peer) ?? this.#meet(peer, false)
+    if (!health.connected && !health.suspected) this.#suspect(peer, health, health.probeAfterMs)
   }
 
   /** There is a reason to think well of a distant peer that is not connected: it has become distant, or is heard of. The next dial will tell. */
-  trust(now: Instant, peer: PeerId, effects: Effect[]): void {
+  trust(peer: PeerId): void {
     const health = this.#peers.get(peer)
-    if (health?.connected === true || !this.#isDistant(peer)) return
+    if (health?.connected === true || !this.parts.neighbourhood.isDistant(peer)) return
     if (health !== undefined) {
       health.suspected = false
       health.probeAfterMs = probeMs.first
     }
-    this.#changed(now, peer, true, effects)
+    this.parts.reachabilityChanged(peer, true)
   }
 
   /** Any message of a peer is a sign of life. */
-  heard(now: Instant, peer: PeerId, effects: Effect[]): void {
+  heard(peer: PeerId): void {
     const health = this.#peers.get(peer)
     if (health === undefined) return
-    health.heardMs = now.ms
-    this.#endCheck(peer, health)
+    health.heardMs = this.nowMs
+    this.#checks.delete(peer)
     if (!health.suspected) return
     health.suspected = false
     health.probeAfterMs = probeMs.first
-    if (this.isReachable(peer)) this.#changed(now, peer, true, effects)
+    if (this.isReachable(peer)) this.parts.reachabilityChanged(peer, true)
   }
 
   /** A part of a large message arrived from a peer, or was taken by it: the line to it is slow, and it is there. */
-  partMoved(now: Instant, peer: PeerId, effects: Effect[]): void {
-    this.times.partMoved(now, peer)
-    this.heard(now, peer, effects)
+  partMoved(peer: PeerId): void {
+    this.times.partMoved(this.io.now, peer)
+    this.heard(peer)
   }
 
   /** A reply to something sent at `sentAtMs` is overdue. A peer that was heard since then is slow, not gone; any other is asked whether it is there. */
-  missed(now: Instant, peer: PeerId, sentAtMs: number, effects: Effect[]): void {
+  missed(peer: PeerId, sentAtMs: number): void {
     const health = this.#peers.get(peer)
-    if (health === undefined || health.suspected || health.heardMs > sentAtMs || health.check !== undefined) return
-    effects.push({ kind: 'report', event: { type: 'reply-overdue', peer } })
-    if (health.connected) this.#check(now, peer, health, false, effects)
-    else this.#suspect(now, peer, health, effects)
+    if (health === undefined || health.suspected || health.heardMs > sentAtMs || this.#checks.has(peer)) return
+    this.io.report({ type: 'reply-overdue', peer })
+    if (health.connected) this.#check(peer, health, false)
+    else this.#suspect(peer, health)
   }
 
-  deadline(): number {
-    return this.#due.next()
+  /** `missed` are members that the peer is asked about. */
+  ping(peer: PeerId, missed: readonly PeerId[] = []): void {
+    this.io.send(peer, { type: 'ping', id: this.io.nextId(), timeMs: 0, missed })
   }
 
-  wake(now: Instant, effects: Effect[]): void {
-    for (let peer = this.#due.takeDue(now.ms); peer !== undefined; peer = this.#due.takeDue(now.ms)) {
-      const health = this.#peers.get(peer)
-      if (health?.check !== undefined) {
-        this.#endCheckWhenDue(now, peer, health, effects)
-        continue
-      }
-      const isDistant = health?.connected === false && this.#isDistant(peer)
-      if (health?.suspected !== true || health.probeAtMs > now.ms || (!health.connected && !isDistant)) continue
-      effects.push({ kind: 'send', to: peer, lane: 'request', message: ping(this.#tokens) })
-      this.#probeAt(now.ms + health.probeAfterMs, peer, health)
-      health.probeAfterMs = Math.min(health.probeAfterMs * 2, isDistant ? probeMs.longestDistant : probeMs.longest)
-    }
+  #meet(peer: PeerId, connected: boolean): Health {
+    const timer = new Timer(this.io, () => (health.suspected ? this.#probe(peer, health) : this.#endCheck(peer, health)))
+    const health: Health = { connected, suspected: false, heardMs: this.nowMs, probeAfterMs: probeMs.first, timer }
+    this.#peers.set(peer, health)
+    return health
   }
 
-  #check(now: Instant, peer: PeerId, health: Health, isRepeated: boolean, effects: Effect[]): void {
-    const workMs = checkMs.ping * (1 + Math.min(this.#checked.size, silentCountedMax))
-    this.#checked.add(peer)
-    health.check = { sentAtMs: now.ms, workMs, isRepeated }
-    effects.push({ kind: 'send', to: peer, lane: 'request', message: ping(this.#tokens) })
-    this.#due.add(this.times.dueMs(peer, now.ms, workMs), peer)
-  }
-
-  #endCheckWhenDue(now: Instant, peer: PeerId, health: Health, effects: Effect[]): void {
-    const { sentAtMs = 0, workMs = 0, isRepeated = false } = health.check ?? {}
-    const dueMs = this.times.dueMs(peer, sentAtMs, workMs)
-    if (dueMs > now.ms) return this.#due.add(dueMs, peer)
-    this.#endCheck(peer, health)
-    // What came while this peer stood still is not read yet.
-    if (now.ms - dueMs > checkMs.late && !isRepeated) this.#check(now, peer, health, true, effects)
-    else this.#suspect(now, peer, health, effects)
+  #check(peer: PeerId, health: Health, isRepeated: boolean): void {
+    const workMs = checkMs.ping * (1 + Math.min(this.#checks.size, silentCountedMax))
+    this.#checks.set(peer, { sentAtMs: this.nowMs, workMs, isRepeated })
+    this.ping(peer)
+    health.timer.at(this.times.dueMs(peer, this.nowMs, workMs))
   }
 
   #endCheck(peer: PeerId, health: Health): void {
-    if (health.check === undefined) return
-    health.check = undefined
-    this.#checked.delete(peer)
+    const check = this.#checks.get(peer)
+    if (check === undefined) return
+    const dueMs = this.times.dueMs(peer, check.sentAtMs, check.workMs)
+    if (dueMs > this.nowMs) return health.timer.at(dueMs)
+    this.#checks.delete(peer)
+    // A late timer means that this peer was suspended, and has not read its messages yet.
+    if (this.nowMs - dueMs > checkMs.late && !check.isRepeated) this.#check(peer, health, true)
+    else this.#suspect(peer, health)
   }
 
-  #suspect(now: Instant, peer: PeerId, health: Health, effects: Effect[]): void {
+  #suspect(peer: PeerId, health: Health, probeAfterMs = 0): void {
     const wasReachable = this.isReachable(peer)
     health.suspected = true
-    this.#probeAt(now.ms, peer, health)
-    if (wasReachable) this.#changed(now, peer, false, effects)
+    if (probeAfterMs > 0) health.timer.after(probeAfterMs)
+    else this.#probe(peer, health)
+    if (wasReachable) this.parts.reachabilityChanged(peer, false)
   }
 
-  #probeAt(atMs: number, peer: PeerId, health: Health): void {
-    health.probeAtMs = atMs
-    this.#due.add(atMs, peer)
+  #probe(peer: PeerId, health: Health): void {
+    if (!health.connected && !this.parts.neighbourhood.isDistant(peer)) return
+    this.ping(peer)
+    health.timer.after(health.probeAfterMs)
+    health.probeAfterMs = Math.min(health.probeAfterMs * 2, health.connected ? probeMs.longest : probeMs.longestDistant)
   }
-}
-
-/** Health of a peer that nothing bad is known of. */
-function healthOf(now: Instant, connected: boolean): Health {
-  return { connected, suspected: false, heardMs: now.ms, probeAfterMs: probeMs.first, probeAtMs: 0, check: undefined }
-}
-
-/** "Are you there?", and whether the other sees members that this peer misses. */
-export function ping(tokens: Tokens, missed: readonly PeerId[] = []): MessageOf<'ping'> {
-  return { type: 'ping', id: tokens.next(), timeMs: 0, missed }
 }

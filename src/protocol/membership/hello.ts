@@ -3,11 +3,12 @@
  * peer is heard before its hello was accepted.
  */
 import { Reader, Writer } from '../../core/codec.ts'
-import { isStoreError, StoreError } from '../../core/errors.ts'
+import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { nameBytesMax, partitionsMax, replicasMax } from '../../core/limits.ts'
 import { checkTicket, type Admittance, type Role } from '../../core/members/ticket.ts'
 import { checkMember, readMember, encodeMember, type MemberRecord } from '../../core/members/member-record.ts'
+import { codecOf, needed, nested, text, uint } from '../wire/fields.ts'
 
 /** Oldest and newest protocol version that this code speaks. */
 export const protocolVersions = { min: 1, max: 1 } as const
@@ -37,41 +38,26 @@ export interface Hello {
 /** Roles that this version knows how to serve. */
 const served: readonly Role[] = ['replica']
 
-/** Bytes of this peer's hello. */
-export function encodeHello(configuration: ClusterConfiguration, { member, timeMs }: Greeting): Uint8Array {
+const helloCodec = codecOf('a hello', {
+  versionMin: uint(1),
+  versionMax: uint(2),
+  cluster: text(3, nameBytesMax),
+  partitions: uint(4, partitionsMax),
+  replicas: uint(5, replicasMax),
+  member: needed(nested<MemberRecord>(6, 'Member', (out, member) => out.raw(encodeMember(member)), readMember, 64 * 1024)),
+  timeMs: needed(uint(7))
+})
+
+export function encodeHello(configuration: ClusterConfiguration, greeting: Greeting): Uint8Array {
   const out = new Writer()
-  out.uint(1, protocolVersions.min)
-  out.uint(2, protocolVersions.max)
-  out.string(3, configuration.cluster)
-  out.uint(4, configuration.partitions)
-  out.uint(5, configuration.replicas)
-  out.bytes(6, encodeMember(member))
-  out.uint(7, timeMs)
+  helloCodec.write(out, { versionMin: protocolVersions.min, versionMax: protocolVersions.max, ...configuration, ...greeting })
   return out.finish()
 }
 
 /** Reads a hello strictly. */
 export function decodeHello(bytes: Uint8Array): Hello {
-  const reader = new Reader(bytes)
-  let versionMin = 0
-  let versionMax = 0
-  let cluster = ''
-  let partitions = 0
-  let replicas = 0
-  let member: MemberRecord | undefined
-  let timeMs = 0
-  for (let field = reader.field(); field !== 0; field = reader.field()) {
-    if (field === 1) versionMin = reader.uint()
-    else if (field === 2) versionMax = reader.uint()
-    else if (field === 3) cluster = reader.string(nameBytesMax)
-    else if (field === 4) partitions = reader.uint(partitionsMax)
-    else if (field === 5) replicas = reader.uint(replicasMax)
-    else if (field === 6) member = readMember(reader.message(64 * 1024))
-    else if (field === 7) timeMs = reader.uint()
-    else reader.unknown(field)
-  }
-  if (member === undefined || timeMs === 0) throw new StoreError('ERR_WIRE_MALFORMED', 'The hello lacks a member record or a cluster time.')
-  return { versionMin, versionMax, configuration: { cluster, partitions, replicas }, greeting: { member, timeMs } }
+  const { versionMin, versionMax, member, timeMs, ...configuration } = helloCodec.read(new Reader(bytes))
+  return { versionMin, versionMax, configuration, greeting: { member, timeMs } }
 }
 
 /** Why a hello is refused, or `undefined` when the peer may come in. */

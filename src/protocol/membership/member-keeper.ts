@@ -5,12 +5,10 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { encodeMember, type MemberRecord } from '../../core/members/member-record.ts'
-import type { BatchOperation, Effect } from '../machine/effect.ts'
-import type { Instant } from '../machine/instant.ts'
+import type { BatchOperation } from '../machine/effect.ts'
+import { Machine, storageRetryMs, Timer } from '../machine/io.ts'
 import { memberKey } from '../machine/storage-layout.ts'
-
-/** Pause after the storage failed. */
-const retryAfterMs = 1000
+import { spawn } from '../machine/task.ts'
 
 /** What is kept of a member, and replaces all that was kept of it before. */
 export interface MemberRows {
@@ -18,16 +16,10 @@ export interface MemberRows {
   readonly batch: readonly BatchOperation[]
 }
 
-export class MemberKeeper {
-  readonly #allKept: (effects: Effect[]) => void
+export class MemberKeeper extends Machine<{ allKept(): void }> {
   /** The newest of each member that is not durable yet. */
   readonly #unkept = new Map<PeerId, MemberRows>()
-  #retryAtMs = Number.POSITIVE_INFINITY
-
-  /** `allKept` is called when all that is known has become durable. */
-  constructor(allKept: (effects: Effect[]) => void) {
-    this.#allKept = allKept
-  }
+  readonly #retry = new Timer(this.io, () => this.keep([...this.#unkept.values()]))
 
   /** True when all that is known of this member is durable. */
   isKept(peer: PeerId): boolean {
@@ -39,35 +31,15 @@ export class MemberKeeper {
   }
 
   /** Writes them in one batch; `told` follows once that ended, well or badly, and at once where there is nothing to write. */
-  keep(members: readonly MemberRows[], told: readonly Effect[], effects: Effect[]): void {
-    if (members.length === 0) {
-      effects.push(...told)
-      return
-    }
+  keep(members: readonly MemberRows[], told?: () => void): void {
+    if (members.length === 0) return told?.()
     for (const rows of members) this.#unkept.set(rows.peer, rows)
-    effects.push({
-      kind: 'write',
-      batch: members.flatMap(({ batch }) => batch),
-      then: told,
-      done: (_now, out) => {
-        for (const rows of members) if (this.#unkept.get(rows.peer) === rows) this.#unkept.delete(rows.peer)
-        if (this.isAllKept) this.#allKept(out)
-      },
-      fail: (now, _failure, out) => {
-        out.push(...told)
-        this.#retryAtMs = Math.min(this.#retryAtMs, now.ms + retryAfterMs)
-      }
+    spawn(this.io.write(members.flatMap(({ batch }) => batch)), isDurable => {
+      told?.()
+      if (!isDurable) return this.#retry.by(this.nowMs + storageRetryMs)
+      for (const rows of members) if (this.#unkept.get(rows.peer) === rows) this.#unkept.delete(rows.peer)
+      if (this.isAllKept) this.parts.allKept()
     })
-  }
-
-  deadline(): number {
-    return this.#retryAtMs
-  }
-
-  wake(now: Instant, effects: Effect[]): void {
-    if (now.ms < this.#retryAtMs) return
-    this.#retryAtMs = Number.POSITIVE_INFINITY
-    if (this.#unkept.size > 0) this.keep([...this.#unkept.values()], [], effects)
   }
 }
 

@@ -11,14 +11,13 @@
  * somebody who knows its later run (`membership.ts`).
  */
 import { toHex } from '../../core/bytes.ts'
-import { Reader, Writer } from '../../core/codec.ts'
-import { isStoreError } from '../../core/errors.ts'
 import { identifierBytes, type ReplicaId } from '../../core/identifiers.ts'
 import { mintingIdMsMax } from '../../core/limits.ts'
 import { runOf, type MemberRecord } from '../../core/members/member-record.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { metaKey } from '../machine/storage-layout.ts'
+import { hex, rowCodec, text, uint } from '../wire/fields.ts'
 
 /** Meta row of the id that a run leaves for the next. */
 export const mintingIdKey: Uint8Array = metaKey('minting-id')
@@ -31,15 +30,8 @@ export function freshReplicaId(random: Prng): ReplicaId {
   return toHex(Uint8Array.from({ length: 8 }, () => random.below(256))) as ReplicaId
 }
 
-/** Longest name of a run. */
-const runBytesMax = 64
-
-interface LeftMintingId {
-  readonly id: ReplicaId
-  /** Name of the run that left it; see `runOf`. */
-  readonly run: string
-  readonly wallMs: number
-}
+/** The id, the name of the run that left it (`runOf`), and when. */
+const leftRow = rowCodec('a minting id', { id: hex<ReplicaId>(1, identifierBytes.replica), run: text(2, 64), wallMs: uint(3) })
 
 /** A run, by the id that it numbers its writes under and what it said of itself. */
 export interface MintingRun {
@@ -49,11 +41,11 @@ export interface MintingRun {
 
 /** The last row that a run of a peer writes when it ends in good order, after everything else. */
 export function leaveMintingId({ mintingId, member }: MintingRun, wallMs: number): BatchOperation {
-  const out = new Writer(64)
-  out.hex(1, mintingId)
-  out.string(2, member === undefined ? '' : runOf(member))
-  out.uint(3, wallMs)
-  return { type: 'put', key: mintingIdKey, value: out.finish() }
+  return {
+    type: 'put',
+    key: mintingIdKey,
+    value: leftRow.encode({ id: mintingId, run: member === undefined ? '' : runOf(member), wallMs })
+  }
 }
 
 /** The id for a run that follows the one that said `last` of itself (if any): the id that it left, or else `fresh`. */
@@ -63,27 +55,8 @@ export function mintingIdOf(
   wallMs: number,
   fresh: ReplicaId
 ): ReplicaId {
-  const left = row === undefined ? undefined : decode(row)
+  const left = leftRow.decode(row)
   if (left === undefined || last === undefined || left.run !== runOf(last)) return fresh
   const ageMs = wallMs - left.wallMs
   return ageMs >= 0 && ageMs <= mintingIdMsMax ? left.id : fresh
-}
-
-function decode(row: Uint8Array): LeftMintingId | undefined {
-  try {
-    const reader = new Reader(row)
-    let id = ''
-    let run = ''
-    let wallMs = 0
-    for (let field = reader.field(); field !== 0; field = reader.field()) {
-      if (field === 1) id = reader.hex(identifierBytes.replica)
-      else if (field === 2) run = reader.string(runBytesMax)
-      else if (field === 3) wallMs = reader.uint()
-      else reader.unknown(field)
-    }
-    return id === '' ? undefined : { id: id as ReplicaId, run, wallMs }
-  } catch (error) {
-    if (!isStoreError(error)) throw error
-    return undefined
-  }
 }

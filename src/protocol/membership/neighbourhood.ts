@@ -6,7 +6,7 @@ import { membersMax } from '../../core/limits.ts'
 import { isGone } from '../../core/members/member-record.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import { createRing, type Ring, type RingMember, type RingOptions } from '../../core/ring/ring.ts'
-import type { Effect } from '../machine/effect.ts'
+import { Machine, type Io } from '../machine/io.ts'
 import { ringsOf, type Rings } from './rings.ts'
 import type { FailureDetector } from './failure-detector.ts'
 import { byPartitionsShared, keepers, neighboursOf } from './wanted-peers.ts'
@@ -31,12 +31,11 @@ export interface NeighbourhoodNews {
   readonly hopeful: readonly PeerId[]
 }
 
-export class Neighbourhood {
+export class Neighbourhood extends Machine<{ readonly detector: FailureDetector }> {
   readonly #self: PeerId
   readonly #options: RingOptions
   readonly #neighboursMax: number
   readonly #ringOf: RingFunction
-  readonly #detector: FailureDetector
   #view: MembershipView
   #rings: Rings
   #neighbours: ReadonlySet<PeerId>
@@ -44,16 +43,15 @@ export class Neighbourhood {
   #isWanted = false
   #concerned: { readonly ring: Ring; readonly peers: readonly PeerId[] } | undefined
 
-  constructor(options: NeighbourhoodOptions, detector: FailureDetector) {
+  constructor(parts: { readonly io: Io; readonly detector: FailureDetector }, options: NeighbourhoodOptions) {
+    super(parts)
     this.#self = options.signer.peerId
     this.#options = options.configuration
     this.#neighboursMax = options.neighboursMax ?? membersMax
     this.#ringOf = options.ringOf ?? createRing
-    this.#detector = detector
     this.#view = options.view
     this.#rings = ringsOf(this.#view, members => this.ringOf(members))
     this.#neighbours = neighboursOf(this.#view, this.#ring, this.#self, this.#neighboursMax)
-    detector.expect(peer => this.isDistant(peer))
   }
 
   get rings(): Rings {
@@ -62,11 +60,6 @@ export class Neighbourhood {
 
   get #ring(): Ring {
     return this.#rings.next
-  }
-
-  /** The newest view. */
-  get view(): MembershipView {
-    return this.#view
   }
 
   /** The ring of other members than the present ones. */
@@ -90,15 +83,15 @@ export class Neighbourhood {
   }
 
   /** Takes the newest view, in which `peers` changed, and reports what follows. */
-  update(view: MembershipView, peers: readonly PeerId[], effects: Effect[]): NeighbourhoodNews {
+  update(view: MembershipView, peers: readonly PeerId[]): NeighbourhoodNews {
     const before = { view: this.#view, rings: this.#rings, neighbours: this.#neighbours }
-    effects.push({ kind: 'report', event: { type: 'members-changed', peers } })
+    this.io.report({ type: 'members-changed', peers })
     this.#view = view
     this.#rings = ringsOf(view, members => this.ringOf(members), before.rings)
     const isOtherRing = this.#ring.digest !== before.rings.next.digest
     const mayBeOthers = isOtherRing || view.present !== before.view.present
-    if ((mayBeOthers && this.#meet()) || !this.#isWanted || peers.some(peer => this.#neighbours.has(peer))) this.#want(effects)
-    if (isOtherRing) effects.push({ kind: 'report', event: { type: 'ring-changed' } })
+    if ((mayBeOthers && this.#meet()) || !this.#isWanted || peers.some(peer => this.#neighbours.has(peer))) this.#want()
+    if (isOtherRing) this.io.report({ type: 'ring-changed' })
     const turned = this.#neighbours === before.neighbours ? [] : [...before.neighbours].filter(peer => this.isDistant(peer))
     const areOtherRings = isOtherRing || this.#rings.serving.digest !== before.rings.serving.digest
     return { areOtherRings, hopeful: [...turned, ...peers.filter(peer => this.#isBack(peer))] }
@@ -150,12 +143,12 @@ export class Neighbourhood {
 
   /** True for a distant member that was taken for gone, and whose newest record is its own word. */
   #isBack(peer: PeerId): boolean {
-    return this.#view.get(peer)?.issuer === peer && this.isDistant(peer) && !this.#detector.isReachable(peer)
+    return this.#view.get(peer)?.issuer === peer && this.isDistant(peer) && !this.parts.detector.isReachable(peer)
   }
 
-  #want(effects: Effect[]): void {
+  #want(): void {
     const peers = [...this.#neighbours].map(peer => ({ peer, addresses: this.#view.get(peer)?.addresses ?? [] }))
     this.#isWanted = true
-    effects.push({ kind: 'want', peers })
+    this.io.emit({ kind: 'want', peers })
   }
 }

@@ -8,7 +8,7 @@
 import type { PeerId } from '../../core/identifiers.ts'
 import { lateRepliesMax, membersMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
-import type { Instant } from '../machine/instant.ts'
+import type { Instant } from '../machine/io.ts'
 
 /** One reply counts as so many times the wait at most: a peer that slept once is not waited for as long from then on. */
 const surpriseMax = 2

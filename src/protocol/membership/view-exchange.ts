@@ -5,61 +5,33 @@
  * digests of their branches (`view-branches.ts`), so that a difference of a few members among a thousand costs a kilobyte and not fifty.
  */
 import { equalBytes, fromHex } from '../../core/bytes.ts'
-import type { PeerId } from '../../core/identifiers.ts'
 import type { MemberRecord } from '../../core/members/member-record.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import { branchCount, branchDigestBytes, differingBranches } from '../../core/members/view-branches.ts'
-import { sendRequest, type Effect } from '../machine/effect.ts'
-import type { MessageOf } from '../wire/messages.ts'
+import type { Message, MessageOf } from '../wire/messages.ts'
 
 const NOTHING: Uint8Array = new Uint8Array(0)
 
 /** Begins a comparison. */
-export function compareViews(view: MembershipView, peer: PeerId, effects: Effect[]): void {
-  sendRequest(effects, peer, { type: 'view-summary', entries: [], branches: fromHex(view.digest) ?? NOTHING, covers: NOTHING })
+export function viewDigest(view: MembershipView): Message {
+  return { type: 'view-summary', entries: [], branches: fromHex(view.digest) ?? NOTHING, covers: NOTHING }
 }
 
-/** Answers a digest that differs. */
-export function summarize(view: MembershipView, peer: PeerId, effects: Effect[]): void {
+/** The reply to a digest that differs. */
+export function summaryOf(view: MembershipView): Message {
   const count = branchCount(view.size)
-  if (count === 1) sendRequest(effects, peer, wholeSummary(view))
-  else sendRequest(effects, peer, { type: 'view-summary', entries: [], branches: view.branchDigests(count), covers: NOTHING })
+  return count === 1 ? wholeSummary(view) : { type: 'view-summary', entries: [], branches: view.branchDigests(count), covers: NOTHING }
 }
 
-/**
- * Answers a summary: with another, more detailed one, or with records that the other lacks and the wish for those that it has newer. True when the
- * other turned out to know nothing that is not known here.
- */
-export function answerSummary(view: MembershipView, from: PeerId, summary: MessageOf<'view-summary'>, effects: Effect[]): boolean {
-  if (summary.branches.length > 0) {
-    sendRequest(effects, from, closerSummary(view, summary.branches))
-    return false
-  }
+/** The reply to a summary: a more detailed one, or the records that the other peer lacks and a request for those that it has newer. */
+export function answerSummary(view: MembershipView, summary: MessageOf<'view-summary'>): MessageOf<'view-summary' | 'view-records'> {
+  if (summary.branches.length > 0) return closerSummary(view, summary.branches)
   const theirs = new Map(summary.entries.map(entry => [entry.peerId, entry]))
   const compared = covered(view, summary.covers)
   const lacking = compared.filter(record => compareVersions(theirs.get(record.peerId), record) < 0)
   const wanted = summary.entries.filter(entry => compareVersions(entry, view.get(entry.peerId)) > 0).map(entry => entry.peerId)
-  // Same versions under different digests: some peer said one version twice, and only the records themselves can tell.
-  const told = lacking.length + wanted.length === 0 ? compared : lacking
-  if (told.length + wanted.length > 0) sendRequest(effects, from, { type: 'view-records', records: told, wanted })
-  return wanted.length === 0
-}
-
-/** Answers a wish. */
-export function answerRequest(view: MembershipView, from: PeerId, peers: readonly PeerId[], effects: Effect[]): void {
-  const records = peers.map(peer => view.get(peer)).filter(record => record !== undefined)
-  if (records.length > 0) sendRequest(effects, from, { type: 'view-records', records, wanted: [] })
-}
-
-/** Answers news of which, merged here, another version still counts: of two evictions of one peer, say. Who sent them may never begin a comparison. */
-export function answerOutdone(view: MembershipView, from: PeerId, news: readonly MemberRecord[], effects: Effect[]): void {
-  const outdone = news.filter(record => view.get(record.peerId) !== record)
-  answerRequest(
-    view,
-    from,
-    outdone.map(({ peerId }) => peerId),
-    effects
-  )
+  // Equal versions under different digests: a peer used one version twice, and only the records show which.
+  return { type: 'view-records', records: lacking.length + wanted.length === 0 ? compared : lacking, wanted }
 }
 
 /** Compares versions; an unknown one is older than any. */

@@ -10,8 +10,9 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { comparedEntriesMax, comparisonsMax, listedEntriesMax } from '../../core/limits.ts'
 import { equalSums, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import type { AdmissionControl } from '../machine/admission-control.ts'
-import { sendBulk, type Effect } from '../machine/effect.ts'
-import type { Instant } from '../machine/instant.ts'
+import { Machine } from '../machine/io.ts'
+import type { Task } from '../machine/task.ts'
+import { refusalOf } from '../wire/refusals.ts'
 import type { KeyIndex } from './key-index.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import { partitionOfKey, sharedPartitions, type Routing } from './routing.ts'
@@ -28,12 +29,15 @@ const noBytes: Uint8Array = new Uint8Array(0)
 export interface ComparisonServerParts {
   readonly routing: Routing
   readonly index: KeyIndex
-  /** Hears what is given to this peer because the ring changed: of which partition somebody holds so many records more, bytes that came, and when all is here. */
-  readonly tally: { lacks(partition: number, records: number): void; takes(bytes: number): void; took(partition: number): void }
+  /** Counts what this peer takes because the ring changed. */
+  readonly moves: {
+    planned(direction: 'take', partition: number, records: number): void
+    moved(direction: 'take', records: number, bytes: number): void
+    finished(direction: 'take', partition: number): void
+  }
   readonly admission: AdmissionControl
   readonly detector: Pick<FailureDetector, 'times'>
-  /** True while this peer lacks copies of a partition because the ring changed. */
-  isFilling(partition: number): boolean
+  readonly gaps: { isIn(partition: number): boolean }
 }
 
 interface NumberedPrefix {
@@ -41,16 +45,11 @@ interface NumberedPrefix {
   readonly asked: SummedPrefix
 }
 
-export class ComparisonServer {
-  readonly #parts: ComparisonServerParts
+export class ComparisonServer extends Machine<ComparisonServerParts> {
   /** Who gives a partition, and when it was last heard. */
   readonly #givers = new Map<number, { readonly giver: PeerId; heardMs: number }>()
   /** Questions that wait for storage. */
   #open = 0
-
-  constructor(parts: ComparisonServerParts) {
-    this.#parts = parts
-  }
 
   /** What is still owned goes on being given by who gives it. */
   ringChanged(): void {
@@ -58,12 +57,12 @@ export class ComparisonServer {
   }
 
   /** A record that `from` gave is durable here. */
-  took(now: Instant, from: PeerId, key: Uint8Array, bytes: number): void {
-    const partition = partitionOfKey(this.#parts.routing.ring(), key)
+  took(from: PeerId, key: Uint8Array, bytes: number): void {
+    const partition = partitionOfKey(this.parts.routing.ring(), key)
     const turn = this.#givers.get(partition)
     if (turn?.giver !== from) return
-    turn.heardMs = now.ms
-    if (this.#parts.isFilling(partition)) this.#parts.tally.takes(bytes)
+    turn.heardMs = this.nowMs
+    if (this.parts.gaps.isIn(partition)) this.parts.moves.moved('take', 1, bytes)
   }
 
   /** A peer has given everything. */
@@ -71,14 +70,16 @@ export class ComparisonServer {
     for (const [partition, { giver }] of this.#givers) if (giver === from) this.#isComplete(partition)
   }
 
-  asked(now: Instant, from: PeerId, { id, ring, prefixes }: MessageOf<'compare'>, effects: Effect[]): void {
-    const { routing, index } = this.#parts
+  *answer(from: PeerId, question: MessageOf<'compare'>): Task {
+    const { id, ring, prefixes } = question
+    const refuse = (): void => this.io.send(from, refusalOf(question, 'not-owner'), 'bulk')
+    const { routing, index } = this.parts
     const trie = new SharedTrie(index.trie, sharedPartitions(routing, from))
     // Above the partitions both must see the same ring: else they would add up different ones.
     const isMine = (asked: SummedPrefix): boolean =>
       trie.isLevel(asked) &&
       (trie.isBelowPartitions(asked) ? trie.partitions(asked).every(partition => this.#isOwner(partition)) : ring === routing.ring().digest)
-    if (!prefixes.every(isMine)) return refuse(effects, from, id)
+    if (!prefixes.every(isMine)) return refuse()
     const later: number[] = []
     const nodes: TrieNode[] = []
     const closer: NumberedPrefix[] = []
@@ -94,15 +95,15 @@ export class ComparisonServer {
       return true
     }
     for (const [number, asked] of prefixes.entries()) {
-      const found = this.#look(now, from, trie, asked)
+      const found = this.#look(from, trie, asked)
       if (found === 'same') continue
       if (found === 'later' || (found === 'closer' && !hasRoom(trie.partitions(asked)[0] ?? 0))) later.push(number)
       else if (found === 'closer') closer.push({ number, asked })
       else nodes.push(nodeOf(trie, { number, asked }, found))
     }
-    const answer = (_at: Instant, missing: ReadonlySet<number>, out: Effect[]): void => {
+    const answer = (missing: ReadonlySet<number>): void => {
       this.#open -= 1
-      if (!prefixes.every(isMine)) return refuse(out, from, id)
+      if (!prefixes.every(isMine)) return refuse()
       for (const each of closer) {
         const isMissing = trie.partitions(each.asked).some(partition => missing.has(partition))
         const sum = isMissing ? undefined : trie.sum(each.asked)
@@ -110,16 +111,15 @@ export class ComparisonServer {
         else if (!equalSums(sum, each.asked.sum)) nodes.push(nodeOf(trie, each, sum))
       }
       const ordered = nodes.toSorted((a, b) => a.number - b.number)
-      sendBulk(out, from, { type: 'compared', id, isOwner: true, later: later.toSorted((a, b) => a - b), nodes: ordered })
+      this.io.send(from, { type: 'compared', id, isOwner: true, later: later.toSorted((a, b) => a - b), nodes: ordered }, 'bulk')
     }
     this.#open += 1
-    const partitions = closer.flatMap(({ asked }) => trie.partitions(asked))
-    index.withEntries(now, partitions, answer, effects)
+    yield* index.withEntries([...partitionsNeeded], answer)
   }
 
   /** What the sums alone tell: the same; what is here, where that is nothing, or digests are enough to go on; or that a closer look is needed. */
-  #look(now: Instant, from: PeerId, trie: SharedTrie, asked: SummedPrefix): TrieSum | 'same' | 'closer' | 'later' {
-    const { index } = this.#parts
+  #look(from: PeerId, trie: SharedTrie, asked: SummedPrefix): TrieSum | 'same' | 'closer' | 'later' {
+    const { index } = this.parts
     const { partitionBits } = index.trie
     const partitions = trie.partitions(asked)
     if (partitions.some(partition => !index.trie.isKnown(partition) || index.isLosing(partition))) return 'later'
@@ -132,28 +132,28 @@ export class ComparisonServer {
       return 'same'
     }
     if (asked.depth < partitionBits || partition === undefined) return sum
-    if (asked.sum.count > sum.count && !this.#mayGive(now, from, partition)) return 'later'
-    if (this.#parts.isFilling(partition)) this.#parts.tally.lacks(partition, asked.sum.count)
+    if (asked.sum.count > sum.count && !this.#mayGive(from, partition)) return 'later'
+    if (this.parts.gaps.isIn(partition)) this.parts.moves.planned('take', partition, asked.sum.count)
     return sum.count === 0 ? sum : 'closer'
   }
 
   /** One that is joining does not count for quorums yet: nobody is kept waiting by what it takes. */
-  #mayGive(now: Instant, from: PeerId, partition: number): boolean {
-    const { admission, detector, routing } = this.#parts
+  #mayGive(from: PeerId, partition: number): boolean {
+    const { admission, detector, routing } = this.parts
     const turn = this.#givers.get(partition)
-    if (turn !== undefined && turn.giver !== from && detector.times.dueMs(turn.giver, turn.heardMs, turnMs) > now.ms) return false
-    if (!routing.isJoining(routing.self) && !admission.mayStart(now)) return false
-    this.#givers.set(partition, { giver: from, heardMs: now.ms })
+    if (turn !== undefined && turn.giver !== from && detector.times.dueMs(turn.giver, turn.heardMs, turnMs) > this.nowMs) return false
+    if (!routing.isJoining(routing.self) && !admission.mayStart()) return false
+    this.#givers.set(partition, { giver: from, heardMs: this.nowMs })
     return true
   }
 
   #isComplete(partition: number): void {
     this.#givers.delete(partition)
-    this.#parts.tally.took(partition)
+    this.parts.moves.finished('take', partition)
   }
 
   #isOwner(partition: number): boolean {
-    const { routing } = this.#parts
+    const { routing } = this.parts
     return routing.ring().isOwner(routing.self, partition)
   }
 }
@@ -163,8 +163,4 @@ function nodeOf(trie: SharedTrie, { number, asked }: NumberedPrefix, sum: TrieSu
   const children = sum.count <= listedMax && trie.isBelowPartitions(asked) ? [] : trie.children(asked)
   if (children.length === 0) return { number, digests: noBytes, entries: packEntries(trie.entries(asked, listedEntriesMax)) }
   return { number, digests: packDigests(children.map(child => child.sum)), entries: noBytes }
-}
-
-function refuse(effects: Effect[], to: PeerId, id: number): void {
-  sendBulk(effects, to, { type: 'compared', id, isOwner: false, later: [], nodes: [] })
 }

@@ -8,16 +8,17 @@
  * A peer that lies costs a bounded number of questions, and can make nobody accept or lose anything: copies are merged, and stay until they are acknowledged.
  */
 import { toMapKey } from '../../core/bytes.ts'
+import { Counts } from '../../core/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { comparedEntriesMax, comparedPrefixesMax, differencesMax } from '../../core/limits.ts'
 import { prefixOf } from '../../core/ring/position.ts'
-import { sendBulk, type Effect } from '../machine/effect.ts'
-import type { Instant } from '../machine/instant.ts'
+import { Machine } from '../machine/io.ts'
+import type { Task } from '../machine/task.ts'
+import type { Rpc } from '../membership/rpc.ts'
 import type { KeyIndex } from './key-index.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import { sharedPartitions, type Routing } from './routing.ts'
-import type { Tokens } from '../machine/tokens.ts'
-import type { MessageOf, TrieNode } from '../wire/messages.ts'
+import type { TrieNode } from '../wire/messages.ts'
 import { digestBytes, placeBits, unpackDigests, unpackEntries, type Prefix, type SummedPrefix } from '../wire/trie-lists.ts'
 import { SharedTrie } from './shared-trie.ts'
 
@@ -39,122 +40,89 @@ export interface Compared {
   readonly later: ReadonlySet<number>
 }
 
-export type ComparisonEnded = (now: Instant, compared: Compared, effects: Effect[]) => void
-
 export interface ComparisonParts {
   readonly routing: Routing
-  readonly tokens: Tokens
+  readonly rpc: Rpc
   readonly index: KeyIndex
   readonly detector: Pick<FailureDetector, 'times'>
 }
 
 interface Comparison {
-  readonly peer: PeerId
   readonly trie: SharedTrie
-  readonly ended: ComparisonEnded
   /** Prefixes to ask about. */
   readonly open: SummedPrefix[]
   readonly lacking: Difference[]
   readonly later: Set<number>
-  /** The question under way, by number; 0 for none. */
-  asked: number
-  askedAtMs: number
-  about: readonly SummedPrefix[]
 }
 
-export class Comparisons {
-  readonly #parts: ComparisonParts
-  /** One with each peer at a time. */
-  readonly #comparisons = new Map<PeerId, Comparison>()
+export class Comparisons extends Machine<ComparisonParts> {
+  /** What a comparison found is void after a ring change, also if the same ring comes back. */
+  ringChanges = 0
+  readonly #open = new Counts<PeerId>()
 
-  constructor(parts: ComparisonParts) {
-    this.#parts = parts
-  }
-
-  /** True while this peer and another are being compared. */
   isWith(peer: PeerId): boolean {
-    return this.#comparisons.has(peer)
+    return this.#open.has(peer)
   }
 
-  /** Ends all that is under way: what was found may have moved since, also where the same ring comes back. */
-  ringChanged(now: Instant, effects: Effect[]): void {
-    for (const comparison of [...this.#comparisons.values()]) this.#end(now, comparison, 'refused', effects)
+  ringChanged(): void {
+    this.ringChanges += 1
   }
 
-  /** Compares what is here below some prefixes with what another peer has there. Above the partitions, those count that both own. */
-  begin(now: Instant, peer: PeerId, prefixes: readonly Prefix[], ended: ComparisonEnded, effects: Effect[]): void {
-    const { index, routing } = this.#parts
+  /** Compares the copies below some prefixes. Above the partitions, only those that both peers own count. */
+  *compare(peer: PeerId, prefixes: readonly Prefix[]): Task<Compared> {
+    const { index, routing } = this.parts
     const trie = new SharedTrie(index.trie, prefixes.some(({ depth }) => depth === 0) ? sharedPartitions(routing, peer) : [])
-    const open = prefixes.map(prefix => ({ ...prefix, sum: trie.sum(prefix) }))
-    const comparison = { peer, trie, ended, open, lacking: [], later: new Set<number>(), asked: 0, askedAtMs: 0, about: [] }
-    this.#comparisons.set(peer, comparison)
-    this.#ask(now, comparison, effects)
+    const open = prefixes.map(({ depth, prefix }) => ({ depth, prefix, sum: trie.sum({ depth, prefix }) }))
+    const [lacking, later] = [[] as Difference[], new Set<number>()]
+    let status: Compared['status'] = 'ok'
+    this.#open.add(peer, 1)
+    try {
+      while (status === 'ok' && open.length > 0 && lacking.length < differencesMax)
+        status = yield* this.#ask(peer, { trie, open, lacking, later })
+    } finally {
+      this.#open.add(peer, -1)
+    }
+    for (const left of open) for (const partition of trie.partitions(left)) later.add(partition)
+    return { status, lacking, later }
   }
 
-  receive(now: Instant, from: PeerId, message: MessageOf<'compared'>, effects: Effect[]): void {
-    const comparison = this.#comparisons.get(from)
-    if (comparison?.asked !== message.id) return this.#parts.detector.times.repliedLate(now, from, message.id)
-    this.#parts.detector.times.replied(now, from, comparison.askedAtMs)
-    comparison.asked = 0
-    if (!message.isOwner) return this.#end(now, comparison, 'refused', effects)
-    const { about, trie, later } = comparison
-    const nodes = message.nodes.flatMap(node => {
-      const asked = about[node.number]
-      return asked === undefined ? [] : [{ asked, node }]
-    })
-    for (const number of message.later) for (const partition of partitionsOf(trie, about[number])) later.add(partition)
+  /** One round trip. */
+  *#ask(peer: PeerId, comparison: Comparison): Task<Compared['status']> {
+    const { rpc, routing, detector, index } = this.parts
+    const { trie, later } = comparison
+    const [prefixes, ring, askedAtMs, ringChanges] = [this.#nextPrefixes(comparison), routing.ring().digest, this.nowMs, this.ringChanges]
+    const reply = yield* rpc.call(peer, id => ({ type: 'compare', id, ring, prefixes }), 'compared', silenceMs)
+    if (typeof reply === 'string') return 'silent'
+    detector.times.replied(this.io.now, peer, askedAtMs)
+    if (!reply.isOwner) return 'refused'
+    for (const asked of reply.later.flatMap(number => prefixes[number] ?? []))
+      for (const partition of trie.partitions(asked)) later.add(partition)
+    const nodes = reply.nodes.flatMap(node => prefixes.slice(node.number, node.number + 1).map(asked => ({ asked, node })))
     const partitions = nodes.flatMap(({ asked, node }) => (needsEntries(trie, asked, node) ? trie.partitions(asked) : []))
-    const compare = (at: Instant, missing: ReadonlySet<number>, out: Effect[]): void => {
-      if (this.#comparisons.get(from) !== comparison) return
+    return yield* index.withEntries(partitions, missing => {
+      if (ringChanges !== this.ringChanges) return 'refused'
       for (const partition of missing) later.add(partition)
       const known = nodes.filter(({ asked }) => !trie.partitions(asked).some(partition => missing.has(partition)))
-      if (known.every(({ asked, node }) => this.#look(comparison, asked, node))) return this.#ask(at, comparison, out)
-      out.push({ kind: 'report', event: { type: 'counted', name: 'refused.ERR_AE_INVALID' } })
-      this.#end(at, comparison, 'refused', out)
-    }
-    this.#parts.index.withEntries(now, partitions, compare, effects)
+      if (known.every(({ asked, node }) => this.#look(comparison, asked, node))) return 'ok'
+      this.io.count('refused.ERR_AE_INVALID')
+      return 'refused'
+    })
   }
 
-  deadline(): number {
-    let earliest = Number.POSITIVE_INFINITY
-    for (const comparison of this.#comparisons.values()) earliest = Math.min(earliest, this.#dueMs(comparison))
-    return earliest
-  }
-
-  wake(now: Instant, effects: Effect[]): void {
-    for (const comparison of [...this.#comparisons.values()]) {
-      if (this.#dueMs(comparison) > now.ms) continue
-      this.#parts.detector.times.gaveUp(comparison.asked, comparison.askedAtMs)
-      this.#end(now, comparison, 'silent', effects)
-    }
-  }
-
-  #dueMs({ peer, asked, askedAtMs }: Comparison): number {
-    return asked === 0 ? Number.POSITIVE_INFINITY : this.#parts.detector.times.dueMs(peer, askedAtMs, silenceMs)
-  }
-
-  /** Asks the next question, or ends when there is none. What was found first is looked at last, so that few prefixes wait. */
-  #ask(now: Instant, comparison: Comparison, effects: Effect[]): void {
-    const { open, lacking, later, trie, peer } = comparison
-    if (lacking.length >= differencesMax)
-      for (const each of open.splice(0)) for (const partition of partitionsOf(trie, each)) later.add(partition)
-    if (open.length === 0) return this.#end(now, comparison, 'ok', effects)
+  /** Depth first, so that few prefixes wait. */
+  #nextPrefixes({ open, trie }: Comparison): readonly SummedPrefix[] {
     const about: SummedPrefix[] = []
     const partitions = new Set<number>()
     let entries = 0
     for (let next = open.at(-1); next !== undefined && about.length < comparedPrefixesMax; next = open.at(-1)) {
       const [partition = 0] = trie.isBelowPartitions(next) ? trie.partitions(next) : []
-      if (!partitions.has(partition)) entries += this.#parts.index.sizeOf(partition)
+      if (!partitions.has(partition)) entries += this.parts.index.sizeOf(partition)
       if (about.length > 0 && entries > comparedEntriesMax) break
       partitions.add(partition)
       about.push(next)
       open.pop()
     }
-    comparison.about = about
-    comparison.asked = this.#parts.tokens.next()
-    comparison.askedAtMs = now.ms
-    const ring = this.#parts.routing.ring().digest
-    sendBulk(effects, peer, { type: 'compare', id: comparison.asked, ring, prefixes: about })
+    return about
   }
 
   /** Compares what the other peer holds below a prefix with what is here. False for a node that no trie has. */
@@ -184,25 +152,15 @@ export class Comparisons {
 
   /** All that is here below a prefix, by partition. */
   #whole(trie: SharedTrie, prefix: SummedPrefix): readonly Difference[] {
-    const { partitionBits: depth } = this.#parts.index.trie
+    const { partitionBits: depth } = this.parts.index.trie
     if (prefix.depth >= depth) return [{ ...prefix, isVersion: false }]
     const partitions = trie.partitions(prefix).map(partition => ({ depth, prefix: partition }))
     return partitions.map(each => ({ ...each, sum: trie.sum(each), isVersion: false })).filter(({ sum }) => sum.count > 0)
-  }
-
-  #end(now: Instant, comparison: Comparison, status: Compared['status'], effects: Effect[]): void {
-    const { peer, lacking, later, ended } = comparison
-    this.#comparisons.delete(peer)
-    ended(now, { status, lacking, later }, effects)
   }
 }
 
 function needsEntries(trie: SharedTrie, asked: Prefix, { digests, entries }: TrieNode): boolean {
   return trie.isBelowPartitions(asked) && digests.length + entries.length > 0
-}
-
-function partitionsOf(trie: SharedTrie, prefix: Prefix | undefined): readonly number[] {
-  return prefix === undefined ? [] : trie.partitions(prefix)
 }
 
 /** An entry as the only one below its prefix. */

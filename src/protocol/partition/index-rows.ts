@@ -1,55 +1,45 @@
-/** Pages of index rows: where those of a partition begin, and what they say. */
+/** Index rows: `t`, the position and the key, with the hash of the record as the value. The keys below a trie node lie side by side. */
 import { concatBytes } from '../../core/bytes.ts'
 import { positionBytes } from '../../core/ring/position.ts'
-import type { ScannedRow } from '../machine/effect.ts'
-import { prefixes } from '../machine/storage-layout.ts'
+import { hashOnce } from '../../core/versions/record.ts'
+import type { BatchOperation, Page, ScannedRow } from '../machine/effect.ts'
+import { decodeRow, keyOfRow, prefixes } from '../machine/storage-layout.ts'
+import { positionOf } from './routing.ts'
 
-/** Bytes of the hash of a record. */
-export const indexHashBytes = 8
-/** Bytes before the key: the letter, and the position. */
+const hashBytes = 8
+/** Bytes before the key. */
 export const indexHeaderBytes: number = 1 + positionBytes
 
-/** A key with its position and the hash of its record. */
-export interface IndexedKey {
-  readonly key: Uint8Array
-  readonly place: Uint8Array
-  readonly hash: Uint8Array
+export type IndexRange = Pick<Page, 'prefix' | 'before'> & { readonly after: Uint8Array }
+
+/** Writes a key's index row, or deletes it without a hash. */
+export function indexOperation(key: Uint8Array, hash: Uint8Array | undefined): BatchOperation {
+  const storageKey = concatBytes(prefixes.index, positionOf(key), key)
+  return hash === undefined ? { type: 'delete', key: storageKey } : { type: 'put', key: storageKey, value: hash }
 }
 
-/** What index rows say; those of another form are left out. */
-export function indexedKeys(rows: readonly ScannedRow[]): readonly IndexedKey[] {
-  return rows.flatMap(({ key, value }) =>
-    key.length <= indexHeaderBytes || value.length !== indexHashBytes
-      ? []
-      : [{ key: key.subarray(indexHeaderBytes), place: key.subarray(1, indexHeaderBytes), hash: value }]
-  )
+/** The index row that a stored record should have. Throws like `decodeRow`. */
+export function indexRowOf({ key, value }: ScannedRow): BatchOperation {
+  return indexOperation(keyOfRow(key), hashOnce(decodeRow(value).record))
 }
 
-/** The storage key behind which the index rows of a partition begin. */
-export function beforePartition(partition: number, partitionBits: number): Uint8Array {
-  return concatBytes(prefixes.index, firstBytes(partition, partitionBits))
+/** A malformed row is ignored. Its key is indexed again when it is read. */
+export function isIndexRow({ key, value }: ScannedRow): boolean {
+  return key[0] === prefixes.index[0] && key.length > indexHeaderBytes && value.length === hashBytes
 }
 
-/** The shortest byte string that no position of an earlier partition, and every position of this one, comes after. */
-function firstBytes(partition: number, partitionBits: number): Uint8Array {
-  const first = partition * 2 ** (32 - partitionBits)
-  return Uint8Array.of(first >>> 24, first >>> 16, first >>> 8, first).subarray(0, Math.ceil(partitionBits / 8))
+export function indexedKeys(rows: readonly ScannedRow[]): readonly Uint8Array[] {
+  return rows.filter(isIndexRow).map(({ key }) => key.subarray(indexHeaderBytes))
 }
 
-/** The key of an index row. */
-export function keyOfIndexRow(storageKey: Uint8Array): Uint8Array {
-  return storageKey.subarray(indexHeaderBytes)
-}
-
-/** Storage keys between which the index rows lie whose positions begin with the `depth` bits, up to 48, of `prefix`; nothing where they go on to the end. */
-export function indexRange(depth: number, prefix: number): { readonly after: Uint8Array; readonly before: Uint8Array | undefined } {
+/** The index rows whose positions begin with the `depth` bits of `prefix`, up to 48. */
+export function indexRange(depth: number, prefix: number): IndexRange {
   const width = 2 ** (48 - depth)
   const end = (prefix + 1) * width
-  return { after: indexKey(prefix * width), before: end < 2 ** 48 ? indexKey(end) : undefined }
+  return { prefix: prefixes.index, after: boundAt(prefix * width), before: end < 2 ** 48 ? boundAt(end) : undefined }
 }
 
-/** The shortest storage key that comes before all index rows from this place on. */
-function indexKey(place: number): Uint8Array {
+function boundAt(place: number): Uint8Array {
   const key = new Uint8Array(7)
   key.set(prefixes.index)
   for (let at = 6, rest = place; at > 0; at--, rest = Math.floor(rest / 256)) key[at] = rest % 256

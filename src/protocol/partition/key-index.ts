@@ -1,75 +1,68 @@
 /**
- * Which keys this peer stores, and in which state: a Merkle trie in memory and, on disk, one small row per key and one per partition, written in
- * the same batch as the record. A start reads the rows of the partitions alone (`partition-sums.ts`); those of keys are read where an exchange
- * looks closer (`partition-loader.ts`), and values never.
+ * Which keys this peer stores, and in which state. In memory that is a Merkle trie. On disk it is one small row for each key, written in
+ * one batch with the record, and one for each partition (`partition-sums.ts`).
  *
- * Index rows are in order of positions, so the keys of a trie node are found by a scan of a few rows. The record's row is the truth: whoever loads
- * one has the index corrected by it, as far as the index is in memory.
+ * A start reads only the partition rows. The key rows of a partition are loaded when its sum is unknown after a crash, when a comparison
+ * descends into it, and once in the background, to find wrong sums and damaged rows. They stay in memory while there is room.
+ *
+ * The record's own row is the truth: reading it corrects the index.
  */
-import { concatBytes, toMapKey } from '../../core/bytes.ts'
-import { trieEntriesMax, triePinnedEntriesMax } from '../../core/limits.ts'
+import { toMapKey } from '../../core/bytes.ts'
+import { Counts } from '../../core/counts.ts'
+import { indexPageRows, partitionLoadsMax, trieEntriesMax, triePinnedEntriesMax } from '../../core/limits.ts'
 import { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
-import { position } from '../../core/ring/position.ts'
-import { hashOnce, recordHashBytes } from '../../core/versions/record.ts'
 import { equalSums, noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
-import type { BatchOperation, Effect, ScannedRow } from '../machine/effect.ts'
-import { forAll, type Ended } from '../machine/for-all.ts'
-import type { Instant } from '../machine/instant.ts'
-import { indexHashBytes, indexHeaderBytes } from './index-rows.ts'
-import { PartitionLoader } from './partition-loader.ts'
-import { PartitionSums, quietMs, type StoredSums } from './partition-sums.ts'
-import { decodeRow, keyOfRow, metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
+import { hashOnce, recordHashBytes } from '../../core/versions/record.ts'
+import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
+import { Machine, storageRetryMs, type Io } from '../machine/io.ts'
+import { metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
+import { all, Semaphore, spawn, wait, type Task } from '../machine/task.ts'
+import { indexHeaderBytes, indexOperation, indexRange, isIndexRow } from './index-rows.ts'
+import { PartitionSums, type StoredSums } from './partition-sums.ts'
 import { positionOf } from './routing.ts'
 
-/** Meta row that is there when every replica row of the storage has its index row. */
+/** Meta row that is there when every record has its index row. */
 export const indexedKey: Uint8Array = metaKey('indexed')
-
-/** That row. */
 export const indexedRow: BatchOperation = { type: 'put', key: indexedKey, value: Uint8Array.of(1) }
-
 /** Partitions that one write looks at to make room. */
 const trimStepMax = 8
+/** Pause between two partitions that are loaded in the background. */
+const verifyEveryMs = 200
 
-/** What the write of a key's row changes here, from its effect until it is durable or failed. */
+/** The index's part in the write of a record. */
 export interface IndexChange {
-  /** To be written with the row. */
+  /** To be written in the same batch. */
   readonly operations: readonly BatchOperation[]
-  readonly place: Uint8Array
-  readonly partition: number
-  readonly before: Uint8Array | undefined
-  readonly after: Uint8Array | undefined
-  readonly hasMark: boolean
-  /** The disk had the key otherwise than `before`. */
-  readonly isDoubtful: boolean
+  settle(isDurable: boolean): void
 }
 
-export class KeyIndex {
-  /** What goes into every batch that changes a key. */
-  alsoWritten: readonly BatchOperation[] = []
+interface Load {
+  readonly waiting: ((isLoaded: boolean) => void)[]
+  /** Positions that changed since the current page was asked for. The page may have their old state. */
+  changed: Set<string> | undefined
+}
+
+export class KeyIndex extends Machine {
   readonly trie: MerkleTrie
   readonly sums: PartitionSums
-  readonly loader: PartitionLoader
-  /** About how many entries the partitions have whose sum is not known. */
-  #unknown: Map<number, number>
-  /** By partition that is being loaded: positions that changed since the page that is on its way was asked for. */
-  readonly #changed = new Map<number, Set<string>>()
-  /** How many comparisons look at a partition. */
-  readonly #pins = new Map<number, number>()
-  /** Deletions of copies that are on their way to the disk, by partition. */
-  readonly #losing = new Map<number, number>()
-  #hand = 0
+  /** Estimated keys of the partitions whose sum is unknown. */
+  readonly #unknown: Map<number, number>
+  readonly #loads = new Map<number, Load>()
+  readonly #scans = new Semaphore(partitionLoadsMax)
+  /** Comparisons that need a partition in memory. */
+  readonly #pins = new Counts<number>()
+  /** Deletions on their way to the disk, by partition. */
+  readonly #deleting = new Counts<number>()
+  #trimmed = 0
 
-  /** `stored` is what the storage says of its partitions. */
-  constructor(partitions: number, stored: StoredSums) {
+  constructor(io: Io, partitions: number, stored: StoredSums) {
+    super({ io })
     this.trie = new MerkleTrie(partitions)
-    this.loader = new PartitionLoader(this)
-    this.sums = new PartitionSums(this.trie, (partition, effects) =>
-      this.loader.load(partition, (at, isLoaded) => (isLoaded ? undefined : this.sums.doubt(at, partition, quietMs)), effects)
-    )
-    this.#unknown = new Map(this.sums.restore(stored))
+    this.sums = new PartitionSums({ io, trie: this.trie, recount: partition => this.load(partition) })
+    this.#unknown = this.sums.restore(stored)
   }
 
-  /** Keys stored; about so many, until the index is complete. */
+  /** Keys stored; an estimate until the index is complete. */
   get keys(): number {
     let keys = this.trie.size
     for (const about of this.#unknown.values()) keys += about
@@ -81,212 +74,144 @@ export class KeyIndex {
     return this.#unknown.size === 0
   }
 
-  /** True when the storage said nothing about any partition, as a new one does. */
-  get isNew(): boolean {
-    return this.#unknown.size === this.trie.partitions
+  /** Finds the unknown sums, then verifies the others. */
+  *run(): Task {
+    // A new storage has no sums. One look shows that all its partitions are empty.
+    if (this.#unknown.size === this.trie.partitions && (yield* this.io.scan({ prefix: prefixes.index, limit: 1 }))?.length === 0)
+      for (const partition of [...this.#unknown.keys()].filter(each => this.sums.isUntouched(each))) {
+        this.#unknown.delete(partition)
+        this.trie.know(partition, noSum)
+        this.sums.counted(partition, true)
+      }
+    while ((yield* all([...this.#unknown.keys()], partition => this.load(partition))).includes(false)) yield* this.io.sleep(storageRetryMs)
+    this.io.report({ type: 'indexed' })
+    for (let partition = 0; partition < this.trie.partitions; partition++) {
+      if (!this.trie.isHeld(partition)) yield* this.io.sleep(verifyEveryMs)
+      if (!this.trie.isHeld(partition)) yield* this.load(partition)
+    }
   }
 
-  /** Partitions whose sum is not known. */
-  unknown(): Iterable<number> {
-    return this.#unknown.keys()
-  }
-
-  /** Sum over the keys of a partition, as it is now and as far as it is known. */
+  /** A snapshot of the partition's sum; empty while it is unknown. */
   sumOf(partition: number): TrieSum {
     return this.trie.isKnown(partition) ? { ...this.trie.sum(this.trie.partitionBits, partition) } : noSum
   }
 
-  /** About how many keys a partition has. */
+  /** Keys of a partition; an estimate while its sum is unknown. */
   sizeOf(partition: number): number {
     return this.#unknown.get(partition) ?? Math.max(this.trie.sum(this.trie.partitionBits, partition).count, 0)
   }
 
-  /** True for a partition of which nothing is stored, and no write that is under way or failed may have left something: there is nothing to be found. */
+  /** True when a partition has no keys, and no open or failed write may have left one. */
   isSurelyEmpty(partition: number): boolean {
     return this.trie.isHeld(partition) && this.sizeOf(partition) === 0 && this.sums.isSure(partition)
   }
 
-  /** True while copies of a partition are being deleted: what the index still has of it will be gone. */
+  /** True while the index still lists copies of the partition that are being deleted. */
   isLosing(partition: number): boolean {
-    return this.#losing.has(partition)
+    return this.#deleting.has(partition)
   }
 
-  /**
-   * The key's row is about to be written as `after`, from `before`. `isDoubtful` says that the disk had the key otherwise than `before`: then the sum of its
-   * partition may, too.
-   */
+  /** The key's row is about to change. `isDoubtful` says that its index row on disk did not match `before`, so the sum may be wrong. */
   change(key: Uint8Array, before: LocalRow | undefined, after: LocalRow | undefined, isDoubtful = false): IndexChange {
     const place = positionOf(key)
     const partition = this.trie.partitionOf(place)
     const mark = this.sums.begin(partition)
     const hash = after && hashOnce(after.record)
-    const operation = indexOperationAt(place, key, hash)
-    if (before !== undefined && after === undefined) this.#losing.set(partition, (this.#losing.get(partition) ?? 0) + 1)
-    return {
-      operations: mark === undefined ? [operation] : [operation, mark],
-      place,
-      partition,
-      before: before === undefined ? undefined : recordHashBytes(before.record),
-      after: hash,
-      hasMark: mark !== undefined,
-      isDoubtful
+    const isDeleted = before !== undefined && after === undefined
+    if (isDeleted) this.#deleting.add(partition, 1)
+    const settle = (isDurable: boolean): void => {
+      this.sums.end(partition, mark !== undefined, isDurable)
+      if (isDeleted) this.#deleting.add(partition, -1)
+      if (isDoubtful) this.sums.doubt(partition)
+      if (!isDurable) return
+      this.#loads.get(partition)?.changed?.add(toMapKey(place))
+      this.trie.replace(place, before && recordHashBytes(before.record), hash)
+      this.#trim(trimStepMax)
     }
+    const operation = indexOperation(key, hash)
+    return { operations: mark === undefined ? [operation] : [operation, mark], settle }
   }
 
-  /** That write is durable, or failed. */
-  settle(now: Instant, { place, partition, before, after, hasMark, isDoubtful }: IndexChange, isDurable: boolean): void {
-    this.sums.end(now, partition, hasMark, isDurable)
-    if (before !== undefined && after === undefined) this.#lost(partition)
-    if (isDoubtful) this.sums.doubt(now, partition)
-    if (!isDurable) return
-    this.#changed.get(partition)?.add(toMapKey(place))
-    this.trie.replace(place, before, after)
-    this.trim(trimStepMax)
-  }
-
-  /**
-   * The key's row was read. False when the index has it otherwise, as far as it is in memory: there it is right from now on, and on disk once a change
-   * of the key is written.
-   */
+  /** The key's row was read. False when the trie disagreed. The trie is corrected now, the disk with the next write of the key. */
   matches(key: Uint8Array, row: LocalRow | undefined): boolean {
     const place = positionOf(key)
     if (!this.trie.isHeld(this.trie.partitionOf(place))) return true
-    const hash = row === undefined ? undefined : recordHashBytes(row.record)
+    const hash = row && recordHashBytes(row.record)
     if (this.trie.has(place, hash)) return true
     this.trie.replace(place, undefined, hash)
     return false
   }
 
-  /** There are no index rows at all, so a partition that was not written to since the start is empty. */
-  beginEmpty(now: Instant): void {
-    for (const partition of this.#unknown.keys()) {
-      if (!this.sums.isUntouched(partition)) continue
-      this.#unknown.delete(partition)
-      this.trie.know(partition, noSum)
-      this.sums.counted(now, partition, true)
+  /** Loads a partition's entries into the trie. False when the storage failed. */
+  load(partition: number): Task<boolean> {
+    return wait(resume => {
+      const load = this.#loads.get(partition) ?? { waiting: [], changed: undefined }
+      this.#loads.set(partition, load)
+      if (load.waiting.push(resume) > 1) return
+      spawn(this.#scans.run(this.#read(partition, load)), isLoaded => {
+        this.#loads.delete(partition)
+        for (const loaded of load.waiting) loaded(isLoaded)
+        this.#trim(this.trie.partitions)
+      })
+    })
+  }
+
+  /** Calls `use` while the entries of these partitions are in memory. `missing` are those that did not fit or could not be read. */
+  *withEntries<Result>(partitions: readonly number[], use: (missing: ReadonlySet<number>) => Result): Task<Result> {
+    const missing = new Set(partitions)
+    const pinned = [...missing].filter(partition => this.#pin(partition))
+    try {
+      yield* all(
+        pinned.filter(partition => !this.trie.isHeld(partition)),
+        partition => this.load(partition)
+      )
+      for (const partition of pinned) if (this.trie.isHeld(partition)) missing.delete(partition)
+      return use(missing)
+    } finally {
+      for (const partition of pinned) this.#pins.add(partition, -1)
+      this.#trim(this.trie.partitions)
     }
   }
 
-  beginLoad(partition: number): void {
-    this.trie.beginLoad(partition)
-  }
-
-  /** A page of the partition's index rows is about to be read. */
-  expectPage(partition: number): void {
-    this.#changed.set(partition, new Set())
-  }
-
-  /**
-   * Takes the rows of the page that lie in the partition, but for those that changed meanwhile; answers how many there were. A row of another form is left
-   * out: its key is found when it is read.
-   */
-  stage(partition: number, rows: readonly ScannedRow[]): number {
-    const changed = this.#changed.get(partition)
-    let inside = 0
-    for (const { key, value } of rows) {
-      const place = key.subarray(1, indexHeaderBytes)
-      const isWhole = key.length > indexHeaderBytes && value.length === indexHashBytes
-      if (isWhole && this.trie.partitionOf(place) !== partition) break
-      inside += 1
-      const isOld = changed !== undefined && changed.size > 0 && changed.has(toMapKey(place))
-      if (isWhole && !isOld) this.trie.load(place, value)
-    }
-    return inside
-  }
-
-  /** All rows of the partition were taken. False when its sum was another one, though nothing was under way. */
-  endLoad(now: Instant, partition: number): boolean {
+  *#read(partition: number, load: Load): Task<boolean> {
     const { trie } = this
-    const before = trie.isKnown(partition) ? { ...trie.sum(trie.partitionBits, partition) } : undefined
-    trie.endLoad(partition)
-    this.#changed.delete(partition)
-    this.#unknown.delete(partition)
-    const isRight = before === undefined || !this.sums.isAtRest(partition) || equalSums(before, trie.sum(trie.partitionBits, partition))
-    this.sums.counted(now, partition, isRight)
-    return isRight
-  }
-
-  cancelLoad(partition: number): void {
-    this.trie.cancelLoad(partition)
-    this.#changed.delete(partition)
-  }
-
-  /** Calls `then` once the entries of these partitions are in memory, with those for which there was no room, or which could not be read. */
-  withEntries(
-    now: Instant,
-    partitions: Iterable<number>,
-    then: (now: Instant, missing: ReadonlySet<number>, effects: Effect[]) => void,
-    effects: Effect[]
-  ): void {
-    const wanted = [...new Set(partitions)]
-    const pinned = wanted.filter(partition => this.#pin(partition))
-    const missing = new Set(wanted.filter(partition => !pinned.includes(partition)))
-    const load = (partition: number, ended: Ended): void => {
-      const loaded: Ended = (at, isLoaded, out) => {
-        if (!isLoaded) missing.add(partition)
-        ended(at, isLoaded, out)
+    const range = indexRange(trie.partitionBits, partition)
+    trie.beginLoad(partition)
+    for (let after: Uint8Array | undefined = range.after; after !== undefined;) {
+      const changed = (load.changed = new Set<string>())
+      const rows: readonly ScannedRow[] | undefined = yield* this.io.scan({ ...range, after, limit: indexPageRows })
+      if (rows === undefined) {
+        trie.cancelLoad(partition)
+        return false
       }
-      this.loader.load(partition, loaded, effects)
+      for (const { key, value } of rows.filter(isIndexRow)) {
+        const place = key.subarray(1, indexHeaderBytes)
+        if (changed.size === 0 || !changed.has(toMapKey(place))) trie.load(place, value)
+      }
+      after = rows[indexPageRows - 1]?.key
     }
-    const done: Ended = (at, _isDone, out) => {
-      then(at, missing, out)
-      for (const partition of pinned) this.#unpin(partition)
-      this.trim(this.trie.partitions)
-    }
-    const unheld = pinned.filter(partition => !this.trie.isHeld(partition))
-    forAll(now, unheld, load, done, effects)
-  }
-
-  #lost(partition: number): void {
-    const losing = (this.#losing.get(partition) ?? 0) - 1
-    if (losing > 0) this.#losing.set(partition, losing)
-    else this.#losing.delete(partition)
-  }
-
-  /** A partition stays in memory until it is unpinned. False when there is no room for it. */
-  #pin(partition: number): boolean {
-    const pins = this.#pins.get(partition) ?? 0
-    if (pins === 0 && this.#pins.size > 0 && this.#pinnedEntries() + this.sizeOf(partition) > triePinnedEntriesMax) return false
-    this.#pins.set(partition, pins + 1)
+    const before = trie.isKnown(partition) ? this.sumOf(partition) : undefined
+    trie.endLoad(partition)
+    this.#unknown.delete(partition)
+    const isRight = before === undefined || !this.sums.isAtRest(partition) || equalSums(before, this.sumOf(partition))
+    this.sums.counted(partition, isRight)
+    if (!isRight) this.io.count('index.corrected')
     return true
   }
 
-  #unpin(partition: number): void {
-    const pins = (this.#pins.get(partition) ?? 0) - 1
-    if (pins > 0) this.#pins.set(partition, pins)
-    else this.#pins.delete(partition)
+  /** False when there is no room for another pinned partition. */
+  #pin(partition: number): boolean {
+    const entries = [...this.#pins.keys(), partition].reduce((sum, each) => sum + this.sizeOf(each), 0)
+    if (!this.#pins.has(partition) && this.#pins.size > 0 && entries > triePinnedEntriesMax) return false
+    this.#pins.add(partition, 1)
+    return true
   }
 
-  /**
-   * Lets go of partitions that nobody looks at until the rest is within the bound, in turn; looks at no more than `steps`. A write under way must find its
-   * partition as it was: what a load has seen of it may not be added once more.
-   */
-  trim(steps: number): void {
-    const { trie } = this
-    for (let step = 0; step < steps && trie.entriesHeld > trieEntriesMax; step++) {
-      this.#hand = (this.#hand + 1) % trie.partitions
-      if (!this.#pins.has(this.#hand) && this.sums.isAtRest(this.#hand)) trie.release(this.#hand)
+  /** Releases partitions in turn while the trie is too large. One with an open write stays: a reload could count that write twice. */
+  #trim(stepsMax: number): void {
+    for (let step = 0; step < stepsMax && this.trie.entriesHeld > trieEntriesMax; step++) {
+      this.#trimmed = (this.#trimmed + 1) % this.trie.partitions
+      if (!this.#pins.has(this.#trimmed) && this.sums.isAtRest(this.#trimmed)) this.trie.release(this.#trimmed)
     }
   }
-
-  #pinnedEntries(): number {
-    let entries = 0
-    for (const partition of this.#pins.keys()) entries += this.sizeOf(partition)
-    return entries
-  }
-}
-
-/** The index row of a key, to be written with its replica row. */
-export function indexOperation(key: Uint8Array, row: LocalRow | undefined): BatchOperation {
-  return indexOperationAt(position(key), key, row && hashOnce(row.record))
-}
-
-function indexOperationAt(place: Uint8Array, key: Uint8Array, hash: Uint8Array | undefined): BatchOperation {
-  const storageKey = concatBytes(prefixes.index, place, key)
-  return hash === undefined ? { type: 'delete', key: storageKey } : { type: 'put', key: storageKey, value: hash }
-}
-
-/** The index row that a replica row found in storage should have. Throws like `decodeRow`. */
-export function indexRowOf(row: ScannedRow): BatchOperation {
-  return indexOperation(keyOfRow(row.key), decodeRow(row.value))
 }

@@ -11,17 +11,17 @@
 import { noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import { sumRowsMax } from '../../core/limits.ts'
 import type { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
-import type { BatchOperation, Effect, ScannedRow } from '../machine/effect.ts'
-import type { Instant } from '../machine/instant.ts'
+import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
+import { Machine, storageRetryMs, Timer } from '../machine/io.ts'
 import { metaKey, prefixes } from '../machine/storage-layout.ts'
+import { spawn, type Task } from '../machine/task.ts'
 
 /** Meta row that is there when each partition without a row is empty: a new storage lacks it, and one whose index was rebuilt. */
 export const summedKey: Uint8Array = metaKey('summed')
 
 /** How long a partition is without writes before its sum is written. */
 export const quietMs = 5000
-/** Pause after the storage failed. */
-const retryAfterMs = 1000
+
 /** Partitions become quiet one by one; their sums share a flush. */
 const lookEveryMs = 1000
 
@@ -50,23 +50,17 @@ interface OpenPartition {
   quietAtMs: number
 }
 
-export class PartitionSums {
-  readonly #trie: MerkleTrie
-  readonly #recount: (partition: number, effects: Effect[]) => void
+/** `recount` counts the index rows of a partition and calls {@link PartitionSums.counted}. It returns false when the storage failed. */
+export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(partition: number): Task<boolean> }> {
+  readonly #trie = this.parts.trie
   readonly #open = new Map<number, OpenPartition>()
   /** Writes to all partitions: one that is opened anew must not look like what a sum was saved of before. */
   #changes = 0
   #isComplete = false
-  #lookAtMs = Number.POSITIVE_INFINITY
-
-  /** `recount` is asked to count the index rows of a partition, and answers by {@link PartitionSums.counted}. */
-  constructor(trie: MerkleTrie, recount: (partition: number, effects: Effect[]) => void) {
-    this.#trie = trie
-    this.#recount = recount
-  }
+  readonly #timer = new Timer(this.io, () => this.#look())
 
   /** Takes over what the storage knew when the peer started. Answers about how many entries the partitions have that must be counted. */
-  restore({ isComplete, rows, damaged }: StoredSums): ReadonlyMap<number, number> {
+  restore({ isComplete, rows, damaged }: StoredSums): Map<number, number> {
     this.#isComplete = isComplete
     const unknown = new Map<number, number>()
     if (!isComplete) for (let partition = 0; partition < this.#trie.partitions; partition++) unknown.set(partition, 0)
@@ -93,12 +87,12 @@ export class PartitionSums {
   }
 
   /** That batch is durable, or failed; `hasMark` says whether it carried the mark. */
-  end(now: Instant, partition: number, hasMark: boolean, isDurable: boolean): void {
+  end(partition: number, hasMark: boolean, isDurable: boolean): void {
     const open = this.#opened(partition)
     open.underWay -= 1
     if (!isDurable) open.isSure = false
     else if (hasMark) open.isMarked = true
-    this.#lookLater(open, open.isSure ? now.ms + quietMs : Math.min(open.quietAtMs, now.ms + quietMs))
+    this.#lookLater(open, open.isSure ? this.nowMs + quietMs : Math.min(open.quietAtMs, this.nowMs + quietMs))
   }
 
   /** True while no write to the partition is under way. */
@@ -118,78 +112,70 @@ export class PartitionSums {
   }
 
   /** The index rows of the partition were counted. `isRight` is false when the sum was another before. */
-  counted(now: Instant, partition: number, isRight: boolean): void {
+  counted(partition: number, isRight: boolean): void {
     const open = isRight ? this.#open.get(partition) : this.#opened(partition)
     if (open === undefined) return
     open.isSure = true
-    this.#lookLater(open, now.ms)
+    this.#lookLater(open, this.nowMs)
   }
 
   /** The sum of the partition may not be that of what is on disk: it is counted again, after a while. */
-  doubt(now: Instant, partition: number, waitMs = 0): void {
+  doubt(partition: number, waitMs = 0): void {
     const open = this.#opened(partition)
     open.isSure = false
-    this.#lookLater(open, now.ms + waitMs)
+    this.#lookLater(open, this.nowMs + waitMs)
   }
 
   /** A row of these is damaged: it is written again. Answers false for a row of no partition. */
-  mend(now: Instant, storageKey: Uint8Array): boolean {
+  mend(storageKey: Uint8Array): boolean {
     const partition = partitionOfSumKey(storageKey)
     if (partition >= this.#trie.partitions) return false
     const open = this.#opened(partition)
     open.isMarked = false
-    this.#lookLater(open, now.ms)
+    this.#lookLater(open, this.nowMs)
     return true
   }
 
-  /** The row at {@link summedKey}, if it is due. */
-  summedRow(): BatchOperation | undefined {
-    return this.#isComplete ? { type: 'put', key: summedKey, value: Uint8Array.of(1) } : undefined
+  /** The row at {@link summedKey}, or its deletion. */
+  summedRow(): BatchOperation {
+    return this.#isComplete ? { type: 'put', key: summedKey, value: Uint8Array.of(1) } : { type: 'delete', key: summedKey }
   }
 
-  deadline(): number {
-    return this.#lookAtMs
-  }
-
-  wake(now: Instant, effects: Effect[]): void {
-    this.#lookAtMs = Number.POSITIVE_INFINITY
+  #look(): void {
     const ready: number[] = []
     for (const [partition, open] of this.#open) {
       if (!this.#trie.isKnown(partition)) continue
-      if (open.quietAtMs > now.ms) this.#lookAtMs = Math.min(this.#lookAtMs, Math.max(open.quietAtMs, now.ms + lookEveryMs))
+      if (open.quietAtMs > this.nowMs) this.#timer.by(Math.max(open.quietAtMs, this.nowMs + lookEveryMs))
       else if (!open.isSure) {
         open.quietAtMs = Number.POSITIVE_INFINITY
-        this.#recount(partition, effects)
+        spawn(this.parts.recount(partition), isCounted => isCounted || this.doubt(partition, quietMs))
       } else if (open.underWay === 0) ready.push(partition)
     }
-    this.#save(ready, effects)
-    this.#complete(effects)
+    this.#save(ready)
+    this.#complete()
   }
 
   /** The peer is about to stop in good order: writes every sum that can be known. */
-  rest(effects: Effect[]): void {
+  rest(): void {
     const ready = [...this.#open].filter(([partition, open]) => open.underWay === 0 && open.isSure && this.#trie.isKnown(partition))
-    this.#save(
-      ready.map(([partition]) => partition),
-      effects
-    )
-    this.#complete(effects)
+    this.#save(ready.map(([partition]) => partition))
+    this.#complete()
   }
 
-  #saved(saved: ReadonlyMap<number, number>, effects: Effect[]): void {
+  #saved(saved: ReadonlyMap<number, number>): void {
     for (const [partition, changes] of saved) if (this.#open.get(partition)?.changes === changes) this.#open.delete(partition)
-    this.#complete(effects)
+    this.#complete()
   }
 
-  #saveLater(now: Instant, saved: ReadonlyMap<number, number>): void {
+  #saveLater(saved: ReadonlyMap<number, number>): void {
     for (const [partition, changes] of saved) {
       const open = this.#open.get(partition)
-      if (open?.changes === changes) this.#lookLater(open, now.ms + retryAfterMs)
+      if (open?.changes === changes) this.#lookLater(open, this.nowMs + storageRetryMs)
     }
   }
 
   /** From the moment a sum is on its way, the next write to its partition has to carry the mark again. */
-  #save(partitions: readonly number[], effects: Effect[]): void {
+  #save(partitions: readonly number[]): void {
     for (let from = 0; from < partitions.length; from += sumRowsMax) {
       const saved = new Map<number, number>()
       const batch = partitions.slice(from, from + sumRowsMax).map(partition => {
@@ -199,17 +185,16 @@ export class PartitionSums {
         saved.set(partition, open.changes)
         return sumOperation(partition, this.#sumOf(partition))
       })
-      effects.push({ kind: 'write', batch, done: (_now, out) => this.#saved(saved, out), fail: now => this.#saveLater(now, saved) })
+      this.io.emit({ kind: 'write', batch, done: () => this.#saved(saved), fail: () => this.#saveLater(saved) })
     }
   }
 
   /** Says on disk that partitions without a row are empty, once all others have one. */
-  #complete(effects: Effect[]): void {
+  #complete(): void {
     if (this.#isComplete) return
     for (const [partition, { isMarked }] of this.#open) if (!isMarked || !this.#trie.isKnown(partition)) return
     this.#isComplete = true
-    const row = this.summedRow()
-    if (row !== undefined) effects.push({ kind: 'write', batch: [row] })
+    this.io.emit({ kind: 'write', batch: [this.summedRow()] })
   }
 
   #opened(partition: number): OpenPartition {
@@ -227,7 +212,7 @@ export class PartitionSums {
 
   #lookLater(open: OpenPartition, atMs: number): void {
     open.quietAtMs = atMs
-    this.#lookAtMs = Math.min(this.#lookAtMs, atMs)
+    this.#timer.by(atMs)
   }
 
   #sumOf(partition: number): TrieSum {

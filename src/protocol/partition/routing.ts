@@ -56,6 +56,11 @@ export function ownersOf(routing: Routing, key: Uint8Array): readonly PeerId[] {
   return ring.owners(partitionOfKey(ring, key))
 }
 
+/** The members of the next ring without this peer. */
+export function otherMembers(routing: Routing): readonly PeerId[] {
+  return routing.ring().members.flatMap(({ peerId }) => (peerId === routing.self ? [] : [peerId]))
+}
+
 /** Partitions that this peer and another own in the next ring, ascending. */
 export function sharedPartitions(routing: Routing, peer: PeerId): readonly number[] {
   const ring = routing.ring()
@@ -78,7 +83,7 @@ export function firstReachable(
   partition: number,
   count: number,
   strict: boolean,
-  except: ReadonlySet<PeerId>
+  except: { has(peer: PeerId): boolean }
 ): readonly PeerId[] {
   const ring = routing.ring()
   const chosen: PeerId[] = []
@@ -110,11 +115,9 @@ export function nextCoordinator(routing: Routing, partition: number, strict: boo
 /** Waits that are part of the protocol, in milliseconds. */
 export const waits = {
   /** Silence after which a replica is given up and a fallback is asked. */
-  patienceMs: 1000,
+  replyMs: 1000,
   /** First pause before an owner is asked again that does not know yet, or no more, that it is one; each further one is twice as long. */
   disagreementMs: 40,
-  /** Silence after which it is looked whether the coordinator of a forwarded put is there. */
-  forwardPatienceMs: 1000,
   /** Time that a coordinator leaves for its answer to travel back. */
   replyMarginMs: 50
 } as const

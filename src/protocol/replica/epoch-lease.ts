@@ -5,21 +5,21 @@
  * restart begins behind the last block. A storage that lost the lease gets a new replica id, and begins behind the epochs of its copies.
  */
 import { epochLeaseSize } from '../../core/limits.ts'
-import type { Effect, StorageFailure } from '../machine/effect.ts'
-import type { Instant } from '../machine/instant.ts'
+import type { StorageFailure } from '../machine/effect.ts'
+import { Machine, type Io } from '../machine/io.ts'
 import { encodeNumber, epochLeaseKey } from '../machine/storage-layout.ts'
+import type { Replica } from './replica.ts'
 
-export class EpochLease {
-  readonly #renewed: (now: Instant, failure: StorageFailure | undefined, effects: Effect[]) => void
+export class EpochLease extends Machine<{ readonly replica: Replica }> {
   #next: number
   #limit: number
   #renewing = false
 
-  /** `leased` is the first epoch that was never leased, as read from {@link epochLeaseKey}. `renewed` is called when a lease ended well or badly. */
-  constructor(leased: number, renewed: (now: Instant, failure: StorageFailure | undefined, effects: Effect[]) => void) {
+  /** `leased` is the first epoch that was never leased, as read from {@link epochLeaseKey}. */
+  constructor(parts: { readonly io: Io; readonly replica: Replica }, leased: number) {
+    super(parts)
     this.#next = leased
     this.#limit = leased
-    this.#renewed = renewed
   }
 
   /** The epoch of the next copy that is born here; past all that were. */
@@ -28,8 +28,8 @@ export class EpochLease {
   }
 
   /** An epoch for a new copy, or `undefined` until the next block is durable. */
-  take(effects: Effect[]): number | undefined {
-    if (this.#limit - this.#next < epochLeaseSize / 2) this.renew(effects)
+  take(): number | undefined {
+    if (this.#limit - this.#next < epochLeaseSize / 2) this.renew()
     if (this.#next >= this.#limit) return undefined
     const epoch = this.#next
     this.#next += 1
@@ -37,16 +37,16 @@ export class EpochLease {
   }
 
   /** Leases a further block, unless that is under way. */
-  renew(effects: Effect[]): void {
+  renew(): void {
     if (this.#renewing) return
     this.#renewing = true
     const value = encodeNumber(this.#limit + epochLeaseSize)
-    const ended = (now: Instant, failure: StorageFailure | undefined, out: Effect[]): void => {
+    const ended = (failure: StorageFailure | undefined): void => {
       this.#renewing = false
       if (failure === undefined) this.#limit += epochLeaseSize
-      this.#renewed(now, failure, out)
+      this.parts.replica.resume(failure)
     }
     const batch = [{ type: 'put', key: epochLeaseKey, value }] as const
-    effects.push({ kind: 'write', batch, done: (now, out) => ended(now, undefined, out), fail: ended })
+    this.io.emit({ kind: 'write', batch, done: () => ended(undefined), fail: ended })
   }
 }

@@ -11,7 +11,7 @@ import { toMapKey } from '../../core/bytes.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'
 import { reapBatchMax, reapedRememberedMax, reapedRememberedMs } from '../../core/limits.ts'
 import { recordHash, type StoredRecord } from '../../core/versions/record.ts'
-import type { Instant } from '../machine/instant.ts'
+import { Machine } from '../machine/io.ts'
 import type { ReapEntry } from '../wire/messages.ts'
 
 /** Records remembered of one key. */
@@ -24,18 +24,18 @@ interface Reaped {
   readonly untilMs: number
 }
 
-export class ReapedKeys {
+export class ReapedKeys extends Machine {
   /** The oldest first. */
   readonly #keys = new Map<string, Reaped>()
   /** Keys that others still hold; past the bound they are left to the next time that they are compared. */
   readonly #held = new Map<string, ReapEntry>()
 
-  add(now: Instant, key: Uint8Array, record: StoredRecord): void {
+  add(key: Uint8Array, record: StoredRecord): void {
     const mapKey = toMapKey(key)
     this.#keys.delete(mapKey)
-    this.#keys.set(mapKey, { context: record.context, hashes: new Set([recordHash(record)]), untilMs: now.ms + reapedRememberedMs })
+    this.#keys.set(mapKey, { context: record.context, hashes: new Set([recordHash(record)]), untilMs: this.nowMs + reapedRememberedMs })
     for (const [oldest, { untilMs }] of this.#keys) {
-      if (this.#keys.size <= reapedRememberedMax && untilMs > now.ms) break
+      if (this.#keys.size <= reapedRememberedMax && untilMs > this.nowMs) break
       this.#keys.delete(oldest)
     }
   }
@@ -46,15 +46,15 @@ export class ReapedKeys {
   }
 
   /** Everything that was known of a key that was reaped here lately, as a record without siblings. */
-  contextOf(now: Instant, key: Uint8Array): StoredRecord | undefined {
+  contextOf(key: Uint8Array): StoredRecord | undefined {
     if (this.#keys.size === 0) return undefined
-    const reaped = this.#current(now, key)
+    const reaped = this.#current(key)
     return reaped === undefined ? undefined : { context: reaped.context, siblings: [] }
   }
 
   /** Another peer still has, or has again, what was reaped here: {@link takeHeldElsewhere} tells the reaper, which asks once more. */
-  heldElsewhere(now: Instant, key: Uint8Array, record: StoredRecord): void {
-    const reaped = this.#current(now, key)
+  heldElsewhere(key: Uint8Array, record: StoredRecord): void {
+    const reaped = this.#current(key)
     if (reaped === undefined) return
     const hash = recordHash(record)
     reaped.hashes.add(hash)
@@ -72,12 +72,12 @@ export class ReapedKeys {
   }
 
   /** True when the record with this hash was reaped here lately, or is covered by one that was. */
-  holds(now: Instant, key: Uint8Array, hash: string): boolean {
-    return this.#current(now, key)?.hashes.has(hash) === true
+  holds(key: Uint8Array, hash: string): boolean {
+    return this.#current(key)?.hashes.has(hash) === true
   }
 
-  #current(now: Instant, key: Uint8Array): Reaped | undefined {
+  #current(key: Uint8Array): Reaped | undefined {
     const reaped = this.#keys.get(toMapKey(key))
-    return reaped !== undefined && reaped.untilMs > now.ms ? reaped : undefined
+    return reaped !== undefined && reaped.untilMs > this.nowMs ? reaped : undefined
   }
 }

@@ -2,7 +2,7 @@
  * The two changes that writes make to a replica's row: a dot is minted for one that is coordinated here, and a record from elsewhere is merged in.
  */
 import { toMapKey } from '../../core/bytes.ts'
-import { covers, mayFollow, withDot, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
+import { covers, mayFollow, stampOf, withDot, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import { actorOf, withoutValue, type PeerId, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
@@ -25,10 +25,12 @@ import { mergeHeld } from '../../core/versions/record-parts.ts'
 import { bytesAtHand, isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
 import type { Prng } from '../../core/prng.ts'
 import { RecentMap } from '../../core/recent-map.ts'
+import { Machine, type Io } from '../machine/io.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import type { BatchOperation, Effect } from '../machine/effect.ts'
+import type { KeyIndex } from '../partition/key-index.ts'
+import type { MessageOf, PutCall } from '../wire/messages.ts'
 import type { EpochLease } from './epoch-lease.ts'
-import type { Instant } from '../machine/instant.ts'
 import { freshReplicaId } from '../membership/minting-id.ts'
 import type { Replica } from './replica.ts'
 import type { ReplicaFailure, RowChange, RowOperation } from './row-operation.ts'
@@ -37,6 +39,8 @@ import type { ReapedKeys } from './reaped-keys.ts'
 
 /** What the operations work with. */
 export interface ReplicaOperationsParts {
+  readonly io: Io
+  readonly index: KeyIndex
   readonly replica: Replica
   readonly lease: EpochLease
   readonly reaped: ReapedKeys
@@ -46,81 +50,73 @@ export interface ReplicaOperationsParts {
 }
 
 /** What the operations of one peer share. */
-export class ReplicaOperations {
-  readonly #parts: ReplicaOperationsParts
-  #replicaId: ReplicaId
+export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
+  /** The replica id that new dots are minted under. */
+  mintingId: ReplicaId
+  readonly #random = this.parts.random.fork('ids')
   readonly #keysMax: number
   /** Dots of the latest writes that were minted or merged here, by key and request. A record names only some of those that it superseded. */
   readonly #met = new RecentMap<string, SupersededWrite>(rememberedRequestsMax)
 
   constructor(parts: ReplicaOperationsParts, replicaId: ReplicaId, keysMax: number = keysMaxDefault) {
-    this.#parts = parts
-    this.#replicaId = replicaId
+    super(parts)
+    this.mintingId = replicaId
     this.#keysMax = keysMax
-  }
-
-  /** The replica id that writes are numbered under. */
-  get mintingId(): ReplicaId {
-    return this.#replicaId
-  }
-
-  /** Mints under a new replica id from now on: what was minted under the old one is not known any more. */
-  rolledBack(replicaId: ReplicaId, effects: Effect[]): void {
-    this.#replicaId = replicaId
-    effects.push({ kind: 'report', event: { type: 'rolled-back' } })
   }
 
   /**
    * Mints a dot for a write and stores it. Others may know the dot before it is durable here. So when that fails, all further writes are numbered under a new
    * replica id: the same dot is never given to another write.
    */
-  mint(write: Mint): RowOperation {
+  mint(from: PeerId, write: PutCall, listener: MintListener): void {
     let isMinted = false
-    return {
-      from: write.from,
-      bytes: write.value?.length ?? 0,
-      apply: (now, row, effects) => {
-        const change = this.#mint(now, row, write, effects)
-        isMinted = change !== 'wait' && change.row !== row
-        return change
-      },
-      fail: (now, failure, effects) => {
-        if (isMinted) this.#replicaId = freshReplicaId(this.#parts.random)
-        write.fail(now, failure, effects)
+    const apply: RowOperation['apply'] = row => {
+      const change = this.#mint(row, write, listener)
+      if (change === 'wait') return change
+      if (typeof change === 'string') {
+        listener.refused(change)
+        return { row }
       }
+      isMinted = change.row !== row
+      return change
     }
+    const fail = (failure: ReplicaFailure): void => {
+      if (isMinted) this.mintingId = freshReplicaId(this.#random)
+      listener.fail(failure)
+    }
+    this.parts.replica.change(write.key, { from, bytes: write.value?.length ?? 0, apply, fail })
   }
 
-  /** Merges `record` into the copy. */
-  merge(merge: Merge): RowOperation {
-    return {
-      from: merge.from,
-      bytes: bytesAtHand(merge.record),
-      apply: (now, row, effects) => this.#merge(now, row, merge, effects),
-      fail: merge.fail
-    }
+  /** Merges a record from another peer into the copy. */
+  merge(from: PeerId, key: Uint8Array, record: StoredRecord, listener: MergeListener): void {
+    const { settled, fail } = listener
+    this.parts.replica.change(key, {
+      from,
+      bytes: bytesAtHand(record),
+      apply: row => this.#merge(row, key, record, listener),
+      settled,
+      fail
+    })
   }
 
-  #mint(now: Instant, row: LocalRow | undefined, write: Mint, effects: Effect[]): RowChange | 'wait' {
-    const record = row?.record ?? this.#parts.reaped.contextOf(now, write.key) ?? emptyRecord
+  #mint(row: LocalRow | undefined, write: PutCall, listener: MintListener): RowChange | 'wait' | 'too-many-siblings' | 'max-keys' {
+    const record = row?.record ?? this.parts.reaped.contextOf(write.key) ?? emptyRecord
     const earlier = writeOf(record, write.request) ?? this.#metBefore(record, write)
-    const { partBytesMax } = this.#parts.replica.values
-    const repeated = row === undefined || earlier === undefined ? undefined : repeat(now, row, earlier, write, { partBytesMax, effects })
+    const repeated = row && earlier && repeat(row, earlier, listener, this.parts.replica.partBytesMax)
     if (repeated !== undefined) return repeated
-    if (row === undefined && this.#parts.replica.keys >= this.#keysMax) return refuse(row, now, 'max-keys', write, effects)
-    const mint = this.#nextMint(row, record.context, write, effects)
+    if (row === undefined && this.parts.index.keys >= this.#keysMax) return 'max-keys'
+    const mint = this.#nextMint(row, record.context, write)
     if (mint === undefined) return 'wait'
-    const dot: Dot = { actor: actorOf(this.#replicaId, mint.epoch), counter: mint.minted }
+    const dot: Dot = { actor: actorOf(this.mintingId, mint.epoch), counter: mint.minted }
     const beside = record.siblings.filter(held => !covers(write.seen.context, held.dot)).map(({ wallTime }) => wallTime)
-    const times = { wallTime: hybridTime(now.wallMs, beside), clusterMs: this.#parts.time.ofWrite(now) }
+    const times = { wallTime: hybridTime(this.io.now.wallMs, beside), clusterMs: this.parts.time.ofWrite(this.io.now) }
     const { request, value } = write
     const seen = value === undefined ? withTombstones(write.seen, record) : write.seen
     const delta = deltaOf(record, seen, { dot, request, ...times, value })
     const merged = mergeRecords(record, delta)
-    if (crowded(merged, record)) return refuse(row, now, 'too-many-siblings', write, effects)
+    if (crowded(merged, record)) return 'too-many-siblings'
     this.#meet(write.key, delta)
-    const then = write.minted(now, { dot, record: merged, delta, wallTime: times.wallTime }, effects)
-    return { row: { ...mint, record: merged }, operations: write.hints(merged), then }
+    return storing({ ...mint, record: merged }, dot, delta, times.wallTime, listener)
   }
 
   #meet(key: Uint8Array, { siblings }: StoredRecord): void {
@@ -128,7 +124,7 @@ export class ReplicaOperations {
   }
 
   /** What the request wrote, where the record does not name it any more. A dot that the record does not know was never durable here: its write had failed. */
-  #metBefore({ context }: StoredRecord, { key, request, isUpdate }: Mint): EarlierWrite | undefined {
+  #metBefore({ context }: StoredRecord, { key, request, isUpdate }: PutCall): EarlierWrite | undefined {
     const met = this.#met.get(nameOf(key, request))
     const isSame = met !== undefined && (isUpdate || met.request === request)
     return isSame && covers(context, met.dot) ? { dot: met.dot, current: undefined } : undefined
@@ -138,84 +134,75 @@ export class ReplicaOperations {
    * The row's epoch and count with one more dot, or `undefined` until there are more epochs. A new epoch begins where the copy's own entry is not what it should
    * be.
    */
-  #nextMint(
-    row: LocalRow | undefined,
-    held: CausalContext,
-    { seen: { context } }: Mint,
-    effects: Effect[]
-  ): Omit<LocalRow, 'record'> | undefined {
+  #nextMint(row: LocalRow | undefined, held: CausalContext, { seen: { context } }: PutCall): Omit<LocalRow, 'record'> | undefined {
     if (row !== undefined) {
-      const last: Dot = { actor: actorOf(this.#replicaId, row.epoch), counter: row.minted }
+      const last: Dot = { actor: actorOf(this.mintingId, row.epoch), counter: row.minted }
       const next = { epoch: row.epoch, minted: row.minted + 1 }
       if (mayFollow({ ...last, counter: next.minted }, held, context)) return next
     }
-    let epoch = this.#parts.lease.take(effects)
+    let epoch = this.parts.lease.take()
     // Only a forged context knows an epoch that has not begun.
-    while (epoch !== undefined && !mayFollow({ actor: actorOf(this.#replicaId, epoch), counter: 1 }, held, context))
-      epoch = this.#parts.lease.take(effects)
+    while (epoch !== undefined && !mayFollow({ actor: actorOf(this.mintingId, epoch), counter: 1 }, held, context))
+      epoch = this.parts.lease.take()
     return epoch === undefined ? undefined : { epoch, minted: 1 }
   }
 
-  #merge(now: Instant, row: LocalRow | undefined, merge: Merge, effects: Effect[]): RowChange | 'wait' {
-    const copy = row?.record ?? this.#parts.reaped.contextOf(now, merge.key) ?? emptyRecord
-    const record = mergeHeld(copy, merge.record)
+  #merge(row: LocalRow | undefined, key: Uint8Array, theirs: StoredRecord, { hints, lacks, then = [] }: MergeListener): RowChange | 'wait' {
+    const copy = row?.record ?? this.parts.reaped.contextOf(key) ?? emptyRecord
+    const record = mergeHeld(copy, theirs)
     if (record === undefined) {
-      merge.lacks?.(copy)
-      return { row, operations: [], then: [] }
+      lacks?.(copy)
+      return { row }
     }
-    this.#meet(merge.key, merge.record)
-    if (row !== undefined && record === row.record) return { row, operations: merge.hints(record), then: merge.then }
+    this.#meet(key, theirs)
+    if (row !== undefined && record === row.record) return { row, operations: hints(record), then }
     // All that it tells was deleted, and the tombstone reaped.
     if (row === undefined && record.siblings.length === 0) {
-      this.#parts.reaped.heldElsewhere(now, merge.key, merge.record)
-      return { row, operations: [], then: merge.then }
+      this.parts.reaped.heldElsewhere(key, theirs)
+      return { row, then }
     }
-    const epoch = row?.epoch ?? this.#parts.lease.take(effects)
+    const epoch = row?.epoch ?? this.parts.lease.take()
     if (epoch === undefined) return 'wait'
-    return { row: { epoch, minted: row?.minted ?? 0, record }, operations: merge.hints(record), then: merge.then }
+    return { row: { epoch, minted: row?.minted ?? 0, record }, operations: hints(record), then }
   }
 }
 
-export interface MintedWrite {
-  readonly dot: Dot
-  readonly record: StoredRecord
-  /** The write alone. */
+export interface MintedWrite extends Pick<MessageOf<'put-result'>, 'dot' | 'stamp' | 'wallTime' | 'siblings'> {
+  /** The write alone, as a record. */
   readonly delta: WholeRecord
-  /** Its hybrid time; 0 for a repetition. */
-  readonly wallTime: number
 }
 
-/** A write to be given a dot. */
-export interface Mint {
-  readonly from: PeerId
-  readonly key: Uint8Array
-  readonly request: RequestId
-  /** See the message `forward-put`. */
-  readonly isUpdate: boolean
-  /** What its writer has read. */
-  readonly seen: Seen
-  /** `undefined` deletes. */
-  readonly value: Uint8Array | undefined
+interface WriteListener {
   /** Hint rows to be written with the record. */
   hints(record: StoredRecord): readonly BatchOperation[]
-  /** The dot is decided; answers with the effects that wait for durability. */
-  minted(now: Instant, write: MintedWrite, effects: Effect[]): readonly Effect[]
-  /** The write was refused; nothing was or will be stored. */
-  refused(now: Instant, reason: 'too-many-siblings' | 'max-keys', effects: Effect[]): void
-  fail(now: Instant, failure: ReplicaFailure, effects: Effect[]): void
+  fail(failure: ReplicaFailure): void
 }
 
-/** A record that arrived from another peer. */
-export interface Merge {
-  readonly from: PeerId
-  readonly key: Uint8Array
-  readonly record: StoredRecord
-  /** Hint rows to be written with the record. */
-  hints(record: StoredRecord): readonly BatchOperation[]
-  /** Nothing was merged: the record came without values that `copy` has not. */
+export interface MintListener extends WriteListener {
+  /** The dot is decided. Returns the effects that wait until it is durable. */
+  minted(write: MintedWrite): readonly Effect[]
+  /** Nothing was or will be stored. */
+  refused(reason: 'too-many-siblings' | 'max-keys'): void
+}
+
+export interface MergeListener extends WriteListener {
+  /** Effects that wait until the merged record is durable. */
+  readonly then?: readonly Effect[]
+  /** Nothing was merged, because the record came without values that `copy` lacks. */
   lacks?(copy: StoredRecord): void
-  readonly then: readonly Effect[]
-  fail(now: Instant, failure: ReplicaFailure, effects: Effect[]): void
+  settled(): void
+}
+
+function storing(row: LocalRow, dot: Dot, delta: WholeRecord, wallTime: number, listener: MintListener): RowChange {
+  const { record } = row
+  const then = listener.minted({
+    dot,
+    delta,
+    wallTime,
+    stamp: stampOf(record.context, dot.actor),
+    siblings: maximalSiblings(record).length
+  })
+  return { row, operations: listener.hints(record), then }
 }
 
 /**
@@ -223,18 +210,11 @@ export interface Merge {
  * and nothing of the caller's context: a retry may carry a newer context, and would delete values that it does not replace. `undefined` where that value is not
  * in memory: then the write is stored once more, and shown once.
  */
-function repeat(
-  now: Instant,
-  row: LocalRow,
-  { dot, current }: EarlierWrite,
-  write: Mint,
-  { partBytesMax, effects }: { readonly partBytesMax: number; readonly effects: Effect[] }
-): RowChange | undefined {
+function repeat(row: LocalRow, { dot, current }: EarlierWrite, listener: MintListener, partBytesMax: number): RowChange | undefined {
   const record = withEvent(row.record, dot)
   const told = valueBytes(record) <= partBytesMax ? record : current && siblingsAlone([current])
   if (told === undefined || !isWhole(told)) return undefined
-  const then = write.minted(now, { dot, record, delta: withEvent(told, dot), wallTime: 0 }, effects)
-  return { row: record === row.record ? row : { ...row, record }, operations: write.hints(record), then }
+  return storing(record === row.record ? row : { ...row, record }, dot, withEvent(told, dot), 0, listener)
 }
 
 /** Callers may use one request id for several keys: each of these writes counts. */
@@ -258,15 +238,4 @@ function crowded(after: StoredRecord, before: StoredRecord): boolean {
   const values = (record: StoredRecord): number => maximalSiblings(record).filter(({ value }) => value !== undefined).length
   if (after.siblings.length > siblingsMax && values(after) > Math.max(siblingsMax, values(before))) return true
   return maximalSiblings(after).length > 1 && valueBytes(after) > recordBytesMax && valueBytes(after) > valueBytes(before)
-}
-
-function refuse(
-  row: LocalRow | undefined,
-  now: Instant,
-  reason: 'too-many-siblings' | 'max-keys',
-  write: Mint,
-  effects: Effect[]
-): RowChange {
-  write.refused(now, reason, effects)
-  return { row, operations: [], then: [] }
 }

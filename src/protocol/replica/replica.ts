@@ -9,15 +9,16 @@ import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { keyQueueMax, replicaWorkMax, rowCacheBytesMax, rowCacheMax } from '../../core/limits.ts'
+import { keyQueueMax, partBytesMaxDefault, replicaWorkMax, rowCacheBytesMax, rowCacheMax } from '../../core/limits.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, Effect, StorageFailure } from '../machine/effect.ts'
-import type { Instant } from '../machine/instant.ts'
+import { Machine, type Io } from '../machine/io.ts'
+import { wait, type Task } from '../machine/task.ts'
 import type { IndexChange, KeyIndex } from '../partition/key-index.ts'
 import { decodeRow, encodeRow, rowKey, type LocalRow } from '../machine/storage-layout.ts'
 import { tombstoneOperations } from './tombstone-index.ts'
 import type { RowChange, RowOperation, RowReading } from './row-operation.ts'
-import { ValueReader, withValueRows } from './value-rows.ts'
+import { withValueRows } from './value-rows.ts'
 
 /** Row and operations of a write under way, and what it changes in the index. */
 interface Writing {
@@ -51,18 +52,19 @@ interface Applied {
   readonly then: readonly Effect[]
 }
 
-/** Who hears what becomes of keys. */
-export interface ReplicaListener {
-  /** A write of a key ended; its operations are told afterwards. */
-  written(key: Uint8Array, isDurable: boolean): void
-  /** The durable copy of a key is another one. */
-  changed(now: Instant, key: Uint8Array, record: StoredRecord | undefined, effects: Effect[]): void
+export interface ReplicaParts {
+  readonly io: Io
+  readonly index: KeyIndex
+  /** Told that a write ended before its operations are. */
+  readonly hints: { written(key: Uint8Array, isDurable: boolean): void }
+  copyChanged(key: Uint8Array, copy: StoredRecord | undefined): void
 }
 
-export class Replica {
-  readonly values: ValueReader
-  readonly #index: KeyIndex
-  readonly #listener: ReplicaListener
+export class Replica extends Machine<ReplicaParts> {
+  /** Bytes of values in one part of a copy. */
+  readonly partBytesMax: number
+  /** Goes into every batch. */
+  alsoWritten: readonly BatchOperation[] = []
   readonly #slots = new Map<string, Slot>()
   /** Rows that nothing is under way for, the one used longest ago first: these may be forgotten. */
   readonly #resting = new Set<Slot>()
@@ -71,15 +73,9 @@ export class Replica {
   readonly #stalled = new Set<Slot>()
   #cachedBytes = 0
 
-  constructor(index: KeyIndex, listener: ReplicaListener, partBytesMax?: number) {
-    this.values = new ValueReader(this, partBytesMax)
-    this.#index = index
-    this.#listener = listener
-  }
-
-  /** Keys stored. */
-  get keys(): number {
-    return this.#index.keys
+  constructor(parts: ReplicaParts, partBytesMax: number = partBytesMaxDefault) {
+    super(parts)
+    this.partBytesMax = partBytesMax
   }
 
   /** Rows kept in memory. */
@@ -104,73 +100,85 @@ export class Replica {
   }
 
   /** Reads the key's last durable row. */
-  read(now: Instant, key: Uint8Array, reading: RowReading, effects: Effect[]): void {
+  read(key: Uint8Array, reading: RowReading): void {
     const slot = this.#slot(key)
     if (slot.loaded) {
       this.#rest(slot)
-      return reading.done(now, slot.row, effects)
+      return reading.done(slot.row)
     }
-    if (!this.#admit(reading, slot.readings.length)) return this.#turnAway(now, slot, reading, effects)
+    if (!this.#admit(reading, slot.readings.length)) return this.#turnAway(slot, reading)
     slot.readings.push(reading)
-    this.#load(slot, effects)
+    this.#load(slot)
   }
 
   /** Queues a change of the key's row. */
-  change(now: Instant, key: Uint8Array, operation: RowOperation, effects: Effect[]): void {
+  change(key: Uint8Array, operation: RowOperation): void {
     const slot = this.#slot(key)
-    if (!this.#admit(operation, slot.waiting.length)) return this.#turnAway(now, slot, operation, effects)
+    if (!this.#admit(operation, slot.waiting.length)) return this.#turnAway(slot, operation)
     slot.waiting.push(operation)
-    this.#advance(now, slot, effects)
+    this.#advance(slot)
+  }
+
+  /** {@link read} for a task. */
+  load(key: Uint8Array, from?: PeerId): Task<LocalRow | undefined | 'failed'> {
+    return wait(done => this.read(key, { from, done, fail: () => done('failed') }))
+  }
+
+  /** {@link change} for a task. True once the change is durable. */
+  update(key: Uint8Array, apply: (row: LocalRow | undefined) => RowChange, from?: PeerId): Task<boolean> {
+    return wait(done => this.change(key, { from, apply, settled: () => done(true), fail: () => done(false) }))
   }
 
   /** Tries the operations again that answered `'wait'`; with a failure, gives them up instead. */
-  resume(now: Instant, failure: StorageFailure | undefined, effects: Effect[]): void {
+  resume(failure: StorageFailure | undefined): void {
     const stalled = [...this.#stalled]
     this.#stalled.clear()
     for (const slot of stalled) {
-      const abandoned = failure === undefined ? [] : slot.waiting.splice(0)
-      this.#leave(abandoned)
-      for (const operation of abandoned) operation.fail(now, failure ?? 'failed', effects)
-      this.#advance(now, slot, effects)
+      if (failure !== undefined) this.#fail(slot.waiting.splice(0), failure)
+      this.#advance(slot)
     }
   }
 
-  #loaded(now: Instant, slot: Slot, values: readonly (Uint8Array | undefined)[], effects: Effect[]): void {
+  #loaded(slot: Slot, [value]: readonly (Uint8Array | undefined)[]): void {
     slot.loading = false
     slot.loaded = true
-    this.#hold(slot, rowOf(slot.key, values[0], effects))
-    this.#compareIndex(slot, values[0] !== undefined)
-    for (const reading of this.#takeReadings(slot)) reading.done(now, slot.row, effects)
-    this.#advance(now, slot, effects)
+    // A damaged copy counts as lost. The other owners refill it.
+    this.#hold(slot, value && unlessRefused(decodeRow, value))
+    const isLost = value !== undefined && slot.row === undefined
+    if (isLost) this.io.report({ type: 'row-damaged', storageKey: rowKey(slot.key) })
+    // The row is the truth: an index row that disagrees is written again.
+    if (!this.parts.index.matches(slot.key, slot.row) || isLost) slot.waiting.push(rewriteIndex)
+    this.#leave(slot.readings)
+    for (const reading of slot.readings.splice(0)) reading.done(slot.row)
+    this.#advance(slot)
     this.#trim()
   }
 
-  #written(now: Instant, slot: Slot, writing: Writing, effects: Effect[]): void {
-    this.#listener.written(slot.key, true)
-    this.#settleIndex(now, slot, true)
-    this.#announce(now, slot, writing.row, effects)
+  #written(slot: Slot, writing: Writing): void {
+    this.parts.hints.written(slot.key, true)
+    writing.change?.settle(true)
+    slot.isMisindexed = false
+    this.#announce(slot, writing.row)
     const isNew = slot.row === undefined
     this.#hold(slot, writing.row)
     slot.writing = undefined
-    this.#settled(now, writing.operations, effects)
-    this.#advance(now, slot, effects)
+    this.#settled(writing.operations)
+    this.#advance(slot)
     // A stream of new keys must not push out the rows that are in use.
     if (isNew && this.#slots.size > rowCacheMax / 2 && this.#resting.has(slot)) this.#forget(slot)
     this.#trim()
   }
 
-  #failed(now: Instant, slot: Slot, failure: StorageFailure, effects: Effect[]): void {
-    if (slot.writing !== undefined) this.#listener.written(slot.key, false)
+  #failed(slot: Slot, failure: StorageFailure): void {
+    if (slot.writing !== undefined) this.parts.hints.written(slot.key, false)
     // The other owners may have what cannot be stored here.
-    if (slot.writing !== undefined) this.#listener.changed(now, slot.key, slot.row?.record, effects)
-    this.#settleIndex(now, slot, false)
+    if (slot.writing !== undefined) this.parts.copyChanged(slot.key, slot.row?.record)
+    slot.writing?.change?.settle(false)
     const operations = slot.writing?.operations ?? slot.waiting.splice(0)
     slot.writing = undefined
     slot.loading = false
-    this.#leave(operations)
-    for (const reading of this.#takeReadings(slot)) reading.fail(now, failure, effects)
-    for (const operation of operations) operation.fail(now, failure, effects)
-    this.#advance(now, slot, effects)
+    this.#fail([...slot.readings.splice(0), ...operations], failure)
+    this.#advance(slot)
   }
 
   #slot(key: Uint8Array): Slot {
@@ -193,29 +201,29 @@ export class Replica {
     return slot
   }
 
-  #load(slot: Slot, effects: Effect[]): void {
+  #load(slot: Slot): void {
     if (slot.loading) return
     slot.loading = true
     this.#resting.delete(slot)
-    effects.push({
+    this.io.emit({
       kind: 'read',
       keys: [rowKey(slot.key)],
-      done: (now, values, out) => this.#loaded(now, slot, values, out),
-      fail: (now, failure, out) => this.#failed(now, slot, failure, out)
+      done: values => this.#loaded(slot, values),
+      fail: failure => this.#failed(slot, failure)
     })
   }
 
   /** Goes on with what waits for a row. */
-  #advance(now: Instant, slot: Slot, effects: Effect[]): void {
+  #advance(slot: Slot): void {
     if (slot.waiting.length > 0 && slot.writing === undefined) {
-      if (slot.loaded) this.#applyWaiting(now, slot, effects)
-      else this.#load(slot, effects)
+      if (slot.loaded) this.#applyWaiting(slot)
+      else this.#load(slot)
     }
     this.#rest(slot)
   }
 
   /** Applies what waits, in order, and writes the result once. */
-  #applyWaiting(now: Instant, slot: Slot, effects: Effect[]): void {
+  #applyWaiting(slot: Slot): void {
     let row = slot.row
     const batch: BatchOperation[] = []
     const then: Effect[] = []
@@ -223,7 +231,7 @@ export class Replica {
     const waiting = slot.waiting
     slot.waiting = []
     for (const [index, operation] of waiting.entries()) {
-      const change = this.#apply(now, operation, row, effects)
+      const change = this.#apply(operation, row)
       if (change === undefined) continue
       if (change === 'wait') {
         slot.waiting = [...waiting.slice(index), ...slot.waiting]
@@ -232,83 +240,68 @@ export class Replica {
       }
       row = change.row
       slot.isMisindexed ||= change.isReindexed === true
-      batch.push(...change.operations)
-      then.push(...change.then)
+      if (change.operations !== undefined) batch.push(...change.operations)
+      if (change.then !== undefined) then.push(...change.then)
       applied.push(operation)
     }
-    this.#write(now, slot, { row, applied, batch, then }, effects)
+    this.#write(slot, { row, applied, batch, then })
   }
 
-  #write(now: Instant, slot: Slot, { row: changed, applied, batch, then }: Applied, effects: Effect[]): void {
+  #write(slot: Slot, { row: changed, applied, batch, then }: Applied): void {
     const { row, operations } =
-      changed === slot.row ? { row: changed, operations: [] } : withValueRows(slot.key, slot.row, changed, this.values.partBytesMax)
+      changed === slot.row ? { row: changed, operations: [] } : withValueRows(slot.key, slot.row, changed, this.partBytesMax)
     batch.push(...operations)
     if (row === undefined && slot.row !== undefined) batch.push({ type: 'delete', key: rowKey(slot.key) })
     else if (row !== undefined && row !== slot.row) {
-      const value = encodedOrNot(row)
-      if (value === undefined) return this.#refuse(now, slot, applied, effects)
+      const value = unlessRefused(encodeRow, row)
+      if (value === undefined) return this.#refuse(slot, applied)
       batch.push({ type: 'put', key: rowKey(slot.key), value })
     }
-    const change = row === slot.row && !slot.isMisindexed ? undefined : this.#index.change(slot.key, slot.row, row, slot.isMisindexed)
+    const change = row === slot.row && !slot.isMisindexed ? undefined : this.parts.index.change(slot.key, slot.row, row, slot.isMisindexed)
     if (change !== undefined) batch.push(...change.operations, ...tombstoneOperations(slot.key, slot.row, row))
     if (batch.length === 0) {
-      effects.push(...then)
-      return this.#settled(now, applied, effects)
+      for (const effect of then) this.io.emit(effect)
+      return this.#settled(applied)
     }
     const writing = { row, operations: applied, change }
     slot.writing = writing
-    batch.push(...this.#index.alsoWritten)
-    const done = (at: Instant, out: Effect[]): void => this.#written(at, slot, writing, out)
-    effects.push({ kind: 'write', batch, then, done, fail: (at, failure, out) => this.#failed(at, slot, failure, out) })
+    batch.push(...this.alsoWritten)
+    const done = (): void => this.#written(slot, writing)
+    this.io.emit({ kind: 'write', batch, then, done, fail: failure => this.#failed(slot, failure) })
   }
 
   /** Lets an operation change a row; `undefined` when it cannot, e.g. because a forged context used up all counters. */
-  #apply(now: Instant, operation: RowOperation, row: LocalRow | undefined, effects: Effect[]): RowChange | 'wait' | undefined {
+  #apply(operation: RowOperation, row: LocalRow | undefined): RowChange | 'wait' | undefined {
     try {
-      return operation.apply(now, row, effects)
+      return operation.apply(row)
     } catch (error) {
       if (!isStoreError(error) || error.code === 'ERR_INTERNAL') throw error
-      this.#leave([operation])
-      operation.fail(now, 'failed', effects)
+      this.#fail([operation], 'failed')
       return undefined
     }
   }
 
   /** Together these operations make a row that is past the limits of what can be stored. */
-  #refuse(now: Instant, slot: Slot, operations: readonly RowOperation[], effects: Effect[]): void {
-    this.#listener.written(slot.key, false)
-    this.#leave(operations)
-    for (const operation of operations) operation.fail(now, 'failed', effects)
+  #refuse(slot: Slot, operations: readonly RowOperation[]): void {
+    this.parts.hints.written(slot.key, false)
+    this.#fail(operations, 'failed')
   }
 
-  #settled(now: Instant, operations: readonly RowOperation[], effects: Effect[]): void {
+  #fail(operations: readonly (RowOperation | RowReading)[], failure: StorageFailure): void {
     this.#leave(operations)
-    for (const operation of operations) operation.settled?.(now, effects)
+    for (const operation of operations) operation.fail(failure)
   }
 
-  #announce(now: Instant, slot: Slot, row: LocalRow | undefined, effects: Effect[]): void {
+  #settled(operations: readonly RowOperation[]): void {
+    this.#leave(operations)
+    for (const operation of operations) operation.settled?.()
+  }
+
+  #announce(slot: Slot, row: LocalRow | undefined): void {
     if (row === slot.row) return
-    this.#listener.changed(now, slot.key, row?.record, effects)
-    if (row === undefined) {
-      if (slot.row !== undefined) effects.push({ kind: 'report', event: { type: 'key-dropped', key: slot.key, record: slot.row.record } })
-    } else {
-      effects.push({ kind: 'report', event: { type: 'key-changed', key: slot.key, record: row.record } })
-    }
-  }
-
-  /** A row that was read is the truth: where the index has it otherwise, it is written again. */
-  #compareIndex(slot: Slot, wasThere: boolean): void {
-    const isLost = wasThere && slot.row === undefined
-    if (this.#index.matches(slot.key, slot.row) && !isLost) return
-    slot.isMisindexed = true
-    slot.waiting.push(rewriteIndex)
-  }
-
-  #settleIndex(now: Instant, slot: Slot, isDurable: boolean): void {
-    const change = slot.writing?.change
-    if (change === undefined) return
-    this.#index.settle(now, change, isDurable)
-    if (isDurable) slot.isMisindexed = false
+    this.parts.copyChanged(slot.key, row?.record)
+    if (row !== undefined) this.io.report({ type: 'key-changed', key: slot.key, record: row.record })
+    else if (slot.row !== undefined) this.io.report({ type: 'key-dropped', key: slot.key, record: slot.row.record })
   }
 
   #hold(slot: Slot, row: LocalRow | undefined): void {
@@ -351,19 +344,13 @@ export class Replica {
     return true
   }
 
-  #turnAway(now: Instant, slot: Slot, refused: Pick<RowOperation, 'fail'>, effects: Effect[]): void {
+  #turnAway(slot: Slot, refused: Pick<RowOperation, 'fail'>): void {
     this.#rest(slot)
-    refused.fail(now, 'overloaded', effects)
+    refused.fail('overloaded')
   }
 
   #leave(operations: readonly Asked[]): void {
     for (const operation of operations) if (operation.from !== undefined) this.#work.giveBack(operation.from, workOf(operation))
-  }
-
-  #takeReadings(slot: Slot): readonly RowReading[] {
-    const readings = slot.readings.splice(0)
-    this.#leave(readings)
-    return readings
   }
 }
 
@@ -374,28 +361,16 @@ function workOf({ bytes = 0 }: Asked): number {
 /** Writes a key's index row as its row is. */
 const rewriteIndex: RowOperation = {
   from: undefined,
-  apply: (_now, row) => ({ row, operations: [], then: [], isReindexed: true }),
+  apply: row => ({ row, isReindexed: true }),
   fail: () => undefined
 }
 
-/** Bytes of a row, or `undefined` when it has more actors or siblings than the limits allow. */
-function encodedOrNot(row: LocalRow): Uint8Array | undefined {
+/** `undefined` for bytes that are no row, and for a row with more actors or siblings than the limits allow. */
+function unlessRefused<From, To>(convert: (from: From) => To, from: From): To | undefined {
   try {
-    return encodeRow(row)
+    return convert(from)
   } catch (error) {
     if (!isStoreError(error)) throw error
-    return undefined
-  }
-}
-
-/** A stored row, or `undefined` when it is absent or damaged: a damaged copy counts as lost and is refilled from other owners. */
-function rowOf(key: Uint8Array, value: Uint8Array | undefined, effects: Effect[]): LocalRow | undefined {
-  if (value === undefined) return undefined
-  try {
-    return decodeRow(value)
-  } catch (error) {
-    if (!isStoreError(error)) throw error
-    effects.push({ kind: 'report', event: { type: 'row-damaged', storageKey: rowKey(key) } })
     return undefined
   }
 }

@@ -1,7 +1,6 @@
 /** What can be done to a key's row in a replica: operations take turns, each is told the row as it is then. */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { BatchOperation, Effect, StorageFailure } from '../machine/effect.ts'
-import type { Instant } from '../machine/instant.ts'
 import type { LocalRow } from '../machine/storage-layout.ts'
 
 /** Why an operation could not be carried out. */
@@ -12,9 +11,9 @@ export interface RowChange {
   /** The row after it; the same object when it stays, `undefined` when it is dropped. */
   readonly row: LocalRow | undefined
   /** Further rows to write with it, e.g. hints. */
-  readonly operations: readonly BatchOperation[]
+  readonly operations?: readonly BatchOperation[]
   /** What may leave once all that is durable. */
-  readonly then: readonly Effect[]
+  readonly then?: readonly Effect[]
   /** The key's index row is written again, though the row stays: what is on disk of it is not what it should be. */
   readonly isReindexed?: boolean
 }
@@ -26,22 +25,17 @@ export interface RowOperation {
   /** What it holds in memory. @default as good as nothing */
   readonly bytes?: number
   /** Applies to the row as it is when its turn comes. `'wait'` tries again when `Replica.resume` is called. */
-  apply(now: Instant, row: LocalRow | undefined, effects: Effect[]): RowChange | 'wait'
+  apply(row: LocalRow | undefined): RowChange | 'wait'
   /** What the operation left is durable. */
-  settled?(now: Instant, effects: Effect[]): void
+  settled?(): void
   /** The operation was not carried out, and will not be. */
-  fail(now: Instant, failure: ReplicaFailure, effects: Effect[]): void
+  fail(failure: ReplicaFailure): void
 }
 
 /** A read of a key's last durable row. */
 export interface RowReading {
   readonly from: PeerId | undefined
   readonly bytes?: number
-  done(now: Instant, row: LocalRow | undefined, effects: Effect[]): void
-  fail(now: Instant, failure: ReplicaFailure, effects: Effect[]): void
-}
-
-/** Whatever carries out operations: the replica. */
-export interface RowOperations {
-  change(now: Instant, key: Uint8Array, operation: RowOperation, effects: Effect[]): void
+  done(row: LocalRow | undefined): void
+  fail(failure: ReplicaFailure): void
 }

@@ -1,103 +1,61 @@
 /**
- * Answers what this peer holds of a list: its rows in order, up to as many values as a message takes. A few at a time: each holds its rows in memory, and a
- * crowd of readers must leave room for everybody else. The others wait.
+ * Serves a page of a list: this peer's rows in order, up to the size of a message. Only a few pages are read at a time, because each is
+ * held in memory and a crowd of readers must leave room for other requests.
  */
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rangeBytesMax, rangesAskedMax, rangeScansMax } from '../../core/limits.ts'
-import type { Effect, ScannedRow, StorageFailure } from '../machine/effect.ts'
-import { sendBulk, sendRequest } from '../machine/effect.ts'
-import type { Instant } from '../machine/instant.ts'
-import type { ReplicaFailure } from '../replica/row-operation.ts'
-import type { Gaps } from '../handoff/gaps.ts'
-import { decodeRow, keyOfRow, rowKey } from '../machine/storage-layout.ts'
-import type { KeyCopy, MessageOf } from '../wire/messages.ts'
 import { bytesAtHand, sizesOnly } from '../../core/versions/record-values.ts'
-import { partitionOfList, type Routing } from '../partition/routing.ts'
+import type { ScannedRow } from '../machine/effect.ts'
+import { Machine } from '../machine/io.ts'
+import { decodeRow, keyOfRow, rowKey } from '../machine/storage-layout.ts'
+import { Semaphore, spawn, type Task } from '../machine/task.ts'
+import { partitionOfList } from '../partition/routing.ts'
+import type { KeyCopy, MessageOf } from '../wire/messages.ts'
+import { refusalOf } from '../wire/refusals.ts'
+import type { ReplicaServerParts } from './replica-server.ts'
 
-export interface RangeServerParts {
-  readonly routing: Routing
-  readonly gaps: Pick<Gaps, 'isIn' | 'isOwner'>
-  readonly replica: { readonly values: { readonly partBytesMax: number } }
-}
-
-/** Answers up to this size travel with the requests. */
+/** Larger replies take the bulk lane. */
 const requestBytesMax = 64 * 1024
 
-interface Question {
-  readonly from: PeerId
-  readonly message: MessageOf<'fetch-range'>
-}
-
-export class RangeServer {
-  readonly #parts: RangeServerParts
-  #scans = 0
-  /** Those that wait or are read, by who asked. */
+export class RangeServer extends Machine<Pick<ReplicaServerParts, 'routing' | 'gaps' | 'replica'>> {
+  readonly #scans = new Semaphore(rangeScansMax)
   readonly #asked = new FairShare<PeerId>()
-  readonly #waiting: Question[] = []
+  /** Open requests, by sender and id. A reader that has waited for long sends its request again. */
+  readonly #open = new Set<string>()
 
-  constructor(parts: RangeServerParts) {
-    this.#parts = parts
+  fetch(from: PeerId, fetch: MessageOf<'fetch-range'>): void {
+    if (this.#open.has(`${from}/${fetch.id}`)) return
+    if (this.#asked.hasRoom(from, rangesAskedMax)) spawn(this.#serve(from, fetch))
+    else this.io.send(from, refusalOf(fetch, 'overloaded'))
   }
 
-  asked(from: PeerId, message: MessageOf<'fetch-range'>, effects: Effect[]): void {
-    // Whoever has waited for long asks again.
-    if (this.#waiting.some(other => other.from === from && other.message.id === message.id)) return
-    if (!this.#asked.hasRoom(from, rangesAskedMax)) return refuse(from, message.id, 'overloaded', effects)
-    this.#asked.take(from, 1)
-    this.#waiting.push({ from, message })
-    this.#read(effects)
-  }
-
-  #read(effects: Effect[]): void {
-    while (this.#scans < rangeScansMax) {
-      const question = this.#waiting.shift()
-      if (question === undefined) return
-      const { list, from: first, before, limit, isBackwards } = question.message
-      this.#scans += 1
-      const [start, end] = [first, before].map(key => (key === undefined ? undefined : rowKey(key)))
-      const bytesMax = Math.min(this.#parts.replica.values.partBytesMax, rangeBytesMax)
-      const page = { prefix: rowKey(list), from: start, before: end, isBackwards, limit, bytesMax }
-      const fail = (_now: Instant, failure: StorageFailure, out: Effect[]): void => {
-        this.#close(question, out)
-        refuse(question.from, question.message.id, failure, out)
-      }
-      effects.push({ kind: 'scan', ...page, done: (_now, rows, out) => this.#answer(question, rows, out), fail })
-    }
-  }
-
-  #answer(question: Question, rows: readonly ScannedRow[], effects: Effect[]): void {
-    this.#close(question, effects)
-    const { routing, gaps, replica } = this.#parts
-    const { id, list, limit } = question.message
+  *#serve(to: PeerId, fetch: MessageOf<'fetch-range'>): Task {
+    const { routing, gaps, replica } = this.parts
+    const { id, list, limit, isBackwards } = fetch
     const partition = partitionOfList(routing.ring(), list)
-    const copies = rows.map(copyOf)
+    const [wasOwner, hadGaps] = [gaps.isOwner(partition), gaps.isIn(partition)]
+    const [from, before] = [fetch.from, fetch.before].map(key => key && rowKey(key))
+    const bytesMax = Math.min(replica.partBytesMax, rangeBytesMax)
+    this.#asked.take(to, 1)
+    this.#open.add(`${to}/${id}`)
+    const rows = yield* this.#scans.run(this.io.scan({ prefix: rowKey(list), from, before, isBackwards, limit, bytesMax }))
+    this.#asked.giveBack(to, 1)
+    this.#open.delete(`${to}/${id}`)
+    if (rows === undefined) return this.io.send(to, refusalOf(fetch, 'failed'))
     let bytes = 0
-    const fits = ({ key, record }: KeyCopy, index: number): boolean => {
+    const entries = rows.map(copyOf).filter(({ key, record }, index) => {
       bytes += key.length + bytesAtHand(record)
-      return index === 0 || bytes <= replica.values.partBytesMax
-    }
-    const entries = copies.filter(fits)
-    const isCut = rows.reduce((sum, { value }) => sum + value.length, 0) >= Math.min(replica.values.partBytesMax, rangeBytesMax)
-    const isEnd = rows.length < limit && !isCut && entries.length === copies.length
-    const status = gaps.isOwner(partition) ? 'ok' : 'not-owner'
-    // Nobody's request waits behind a large one.
-    const send = bytes > requestBytesMax ? sendBulk : sendRequest
-    send(effects, question.from, { type: 'fetched-range', id, status, entries, isEnd, hasGaps: gaps.isIn(partition) })
-  }
-
-  #close({ from }: Question, effects: Effect[]): void {
-    this.#scans -= 1
-    this.#asked.giveBack(from, 1)
-    this.#read(effects)
+      return index === 0 || bytes <= replica.partBytesMax
+    })
+    const isCut = entries.length < rows.length || rows.reduce((sum, { value }) => sum + value.length, 0) >= bytesMax
+    const status = wasOwner && gaps.isOwner(partition) ? 'ok' : 'not-owner'
+    const [isEnd, hasGaps] = [rows.length < limit && !isCut, hadGaps || gaps.isIn(partition)]
+    this.io.send(to, { type: 'fetched-range', id, status, entries, isEnd, hasGaps }, bytes > requestBytesMax ? 'bulk' : 'request')
   }
 }
 
-function refuse(to: PeerId, id: number, status: ReplicaFailure, effects: Effect[]): void {
-  sendRequest(effects, to, { type: 'fetched-range', id, status, entries: [], isEnd: false, hasGaps: false })
-}
-
-/** An item that is larger than a page is read by itself, from one owner. */
+/** An item that is larger than a page is sent without its values. The reader gets those from one owner. */
 function copyOf({ key, value }: ScannedRow): KeyCopy {
   const { record } = decodeRow(value)
   return { key: keyOfRow(key), record: value.length > rangeBytesMax ? sizesOnly(record) : record }

@@ -1,162 +1,116 @@
 /**
- * Follows keys for those who watch them here: an owner is asked to answer as soon as its copy is another one. While nothing changes, a key costs a question every 40
- * seconds, and no answer. An owner that goes away, or owns the key no more, is replaced by the next one. Who owns a key itself gets its writes anyway.
+ * The watcher's side of a watch: it holds a lease at one owner, which replies when its copy changes. An idle key costs one renewal every
+ * 40 seconds. An owner that goes away or loses the key is replaced by the next. An owner needs no lease, because it gets the writes.
  */
 import { toMapKey } from '../../core/bytes.ts'
-import { DeadlineQueue } from '../../core/deadline-queue.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { watchMsMax } from '../../core/limits.ts'
-import { recordHashBytes } from '../../core/versions/record.ts'
-import { sendRequest, type Effect } from '../machine/effect.ts'
-import type { Instant } from '../machine/instant.ts'
-import { firstReachable, partitionOfKey, type Routing } from '../partition/routing.ts'
-import type { Tokens } from '../machine/tokens.ts'
+import { Machine, Timer } from '../machine/io.ts'
+import { firstReachable, partitionOfKey } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
-import { hashOfNothing } from './watch-server.ts'
+import type { RequestParts } from './quorum-request.ts'
+import { hashOfCopy } from './watch-server.ts'
 
-/**
- * Time until an owner is asked again: one that is to tell, so that a question may be lost; one that has not answered its first question; one that refused; where
- * none could be asked; and one that has just told of a change, so that a key that changes all the time is read ten times a second.
- */
-const askAgainMs = { waiting: watchMsMax / 3, unanswered: 5000, refused: 10_000, failed: 1000, told: 100 } as const
+/** Time until the lease is renewed. After a change it is short, and limits a hot key to ten reads a second. */
+const renewMs = { idle: watchMsMax / 3, unanswered: 5000, refused: 10_000, failed: 1000, changed: 100 } as const
 
-interface Followed {
-  readonly key: Uint8Array
-  /** Who was asked last, and the id of all questions to it. */
-  owner: PeerId | undefined
-  asked: number
-  /** Hash of its copy, as it said last. */
-  copy: Uint8Array | undefined
-  /** It will not tell: it has too much to do, or owns the key no more. */
-  isRefused: boolean
-  askAtMs: number
-}
+export class WatchRequests extends Machine<RequestParts> {
+  readonly leases: Map<string, Lease> = new Map()
 
-export class WatchRequests {
-  readonly #parts: { readonly routing: Routing; readonly tokens: Tokens }
-  readonly #followed = new Map<string, Followed>()
-  readonly #asked = new Map<number, Followed>()
-  readonly #due = new DeadlineQueue<Followed>()
-
-  constructor(parts: { readonly routing: Routing; readonly tokens: Tokens }) {
-    this.#parts = parts
-  }
-
-  /** From now on a report `key-news` tells when others have something new of a key. */
-  follow(now: Instant, key: Uint8Array, effects: Effect[]): void {
-    const mapKey = toMapKey(key)
-    if (this.#followed.has(mapKey)) return
-    const followed: Followed = { key, owner: undefined, asked: 0, copy: undefined, isRefused: false, askAtMs: 0 }
-    this.#followed.set(mapKey, followed)
-    this.#ask(now, followed, effects)
+  /** From now on, the event `key-news` reports changes of the key. */
+  follow(key: Uint8Array): void {
+    if (!this.leases.has(toMapKey(key))) this.leases.set(toMapKey(key), new Lease(this.parts, key))
   }
 
   unfollow(key: Uint8Array): void {
-    const followed = this.#followed.get(toMapKey(key))
-    if (followed === undefined) return
-    this.#followed.delete(toMapKey(key))
-    this.#asked.delete(followed.asked)
+    this.leases.get(toMapKey(key))?.end()
+    this.leases.delete(toMapKey(key))
   }
 
-  /** True while news of a key will be told: else it has to be asked for. */
+  /** False while changes of the key may go unreported, so that the watcher has to poll. */
   isFollowed(key: Uint8Array): boolean {
-    const followed = this.#followed.get(toMapKey(key))
-    return followed !== undefined && ((followed.copy !== undefined && !followed.isRefused) || this.#isOwner(key))
+    return this.leases.get(toMapKey(key))?.isLive === true
   }
 
-  /** False for an answer to somebody else's question. */
-  fetched(now: Instant, from: PeerId, { id, status, record }: MessageOf<'fetched'>, effects: Effect[]): boolean {
-    const followed = this.#asked.get(id)
-    if (followed?.owner !== from) return false
-    followed.isRefused = status !== 'ok'
-    this.#askAt(followed, now.ms + (followed.isRefused ? askAgainMs.refused : askAgainMs.told))
-    if (followed.isRefused) return true
-    followed.copy = record === undefined ? hashOfNothing : recordHashBytes(record)
-    effects.push(news(followed.key))
-    return true
-  }
-
-  /** The copy here is another one, or could not be stored: the owners have something new. */
-  changed(key: Uint8Array, effects: Effect[]): void {
-    if (this.#followed.size > 0 && this.#followed.has(toMapKey(key))) effects.push(news(key))
-  }
-
-  /** A connection ended: what the peer was to tell it may have forgotten, or cannot send. */
-  disconnected(now: Instant, peer: PeerId): void {
-    for (const followed of this.#followed.values()) if (followed.owner === peer) this.#askLater(now, followed)
-  }
-
-  unsent(now: Instant, { id }: MessageOf<'fetch'>): void {
-    const followed = this.#asked.get(id)
-    if (followed !== undefined) this.#askLater(now, followed)
-  }
-
-  reachable(now: Instant, effects: Effect[]): void {
-    for (const followed of this.#followed.values())
-      if (followed.owner === undefined && !this.#isOwner(followed.key)) this.#ask(now, followed, effects)
-  }
-
-  unreachable(now: Instant, peer: PeerId, effects: Effect[]): void {
-    for (const followed of this.#followed.values()) if (followed.owner === peer) this.#ask(now, followed, effects)
-  }
-
-  /** The ring changed: others may own what is followed. */
-  ringChanged(now: Instant, effects: Effect[]): void {
-    const ring = this.#parts.routing.ring()
-    for (const followed of this.#followed.values())
-      if (followed.owner === undefined || !ring.isOwner(followed.owner, partitionOfKey(ring, followed.key)))
-        this.#ask(now, followed, effects)
-  }
-
-  deadline(): number {
-    return this.#due.next()
-  }
-
-  wake(now: Instant, effects: Effect[]): void {
-    for (let followed = this.#due.takeDue(now.ms); followed !== undefined; followed = this.#due.takeDue(now.ms))
-      if (followed.askAtMs <= now.ms && this.#followed.get(toMapKey(followed.key)) === followed) this.#ask(now, followed, effects)
-  }
-
-  #ask(now: Instant, followed: Followed, effects: Effect[]): void {
-    const { routing } = this.#parts
-    const { key } = followed
-    const isOwner = this.#isOwner(key)
-    const others = firstReachable(routing, partitionOfKey(routing.ring(), key), 1, true, new Set([routing.self]))
-    const [owner] = isOwner ? [] : others
-    if (owner !== followed.owner) this.#askOther(followed, owner)
-    followed.isRefused = false
-    if (owner === undefined) return this.#askAt(followed, now.ms + (isOwner ? askAgainMs.waiting : askAgainMs.failed))
-    this.#askAt(followed, now.ms + (followed.copy === undefined ? askAgainMs.unanswered : askAgainMs.waiting))
-    const message = { type: 'fetch', id: followed.asked, key, from: undefined, known: followed.copy, waitMs: watchMsMax } as const
-    sendRequest(effects, owner, message)
-  }
-
-  #askOther(followed: Followed, owner: PeerId | undefined): void {
-    this.#asked.delete(followed.asked)
-    followed.asked = this.#parts.tokens.next()
-    this.#asked.set(followed.asked, followed)
-    followed.owner = owner
-    followed.copy = undefined
-  }
-
-  #askLater(now: Instant, followed: Followed): void {
-    followed.copy = undefined
-    this.#askAt(followed, now.ms + askAgainMs.failed)
-  }
-
-  #askAt(followed: Followed, atMs: number): void {
-    followed.askAtMs = atMs
-    this.#due.add(atMs, followed)
-  }
-
-  /** One that joins may not get all writes yet. */
-  #isOwner(key: Uint8Array): boolean {
-    const { routing } = this.#parts
-    const ring = routing.ring()
-    return !routing.isJoining(routing.self) && ring.isOwner(routing.self, partitionOfKey(ring, key))
+  /** The copy here changed, or a write of it failed. Either way the owners have news. */
+  changed(key: Uint8Array): void {
+    if (this.leases.size > 0 && this.leases.has(toMapKey(key))) this.io.report({ type: 'key-news', key })
   }
 }
 
-function news(key: Uint8Array): Effect {
-  return { kind: 'report', event: { type: 'key-news', key } }
+class Lease extends Machine<RequestParts> {
+  readonly replyType = 'fetched'
+  readonly #key: Uint8Array
+  readonly #partition: number
+  readonly #renewal = new Timer(this.io, () => this.#renew())
+  #owner: PeerId | undefined
+  #id = 0
+  /** Hash of the owner's copy, as it said last. */
+  #known: Uint8Array | undefined
+  #isRefused = false
+
+  constructor(parts: RequestParts, key: Uint8Array) {
+    super(parts)
+    this.#key = key
+    this.#partition = partitionOfKey(parts.routing.ring(), key)
+    this.#renew()
+  }
+
+  get isLive(): boolean {
+    return (this.#known !== undefined && !this.#isRefused) || this.#isOwner
+  }
+
+  replied(from: PeerId, { status, record }: MessageOf<'fetched'>): void {
+    if (from !== this.#owner) return
+    this.#isRefused = status !== 'ok'
+    this.#renewal.after(this.#isRefused ? renewMs.refused : renewMs.changed)
+    if (this.#isRefused) return
+    this.#known = hashOfCopy(record)
+    this.io.report({ type: 'key-news', key: this.#key })
+  }
+
+  /** Also called when a connection closes: the owner may have lost the lease. */
+  unsent(to: PeerId): void {
+    if (to !== this.#owner) return
+    this.#known = undefined
+    this.#renewal.after(renewMs.failed)
+  }
+
+  reachable(): void {
+    if (this.#owner === undefined && !this.#isOwner) this.#renew()
+  }
+
+  unreachable(peer: PeerId): void {
+    if (peer === this.#owner) this.#renew()
+  }
+
+  ringChanged(): void {
+    if (this.#owner === undefined || !this.parts.routing.ring().isOwner(this.#owner, this.#partition)) this.#renew()
+  }
+
+  end(): void {
+    this.#renewal.stop()
+    this.parts.rpc.forget(this.#id)
+  }
+
+  /** A joining owner may not get all writes yet. */
+  get #isOwner(): boolean {
+    const { routing } = this.parts
+    return !routing.isJoining(routing.self) && routing.ring().isOwner(routing.self, this.#partition)
+  }
+
+  #renew(): void {
+    const { routing, rpc } = this.parts
+    const [owner] = this.#isOwner ? [] : firstReachable(routing, this.#partition, 1, true, new Set([routing.self]))
+    if (owner !== this.#owner) {
+      rpc.forget(this.#id)
+      this.#id = rpc.expect<'fetched'>(this)
+      this.#owner = owner
+      this.#known = undefined
+    }
+    this.#isRefused = false
+    if (owner === undefined) return this.#renewal.after(this.#isOwner ? renewMs.idle : renewMs.failed)
+    this.#renewal.after(this.#known === undefined ? renewMs.unanswered : renewMs.idle)
+    this.io.send(owner, { type: 'fetch', id: this.#id, key: this.#key, from: undefined, known: this.#known, waitMs: watchMsMax })
+  }
 }

@@ -1,115 +1,74 @@
-/** Answers those who watch a key: as soon as the copy here is another one than they know. Each asks again in time; one that does not is forgotten. */
+/** The owner's side of a watch: notifies a watcher when the copy here differs from the one it knows. A lease that is not renewed expires. */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
-import { DeadlineQueue } from '../../core/deadline-queue.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { watchersMax } from '../../core/limits.ts'
-import { recordHashBytes, type StoredRecord } from '../../core/versions/record.ts'
 import { sizesOnly } from '../../core/versions/record-values.ts'
-import { sendRequest, type Effect } from '../machine/effect.ts'
-import type { Instant } from '../machine/instant.ts'
+import { recordHashBytes, type StoredRecord } from '../../core/versions/record.ts'
+import { Machine, Timer } from '../machine/io.ts'
 import type { LocalRow } from '../machine/storage-layout.ts'
-import { ownersOf, type Routing } from '../partition/routing.ts'
-import type { Replica } from '../replica/replica.ts'
-import type { MessageOf, ReplicaStatus } from '../wire/messages.ts'
+import { ownersOf } from '../partition/routing.ts'
+import type { Message, MessageOf, ReplicaStatus } from '../wire/messages.ts'
+import { refusalOf } from '../wire/refusals.ts'
+import type { ReplicaServerParts } from './replica-server.ts'
 
-/** What stands for the hash of a copy that is not there. */
-export const hashOfNothing: Uint8Array = new Uint8Array(0)
-
-/** Pause before a watcher is told again, which doubles: what it was told may be lost, and it asks again as soon as it has heard. */
-const tellAgainMs = 1000
+/** First pause before a notification is repeated. It doubles, until the watcher renews its lease. */
+const repeatMs = 1000
 
 interface Watcher {
   readonly from: PeerId
   readonly id: number
-  readonly key: Uint8Array
   readonly untilMs: number
-  /** It has been told of a change and has not asked since; `undefined` when it knows the copy here. */
-  toldPauseMs: number | undefined
+  readonly timer: Timer
+  /** The notification that the watcher has not answered by a renewal yet. */
+  notice: Message | undefined
+  pauseMs: number
 }
 
-export class WatchServer {
-  readonly #parts: { readonly routing: Routing; readonly replica: Pick<Replica, 'read'> }
+export class WatchServer extends Machine<Pick<ReplicaServerParts, 'routing' | 'replica'>> {
   readonly #watchers = new Map<string, Map<PeerId, Watcher>>()
-  /** When watchers are told again or forgotten. */
-  readonly #due = new DeadlineQueue<Watcher>()
   #count = 0
 
-  constructor(parts: { readonly routing: Routing; readonly replica: Pick<Replica, 'read'> }) {
-    this.#parts = parts
+  renew(from: PeerId, fetch: MessageOf<'fetch'>): void {
+    const { routing, replica } = this.parts
+    const { id, key, known, waitMs } = fetch
+    const fail = (status: ReplicaStatus): void => this.io.send(from, refusalOf(fetch, status))
+    const done = (row: LocalRow | undefined): void => {
+      const name = toMapKey(key)
+      this.#forget(name, from)
+      if (this.#count >= watchersMax) return fail('overloaded')
+      const timer = new Timer(this.io, () => (this.nowMs < watcher.untilMs ? this.#notify(watcher) : this.#forget(name, from)))
+      const watcher: Watcher = { from, id, untilMs: this.nowMs + waitMs, timer, notice: undefined, pauseMs: repeatMs }
+      this.#watchers.set(name, (this.#watchers.get(name) ?? new Map<PeerId, Watcher>()).set(from, watcher))
+      this.#count += 1
+      if (known !== undefined && equalBytes(known, hashOfCopy(row?.record))) timer.at(watcher.untilMs)
+      else this.#notify(watcher, row?.record)
+    }
+    if (ownersOf(routing, key).includes(routing.self)) replica.read(key, { from, done, fail })
+    else fail('not-owner')
   }
 
-  asked(now: Instant, from: PeerId, { id, key, known, waitMs }: MessageOf<'fetch'>, effects: Effect[]): void {
-    const { routing } = this.#parts
-    if (!ownersOf(routing, key).includes(routing.self)) return answer(effects, from, id, 'not-owner')
-    this.#tell(now, { from, id, key, untilMs: now.ms + waitMs, toldPauseMs: undefined }, known, effects)
-  }
-
-  /** The copy of a key here is another one now. */
-  changed(now: Instant, key: Uint8Array, record: StoredRecord | undefined, effects: Effect[]): void {
+  /** A watcher that was notified already learns of this change when it renews. */
+  changed(key: Uint8Array, copy: StoredRecord | undefined): void {
     if (this.#count === 0) return
-    for (const watcher of this.#watchers.get(toMapKey(key))?.values() ?? []) {
-      // Who has not asked since it was told hears of this when it does.
-      if (watcher.toldPauseMs !== undefined) continue
-      answer(effects, watcher.from, watcher.id, 'ok', record)
-      this.#told(now, watcher, tellAgainMs)
-    }
+    for (const watcher of this.#watchers.get(toMapKey(key))?.values() ?? []) if (watcher.notice === undefined) this.#notify(watcher, copy)
   }
 
-  deadline(): number {
-    return this.#due.next()
+  #notify(watcher: Watcher, copy?: StoredRecord): void {
+    watcher.notice ??= { type: 'fetched', id: watcher.id, status: 'ok', record: copy && sizesOnly(copy), hasGaps: false }
+    this.io.send(watcher.from, watcher.notice)
+    watcher.timer.at(Math.min(this.nowMs + watcher.pauseMs, watcher.untilMs))
+    watcher.pauseMs *= 2
   }
 
-  wake(now: Instant, effects: Effect[]): void {
-    for (let watcher = this.#due.takeDue(now.ms); watcher !== undefined; watcher = this.#due.takeDue(now.ms)) {
-      if (!this.#isKept(watcher)) continue
-      if (watcher.untilMs <= now.ms) this.#forget(watcher)
-      else if (watcher.toldPauseMs !== undefined) this.#tell(now, watcher, undefined, effects)
-    }
-  }
-
-  /** Answers with the copy here, unless it is `known`, and keeps the watcher. */
-  #tell(now: Instant, watcher: Watcher, known: Uint8Array | undefined, effects: Effect[]): void {
-    const { from, id, key } = watcher
-    const done = (at: Instant, row: LocalRow | undefined, out: Effect[]): void => {
-      if (watcher.toldPauseMs !== undefined && !this.#isKept(watcher)) return
-      const isKnown = known !== undefined && equalBytes(known, row === undefined ? hashOfNothing : recordHashBytes(row.record))
-      const isKept = this.#isKept(watcher) || this.#keep(watcher)
-      if (isKnown) return isKept ? undefined : answer(out, from, id, 'overloaded')
-      answer(out, from, id, 'ok', row?.record)
-      if (isKept) this.#told(at, watcher, (watcher.toldPauseMs ?? tellAgainMs / 2) * 2)
-    }
-    this.#parts.replica.read(now, key, { from, done, fail: (_at, failure, out) => answer(out, from, id, failure) }, effects)
-  }
-
-  #told(now: Instant, watcher: Watcher, pauseMs: number): void {
-    watcher.toldPauseMs = pauseMs
-    this.#due.add(now.ms + pauseMs, watcher)
-  }
-
-  /** False once it has asked again. */
-  #isKept(watcher: Watcher): boolean {
-    return this.#watchers.get(toMapKey(watcher.key))?.get(watcher.from) === watcher
-  }
-
-  /** False when there are too many. */
-  #keep(watcher: Watcher): boolean {
-    const mapKey = toMapKey(watcher.key)
-    const watchers = this.#watchers.get(mapKey) ?? new Map<PeerId, Watcher>()
-    const before = watchers.get(watcher.from)
-    if (before === undefined && this.#count >= watchersMax) return false
-    this.#watchers.set(mapKey, watchers.set(watcher.from, watcher))
-    if (before === undefined) this.#count += 1
-    this.#due.add(watcher.untilMs, watcher)
-    return true
-  }
-
-  #forget({ key, from }: Watcher): void {
-    const watchers = this.#watchers.get(toMapKey(key))
+  #forget(name: string, from: PeerId): void {
+    const watchers = this.#watchers.get(name)
+    watchers?.get(from)?.timer.stop()
     if (watchers?.delete(from) === true) this.#count -= 1
-    if (watchers?.size === 0) this.#watchers.delete(toMapKey(key))
+    if (watchers?.size === 0) this.#watchers.delete(name)
   }
 }
 
-function answer(effects: Effect[], to: PeerId, id: number, status: ReplicaStatus, record?: StoredRecord): void {
-  sendRequest(effects, to, { type: 'fetched', id, status, record: record === undefined ? undefined : sizesOnly(record), hasGaps: false })
+/** Empty for a copy that is not there. */
+export function hashOfCopy(copy: StoredRecord | undefined): Uint8Array {
+  return copy === undefined ? new Uint8Array(0) : recordHashBytes(copy)
 }

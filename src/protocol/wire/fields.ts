@@ -158,13 +158,18 @@ export function list<Value>(one: Field<Value>, most: number = messageEntriesMax)
   )
 }
 
-export function peer(number: number): Field<PeerId> {
-  const read = (reader: Reader): PeerId => {
-    const text = reader.string(peerIdBytesMax)
-    need(text !== '', 'a peer id')
-    return text as PeerId
+/** Text that is not empty. */
+export function text<Text extends string = string>(number: number, bytesMax: number): Field<Text> {
+  const read = (reader: Reader): Text => {
+    const found = reader.string(bytesMax)
+    need(found !== '', 'a text')
+    return found as Text
   }
-  return needed(field<PeerId>(number, 'string', undefined, (out, text) => out.string(number, text), read))
+  return needed(field<Text>(number, 'string', undefined, (out, value) => out.string(number, value), read))
+}
+
+export function peer(number: number): Field<PeerId> {
+  return text(number, peerIdBytesMax)
 }
 
 export function peers(number: number): Field<readonly PeerId[]> {

@@ -1,7 +1,7 @@
 /**
  * The messages between peers: one table, from which their types, their bytes and `wire.proto` follow (`npm run tables` writes it).
  *
- * A message has a number, which tells its type on the wire, and fields. The comments here are those of `wire.proto`.
+ * A message has a number, which tells its type on the wire, the peers that may send it, and fields. The comments here are those of `wire.proto`.
  */
 import { Reader, type Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
@@ -101,19 +101,31 @@ const tombstones = {
 }
 const isAboutSome = ({ entries }: { readonly entries: readonly unknown[] }): boolean => entries.length > 0
 
-interface Definition<Table> {
+/**
+ * Who may send a message; from any other peer it has no effect. A `member` is a peer whose hello was accepted. A reply counts only from the
+ * peer that was `asked` (`membership/rpc.ts`). The `first owner` is that of each key in the message.
+ */
+type Senders = 'member' | 'asked' | 'first owner'
+
+interface Definition<Table, From = Senders> {
   readonly number: number
+  readonly from: From
   readonly fields: Table
   readonly isSound: ((message: ValuesOf<Table>) => boolean) | undefined
 }
 
-function message<Table extends Fields>(number: number, fields: Table, isSound?: (message: ValuesOf<Table>) => boolean): Definition<Table> {
-  return { number, fields, isSound }
+function message<Table extends Fields, From extends Senders>(
+  number: number,
+  from: From,
+  fields: Table,
+  isSound?: (message: ValuesOf<Table>) => boolean
+): Definition<Table, From> {
+  return { number, from, fields, isSound }
 }
 
 export const messages = {
   /** A put handed to a peer that stores the key; that peer mints the dot. */
-  'forward-put': message(1, {
+  'forward-put': message(1, 'member', {
     id: id(),
     key: key(2),
     /** What its writer has read. */
@@ -127,12 +139,13 @@ export const messages = {
     /** An update with an id of the caller: it counts once, though a repetition makes another value. */
     isUpdate: bool(9)
   }),
-  'put-result': message(2, {
+  'put-result': message(2, 'asked', {
     id: id(),
     status: word(2, putStatuses),
     dot: dot(3),
     acknowledged: peers(4),
     hinted: peers(5),
+    /** Siblings that the coordinator holds after the write. */
     siblings: uint(6),
     /** Owners that the key had for the coordinator. */
     n: uint(7, replicasMax),
@@ -142,15 +155,15 @@ export const messages = {
     wallTime: uint(9)
   }),
   /** A record to be merged into the receiver's copy, and acknowledged when durable. A large value that the receiver forwarded itself is not sent back. */
-  replicate: message(3, {
+  replicate: message(3, 'member', {
     id: id(),
     key: key(2),
     record: needed(record(3)),
     /** Owners that the receiver keeps the record for; empty when it is an owner itself. */
     hintFor: peers(4)
   }),
-  replicated: message(4, { id: id(), status: word(2, replicaStatuses) }),
-  fetch: message(5, {
+  replicated: message(4, 'asked', { id: id(), status: word(2, replicaStatuses) }),
+  fetch: message(5, 'member', {
     id: id(),
     key: key(2),
     /** Of a large record the answer has the values from this event on, as far as they fit. Absent: the values of a small record only. */
@@ -161,7 +174,7 @@ export const messages = {
     waitMs: uint(5, watchMsMax)
   }),
   /** A replica's copy. Status not-owner tells that the replica owns the key no more, or not yet, in the rings that it knows. */
-  fetched: message(6, {
+  fetched: message(6, 'asked', {
     id: id(),
     status: word(2, replicaStatuses),
     /** Absent: the replica holds nothing. Values that did not fit are given by their sizes. */
@@ -170,7 +183,7 @@ export const messages = {
     hasGaps: bool(4)
   }),
   /** "What do you hold of this list?" */
-  'fetch-range': message(7, {
+  'fetch-range': message(7, 'member', {
     id: id(),
     /** What the keys of the list begin with. */
     list: needed(bytes(2, rangeBoundBytesMax)),
@@ -183,7 +196,7 @@ export const messages = {
     /** The last ones, the last first. */
     isBackwards: bool(6)
   }),
-  'fetched-range': message(8, {
+  'fetched-range': message(8, 'asked', {
     id: id(),
     status: word(2, replicaStatuses),
     /** In order. Values that did not fit are given by their sizes. */
@@ -194,9 +207,9 @@ export const messages = {
     hasGaps: bool(5)
   }),
   /** Copies for an owner, or parts of them, for whatever reason they move. */
-  handoff: message(9, { id: id(), entries: list(keyCopy(2)) }, isAboutSome),
+  handoff: message(9, 'member', { id: id(), entries: list(keyCopy(2)) }, isAboutSome),
   /** Answer to a handoff. */
-  'handed-off': message(10, {
+  'handed-off': message(10, 'asked', {
     id: id(),
     /** The entries that are durable, by number from 0: one bit each. */
     stored: numbers(2, messageEntriesMax),
@@ -206,6 +219,7 @@ export const messages = {
   /** "This is what I hold below some prefixes of positions: what do you hold there?" Asked before copies are handed over. */
   compare: message(
     11,
+    'member',
     {
       id: id(),
       ring: digest(2),
@@ -218,7 +232,7 @@ export const messages = {
     ({ prefixes }) => prefixes.length > 0
   ),
   /** Where the sender holds something else. About all other prefixes it holds the same, durably. */
-  compared: message(12, {
+  compared: message(12, 'asked', {
     id: id(),
     /** False for a peer that sees another ring, or does not own what it was asked about: then it says nothing. */
     isOwner: bool(2),
@@ -227,30 +241,30 @@ export const messages = {
     nodes: list(trieNode, comparedPrefixesMax)
   }),
   /** "Have you given me all that I am to own in the next ring?" A joining peer asks every member. */
-  'transfer-query': message(13, {
+  'transfer-query': message(13, 'member', {
     rings: bothRings(1),
     /** Names the discard after which the sender holds nothing of what it owns; 0 for a sender that discarded nothing. */
     refill: uint(2)
   }),
   /** "I have, for these rings." Sent when it is so, perhaps long after the query. */
-  'transfer-done': message(14, {
+  'transfer-done': message(14, 'member', {
     rings: bothRings(1),
     /** Peers that have not given the sender their copies of what the other owns: it could not pass them on. */
     lacking: peers(2)
   }),
   /** The first owner of keys asks the others whether they hold these very tombstones, and, when all do, has them dropped. */
-  reap: message(15, tombstones, isAboutSome),
+  reap: message(15, 'first owner', tombstones, isAboutSome),
   /** Those that the sender holds, or has dropped. */
-  reaped: message(16, tombstones),
+  reaped: message(16, 'asked', tombstones),
   /** "Are you there?" */
-  ping: message(17, {
+  ping: message(17, 'member', {
     id: id(),
     /** The latest cluster time that the sender has heard of; 0 where that does not matter. */
     timeMs: uint(2),
     /** Members that the sender has not been connected to for long, and is about to evict. */
     missed: peers(3)
   }),
-  pong: message(18, {
+  pong: message(18, 'member', {
     id: id(),
     /** The sender's cluster time. */
     timeMs: uint(2),
@@ -262,6 +276,7 @@ export const messages = {
   /** What a peer knows of members, by version only; or of a large view no more than the digests of its branches. */
   'view-summary': message(
     19,
+    'member',
     {
       entries: list(viewEntry),
       /**
@@ -279,7 +294,7 @@ export const messages = {
         : entries.length + covers.length === 0 && isBranchCount(branches.length / branchDigestBytes)
   ),
   /** Records that the other lacks, and members of which the sender wants the record. */
-  'view-records': message(20, { records: list(member), wanted: peers(2) })
+  'view-records': message(20, 'member', { records: list(member), wanted: peers(2) })
 }
 
 type Table = typeof messages
@@ -292,7 +307,7 @@ export type MessageOf<Type extends Message['type']> = Extract<Message, { readonl
 
 /** What a caller asks for when it writes. */
 export type PutCall = Omit<MessageOf<'forward-put'>, 'type' | 'id'>
-export type ReapMessage = MessageOf<'reap' | 'reaped'>
+export type Reply = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] extends 'asked' ? Type : never }[keyof Table]>
 export type KeyCopy = ValuesOf<typeof parts.KeyCopy>
 export type TrieNode = ValuesOf<typeof parts.TrieNode>
 export type ReapEntry = ValuesOf<typeof parts.ReapEntry>
@@ -303,6 +318,10 @@ for (const [type, { number, fields, isSound }] of Object.entries(messages as unk
   const codec = codecOf(`the message ${type}`, fields, isSound, { type }) as unknown as Codec<Message>
   codecs.set(type, codec)
   byNumber[number] = codec
+}
+
+export function isReply(message: Message): message is Reply {
+  return messages[message.type].from === 'asked'
 }
 
 /** Appends `message`, without a length prefix. */

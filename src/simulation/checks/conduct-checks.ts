@@ -215,7 +215,7 @@ export class ConductChecks {
       .running()
       .filter(present => (present.startedAtMs ?? askedAtMs) < askedAtMs - this.#noticedMs(peer, present.peer))
       .filter(({ ringPeer }) => ringPeer?.status === 'up')
-      .filter(({ ringPeer }) => (ringPeer?.member?.weight ?? 0) > 0)
+      .filter(({ ringPeer }) => (ringPeer?.membership.record?.weight ?? 0) > 0)
       .map(present => present.peer)
   }
 

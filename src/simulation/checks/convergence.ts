@@ -39,10 +39,10 @@ function viewDivergences(cluster: Cluster): readonly string[] {
   if (views.size > 1) found.push(`there are ${views.size} views of the members`)
   if (rings.size > 1) found.push(`there are ${rings.size} rings`)
   for (const peer of peers)
-    if (peer.hints().length > 0)
+    if (peer.hints.waiting().length > 0)
       found.push(
-        `${peer.self} has ${peer
-          .hints()
+        `${peer.self} has ${peer.hints
+          .waiting()
           .map(({ target, count }) => `${count} hints for ${target}`)
           .join()}`
       )

@@ -48,7 +48,7 @@ export class LastWriteChecks {
     if (status !== 'ok' || dot === undefined || coordinator === undefined || !isSure) return
     const { ringPeer, startedAtMs } = this.#cluster.peer(coordinator)
     // A retry through another owner is answered with the first attempt's dot.
-    if (ringPeer?.mintingId !== replicaOf(dot.actor) || !this.#cluster.owners(key, coordinator).includes(coordinator)) return
+    if (ringPeer?.operations.mintingId !== replicaOf(dot.actor) || !this.#cluster.owners(key, coordinator).includes(coordinator)) return
     const owner = `${coordinator} ${startedAtMs} ${this.#rings.get(coordinator)}`
     this.#writes.set(formatDot(dot), { owner, askedAtMs, endedAtMs: this.#cluster.time.nowMs })
   }

@@ -57,7 +57,10 @@ async function watched(cluster: Cluster): Promise<readonly string[]> {
     for (const [peer, ringPeer] of ringPeers(cluster)) {
       full.push(...overfull(peer, ringPeer))
       for (const name of UNDER_WAY) {
-        const count = name === 'storage' ? cluster.peer(peer).storage.underWay : ringPeer.load[name]
+        const count =
+          name === 'storage'
+            ? cluster.peer(peer).storage.underWay
+            : { puts: ringPeer.coordinator.open, calls: ringPeer.puts, gets: ringPeer.reads.byCall }[name].size
         if (count === 0) ended.add(`${peer}: ${name}`)
         busy.set(`${peer}: ${name}`, count)
       }
@@ -72,11 +75,11 @@ async function watched(cluster: Cluster): Promise<readonly string[]> {
 }
 
 function overfull(peer: PeerId, ringPeer: RingPeer): readonly string[] {
-  const { remembered, cached } = ringPeer.load
+  const [remembered, cached] = [ringPeer.coordinator.remembered.size, ringPeer.replica.cached]
   const found: string[] = []
   if (remembered > rememberedRequestsMax) found.push(`${peer} remembers more than ${rememberedRequestsMax} requests`)
   if (cached > rowCacheMax) found.push(`${peer} keeps more than ${rowCacheMax} rows in memory`)
-  for (const { target, bytes } of ringPeer.hints())
+  for (const { target, bytes } of ringPeer.hints.waiting())
     if (bytes > hintBytesPerTargetMax) found.push(`${peer} keeps more than ${hintBytesPerTargetMax} bytes of hints for ${target}`)
   return found
 }

@@ -285,7 +285,7 @@ export class Cluster {
     const active = running.filter(({ status }) => status !== 'left')
     const digest = active[0]?.view.digest
     return (
-      active.every(peer => peer.view.digest === digest && peer.status === 'up' && !peer.isMoving && peer.hints().length === 0) &&
+      active.every(peer => peer.view.digest === digest && peer.status === 'up' && !peer.isMoving && peer.hints.waiting().length === 0) &&
       active.every(a => active.every(b => !mustBeConnected(a, b) || (this.network.isConnected(a.self, b.self) && a.isReachable(b.self))))
     )
   }
@@ -369,7 +369,7 @@ export class Cluster {
 
   nextRequest(peer: PeerId): RequestId {
     this.#requests += 1
-    const replica = this.peer(peer).ringPeer?.member?.replica ?? '0'.repeat(16)
+    const replica = this.peer(peer).ringPeer?.membership.record?.replica ?? '0'.repeat(16)
     return `${replica}${this.#requests.toString(16).padStart(8, '0')}00000000` as RequestId
   }
 
@@ -481,7 +481,7 @@ export class Cluster {
 
 /** A transient client is in no view, so only it maintains its connections, and never to another transient client. */
 function mustBeConnected(a: RingPeer, b: RingPeer): boolean {
-  const passes = (peer: RingPeer): boolean => peer.member !== undefined && isPassing(peer.member)
+  const passes = (peer: RingPeer): boolean => peer.membership.record !== undefined && isPassing(peer.membership.record)
   if (a === b || (passes(a) && passes(b))) return false
-  return passes(b) ? !b.isDistant(a.self) : !a.isDistant(b.self)
+  return passes(b) ? !b.neighbourhood.isDistant(a.self) : !a.neighbourhood.isDistant(b.self)
 }

@@ -200,7 +200,7 @@ export class PeerLife {
   #network(): JoiningNetwork {
     const { peer, network, observer } = this.#host.parts
     const members = (peers: readonly { readonly peer: PeerId }[]): void => {
-      const entrances = this.#host.entrances().filter(entrance => this.ringPeer?.isDistant(entrance) !== true)
+      const entrances = this.#host.entrances().filter(entrance => this.ringPeer?.neighbourhood.isDistant(entrance) !== true)
       network.want(peer, [...peers.map(wanted => wanted.peer), ...entrances])
     }
     return {

@@ -251,7 +251,7 @@ export class SimulatedPeer implements LifeHost {
   }
 
   isDistant(peer: PeerId): boolean {
-    return this.ringPeer?.isDistant(peer) ?? false
+    return this.ringPeer?.neighbourhood.isDistant(peer) ?? false
   }
 
   unreachable(peer: PeerId): void {

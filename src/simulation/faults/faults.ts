@@ -132,8 +132,8 @@ export class Faults {
 
   /** The one peer whose disk takes damage; often a tab, as only those vanish. */
   #victimOf(random: Prng): SimulatedPeer | undefined {
-    const stores = this.#cluster.running().filter(({ ringPeer }) => (ringPeer?.member?.weight ?? 0) > 0)
-    const tabs = stores.filter(({ ringPeer }) => ringPeer?.member?.durable === false)
+    const stores = this.#cluster.running().filter(({ ringPeer }) => (ringPeer?.membership.record?.weight ?? 0) > 0)
+    const tabs = stores.filter(({ ringPeer }) => ringPeer?.membership.record?.durable === false)
     const likely = tabs.length > 0 && random.below(2) === 0 ? tabs : stores
     this.#victim ??= likely[random.below(Math.max(likely.length, 1))]
     return this.#victim

@@ -40,7 +40,7 @@ export const leave: FaultAction = scene => {
  */
 export const leaveDeserted: FaultAction = scene => {
   const { cluster, random } = scene
-  const keepers = cluster.running().filter(({ ringPeer }) => ringPeer?.status === 'up' && (ringPeer.member?.weight ?? 0) > 0)
+  const keepers = cluster.running().filter(({ ringPeer }) => ringPeer?.status === 'up' && (ringPeer.membership.record?.weight ?? 0) > 0)
   const [peer] = shuffled(random, keepers)
   if (peer === undefined || peer.isPaused) return undefined
   // A peer with no data or no remaining successor may leave at once; the operator would have to tell the others.
@@ -57,7 +57,7 @@ export const leaveDeserted: FaultAction = scene => {
 }
 
 function drawLeaver({ cluster, random, profile }: FaultScene): SimulatedPeer | undefined {
-  const up = cluster.running().filter(({ ringPeer }) => ringPeer?.status === 'up' && (ringPeer.member?.weight ?? 0) > 0)
+  const up = cluster.running().filter(({ ringPeer }) => ringPeer?.status === 'up' && (ringPeer.membership.record?.weight ?? 0) > 0)
   const peer = up[random.below(Math.max(up.length, 1))]
   if (peer === undefined || up.length <= profile.membersMin || peer.isPaused) return undefined
   // A peer whose view has no remaining member may leave with its data, even if that view is stale.
@@ -71,7 +71,7 @@ function givesToOneThatStays({ peer, ringPeer }: SimulatedPeer, staying: readonl
 
 /** A non-durable peer disappears silently, like a closed tab, and returns after it was evicted. */
 export const absence: FaultAction = ({ cluster, random, isOver }) => {
-  const tabs = cluster.running().filter(({ ringPeer }) => ringPeer?.status === 'up' && !(ringPeer.member?.durable ?? true))
+  const tabs = cluster.running().filter(({ ringPeer }) => ringPeer?.status === 'up' && !(ringPeer.membership.record?.durable ?? true))
   const tab = tabs[random.below(Math.max(tabs.length, 1))]
   // Skip a lone peer: no member would evict it, and clients would mostly wait.
   if (tab === undefined || tab.isPaused || cluster.running().length === 1) return undefined
@@ -114,7 +114,7 @@ function cutOff({ network, time }: Cluster, peer: PeerId, forMs: number): void {
 /** A peer that is not durable is gone for good, disk and all: the others have to find out, and to do without it. */
 export const vanish: FaultAction = ({ cluster, victim }) => {
   const tab = victim()
-  const isTab = tab?.ringPeer?.status === 'up' && tab.ringPeer.member?.durable === false
+  const isTab = tab?.ringPeer?.status === 'up' && tab.ringPeer.membership.record?.durable === false
   if (tab === undefined || !isTab || tab.isPaused || cluster.evictAfterMs > vanishWithinMs) return undefined
   if (cluster.running().every(({ peer, ringPeer }) => peer === tab.peer || ringPeer?.status !== 'up')) return undefined
   tab.crash()

@@ -2,6 +2,7 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { md5, sha256 } from '../../../src/core/hash.ts'
+import { Io } from '../../../src/protocol/machine/io.ts'
 import { KeyIndex } from '../../../src/protocol/partition/key-index.ts'
 import type { LocalRow } from '../../../src/protocol/machine/storage-layout.ts'
 import { cpuUs, keyOf, partitions, rowOf } from './sample.ts'
@@ -9,7 +10,6 @@ import { cpuUs, keyOf, partitions, rowOf } from './sample.ts'
 setFlagsFromString('--expose-gc')
 const collectGarbage = runInNewContext('gc') as () => void
 const rounds = 100_000
-const now = { ms: 0, wallMs: 0 }
 
 export function printPutCost(sizes: readonly number[]): void {
   console.log('\n## What a put adds, in microseconds\n')
@@ -23,14 +23,14 @@ export function printPutCost(sizes: readonly number[]): void {
 
 function printOne(size: number, isHeld: boolean): void {
   const before = heapBytes()
-  const index = new KeyIndex(partitions, { isComplete: true, rows: [], damaged: [] })
+  const index = new KeyIndex(new Io(0), partitions, { isComplete: true, rows: [], damaged: [] })
   for (let key = 0; key < size; key++) index.trie.set(md5(keyOf(key)), sha256(keyOf(key)))
   if (!isHeld) for (let partition = 0; partition < partitions; partition++) index.trie.release(partition)
   const perKey = Math.max(heapBytes() - before, 0) / size
   const places = Array.from({ length: rounds }, (_, round) => md5(keyOf((round * 7919) % size)))
   const pathUs = perRound(round => index.trie.replace(places[round] as Uint8Array, places[round], places[round]))
   const puts = putsOf(size)
-  const put = ({ key, old, row }: Put): void => index.settle(now, index.change(key, old, row), true)
+  const put = ({ key, old, row }: Put): void => index.change(key, old, row).settle(true)
   const wholeUs = perRound(round => put(puts[round] as Put))
   const times = clocked(putsOf(size), put)
   const at = (share: number): string => (times[Math.floor(rounds * share)] as number).toFixed(2)

@@ -3,9 +3,14 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
+import { position } from '../../../src/core/ring/position.ts'
+import { recordHashBytes } from '../../../src/core/versions/record.ts'
 import type { Storage, StorageOperation, StorageRow } from '../../../src/ports/storage.ts'
 import type { Effect } from '../../../src/protocol/machine/effect.ts'
-import { indexOperation, KeyIndex } from '../../../src/protocol/partition/key-index.ts'
+import { Io } from '../../../src/protocol/machine/io.ts'
+import { spawn } from '../../../src/protocol/machine/task.ts'
+import { indexOperation } from '../../../src/protocol/partition/index-rows.ts'
+import { KeyIndex } from '../../../src/protocol/partition/key-index.ts'
 import { encodeRow, prefixes, rowKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { storedSums } from '../../../src/store/stored-index.ts'
 import { cpuUs, keyOf, partitions, rowOf } from './sample.ts'
@@ -37,11 +42,12 @@ export async function printStart(keys: number): Promise<void> {
 
 /** Rewrites keys until every partition is dirty, like a peer that is killed before it saves any sum. */
 async function writeToEveryPartition(storage: Storage, keys: number): Promise<void> {
-  const index = new KeyIndex(partitions, await storedSums(storage))
+  const index = new KeyIndex(new Io(0), partitions, await storedSums(storage))
   const written = new Set<number>()
   for (let each = 0; each < keys && written.size < partitions; each++) {
     const [key, row] = [keyOf(each), rowOf(each, 1)]
-    const { operations, partition } = index.change(key, row, row)
+    const { operations } = index.change(key, row, row)
+    const partition = index.trie.partitionOf(position(key))
     if (written.has(partition)) continue
     written.add(partition)
     await storage.write([{ type: 'put', key: rowKey(key), value: encodeRow(row) }, ...operations])
@@ -58,29 +64,30 @@ async function printOne(how: string, storage: Storage): Promise<void> {
   const [startMs, startUs] = [performance.now(), cpuUs()]
   const sums = await storedSums(storage)
   const read = { rows: sums.rows.length, bytes: bytesOf(sums.rows) }
-  const index = new KeyIndex(partitions, sums)
-  let effects: Effect[] = []
-  index.loader.start(now, effects)
+  const io = new Io(0)
+  const index = new KeyIndex(io, partitions, sums)
+  let effects = io.begin(now)
+  spawn(index.run())
   while (!index.isComplete) {
     const scans = effects.filter(effect => effect.kind === 'scan')
-    effects = []
+    effects = io.begin(now)
     for (const scan of scans) {
       const rows = await scanned(storage, scan)
       read.rows += rows.length
       read.bytes += bytesOf(rows)
-      scan.done(now, rows, effects)
+      scan.done(rows)
     }
   }
   const [ms, us] = [performance.now() - startMs, cpuUs() - startUs]
   console.log(
     `${how} | ${ms.toFixed(0)} | ${(us / 1000).toFixed(0)} | ${read.rows.toLocaleString('en')} | ${(read.bytes / 1e6).toFixed(2)} MB`
   )
-  const rest: Effect[] = []
-  index.sums.rest(rest)
+  const rest = io.begin(now)
+  index.sums.rest()
   for (let effect = rest.shift(); effect !== undefined; effect = rest.shift()) {
     if (effect.kind !== 'write') continue
     await storage.write(effect.batch)
-    effect.done?.(now, rest)
+    effect.done?.()
   }
 }
 
@@ -98,9 +105,18 @@ async function printValues(storage: Storage): Promise<void> {
   )
 }
 
-async function scanned(storage: Storage, { prefix, after, limit }: Extract<Effect, { kind: 'scan' }>): Promise<readonly StorageRow[]> {
+async function scanned(
+  storage: Storage,
+  { prefix, after, before, limit }: Extract<Effect, { kind: 'scan' }>
+): Promise<readonly StorageRow[]> {
   const rows: StorageRow[] = []
-  for await (const row of storage.scan({ prefix, limit, ...(after === undefined ? {} : { after }) })) rows.push(row)
+  for await (const row of storage.scan({
+    prefix,
+    limit,
+    ...(after === undefined ? {} : { after }),
+    ...(before === undefined ? {} : { before })
+  }))
+    rows.push(row)
   return rows
 }
 
@@ -112,6 +128,6 @@ function pageOf(from: number, to: number): readonly StorageOperation[] {
   return Array.from({ length: to - from }, (_, offset) => from + offset).flatMap(index => {
     const key = keyOf(index)
     const row = rowOf(index, 1)
-    return [{ type: 'put' as const, key: rowKey(key), value: encodeRow(row) }, indexOperation(key, row)]
+    return [{ type: 'put' as const, key: rowKey(key), value: encodeRow(row) }, indexOperation(key, recordHashBytes(row.record))]
   })
 }

@@ -1,0 +1,46 @@
+/** Takes the copies that another peer hands off, for whatever reason, and acknowledges those that are durable. */
+import type { PeerId } from '../../core/identifiers.ts'
+import { bytesAtHand, isWhole, sizesOnly } from '../../core/versions/record-values.ts'
+import { recordHash, type StoredRecord } from '../../core/versions/record.ts'
+import type { Io } from '../machine/io.ts'
+import { all, wait, type Task } from '../machine/task.ts'
+import type { ComparisonServer } from '../partition/comparison-server.ts'
+import { ownersOf, type Routing } from '../partition/routing.ts'
+import type { ReplicaOperations } from '../replica/replica-operation.ts'
+import type { KeyCopy, MessageOf } from '../wire/messages.ts'
+import type { HintedHandoff } from './hinted-handoff.ts'
+
+export interface ReceiverParts {
+  readonly io: Io
+  readonly routing: Routing
+  readonly operations: ReplicaOperations
+  readonly hints: HintedHandoff
+  readonly comparisonServer: ComparisonServer
+}
+
+export function* receiveHandoff(parts: ReceiverParts, from: PeerId, { id, entries }: MessageOf<'handoff'>): Task {
+  const results = yield* all(entries, entry => store(parts, from, entry))
+  const stored = results.flatMap((result, index) => (result === 'stored' ? [index] : []))
+  parts.io.send(from, { type: 'handed-off', id, stored, copies: results.filter(result => typeof result !== 'string') })
+}
+
+/** For an offer whose values are missing here, the result is the copy that is here. The sender then sends the rest. */
+function* store(parts: ReceiverParts, from: PeerId, { key, record }: KeyCopy): Task<'stored' | 'refused' | KeyCopy> {
+  const { routing, operations, hints, comparisonServer } = parts
+  // The sender may drop its copy. If non-owners accepted, two peers with different rings could rely on each other and both drop it.
+  if (!ownersOf(routing, key).includes(routing.self)) return 'refused'
+  // An owner that offers an older version is owed the newer one.
+  const isStale = (merged: StoredRecord): boolean =>
+    !isWhole(record) && ownersOf(routing, key).includes(from) && recordHash(merged) !== recordHash(record)
+  let here: KeyCopy | undefined
+  const result = yield* wait<'stored' | 'refused' | KeyCopy>(resume =>
+    operations.merge(from, key, record, {
+      hints: merged => (isStale(merged) ? hints.store([from], key, merged) : []),
+      lacks: copy => (here = { key, record: sizesOnly(copy) }),
+      settled: () => resume(here ?? 'stored'),
+      fail: () => resume('refused')
+    })
+  )
+  if (result === 'stored') comparisonServer.took(from, key, key.length + bytesAtHand(record))
+  return result
+}

@@ -1,0 +1,208 @@
+/**
+ * Finds the copies that another peer lacks of some partitions, and keeps a hint for each. Every reason to move partitions comes here: a
+ * ring change, a lost or discarded disk, anti-entropy.
+ *
+ * A peer has *confirmed* a partition when it holds all of it, or durable hints make sure that it will. Nothing else is durable: after a
+ * crash or another ring change everything is compared again, which is cheap.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import { givenPartitionsMax, givesMax, transferHintsMax, transferPageRows } from '../../core/limits.ts'
+import type { TrieSum } from '../../core/merkle/trie-sum.ts'
+import { Machine, storageRetryMs } from '../machine/io.ts'
+import { all, Semaphore, spawn, type Task } from '../machine/task.ts'
+import type { Comparisons, Difference } from '../partition/comparison.ts'
+import { indexedKeys, indexRange, type IndexRange } from '../partition/index-rows.ts'
+import type { KeyIndex } from '../partition/key-index.ts'
+import type { HintedHandoff, HintedHandoffParts } from './hinted-handoff.ts'
+import type { MoveTally } from './move-tally.ts'
+
+const senderMs = {
+  /** Delay of a comparison: a ring that has changed often changes again at once. */
+  delay: 100,
+  /** A target that gives no useful reply for this long gets a hint for every copy, so that nothing else has to wait for it. */
+  giveUp: 300_000,
+  /** Pauses after the target was busy (doubled up to `busyMax`), refused, or was unreachable. */
+  busy: 50,
+  busyMax: 400,
+  refused: 300,
+  unreachable: 500,
+  /** Pause while too many hints wait for the target, and the time without a delivery after which they are added anyway. */
+  backlog: 20,
+  stalled: 2000
+} as const
+/** Ranges of the index that are read at the same time. */
+const scansMax = 16
+
+export interface SenderParts extends HintedHandoffParts {
+  readonly hints: HintedHandoff
+  readonly index: KeyIndex
+  readonly moves: MoveTally
+  readonly comparisons: Comparisons
+  readonly transfer: HintedHandoffParts['transfer'] & {
+    /** `target` has confirmed the partition as it was when it had this sum. */
+    confirmed(target: PeerId, partition: number, sum: TrieSum): void
+    progressed(): void
+  }
+}
+
+export class Sender extends Machine<SenderParts> {
+  readonly #handovers = new Map<PeerId, Handover>()
+  readonly #turns = new Semaphore(givesMax)
+
+  /** True while the target has not confirmed everything. */
+  isSendingTo(target: PeerId): boolean {
+    return this.#handovers.has(target)
+  }
+
+  /** The target is to get every copy of the partition that it lacks. */
+  owe(target: PeerId, partition: number): void {
+    this.#handoverTo(target).partitions.set(partition, this.nowMs + senderMs.delay)
+  }
+
+  /** The target is to get these copies, which a comparison found it to lack. */
+  give(target: PeerId, differences: readonly Difference[]): void {
+    this.#handoverTo(target).add(differences)
+  }
+
+  reachable(target: PeerId): void {
+    this.#handovers.get(target)?.reachable()
+  }
+
+  stop(): void {
+    for (const handover of this.#handovers.values()) handover.isStopped = true
+    this.#handovers.clear()
+  }
+
+  #handoverTo(target: PeerId): Handover {
+    const known = this.#handovers.get(target)
+    if (known !== undefined) return known
+    const handover = new Handover(this.parts, target, this.#turns)
+    const done = (): void => {
+      this.#handovers.delete(target)
+      this.parts.transfer.progressed()
+    }
+    this.#handovers.set(target, handover)
+    this.io.at(this.nowMs, () => spawn(handover.run(), done, () => handover.isStopped))
+    return handover
+  }
+}
+
+/** All that one target is owed. */
+class Handover extends Machine<SenderParts> {
+  /** Partitions to compare, each with its earliest time. */
+  readonly partitions = new Map<number, number>()
+  isStopped = false
+  readonly #target: PeerId
+  readonly #turns: Semaphore
+  /** Index rows of copies that the target lacks and that have no hints yet. */
+  readonly #missing: (IndexRange & Pick<Difference, 'isVersion'>)[] = []
+  #heardAtMs = this.nowMs
+  #isGivenUp = false
+  #busyReplies = 0
+  /** Hints that waited for the target at the last look, and when they last became fewer. */
+  #backlog = 0
+  #deliveredAtMs = this.nowMs
+
+  constructor(parts: SenderParts, target: PeerId, turns: Semaphore) {
+    super(parts)
+    this.#target = target
+    this.#turns = turns
+  }
+
+  add(differences: readonly Omit<Difference, 'sum'>[]): void {
+    for (const { depth, prefix, isVersion } of differences) this.#missing.push({ ...indexRange(depth, prefix), isVersion })
+  }
+
+  reachable(): void {
+    this.#isGivenUp = false
+    this.#heardAtMs = this.nowMs
+  }
+
+  *run(): Task {
+    while (this.partitions.size + this.#missing.length > 0 && !this.isStopped) {
+      const compared = this.#missing.length > 0 ? [] : yield* this.#compareNext()
+      while (this.#missing.length > 0) {
+        yield* this.#pace()
+        if (!(yield* this.#turns.run(this.#keepHints()))) yield* this.io.sleep(storageRetryMs)
+      }
+      for (const [partition, sum] of compared ?? []) if (!this.isStopped) this.parts.transfer.confirmed(this.#target, partition, sum)
+    }
+  }
+
+  /** Waits until requests and the target's backlog leave room. A target that takes nothing does not hold up the others. */
+  *#pace(): Task {
+    for (;;) {
+      const backlog = this.parts.hints.count(this.#target)
+      if (backlog < this.#backlog) this.#deliveredAtMs = this.#heardAtMs = this.nowMs
+      this.#backlog = backlog
+      if (backlog <= transferHintsMax || this.nowMs - this.#deliveredAtMs >= senderMs.stalled) return yield* this.parts.admission.turn()
+      yield* this.io.sleep(senderMs.backlog)
+    }
+  }
+
+  /** Compares the partitions that are due, and returns their sums. If that is not possible now, it waits and returns nothing. */
+  *#compareNext(): Task<ReadonlyMap<number, TrieSum> | void> {
+    const { index, routing, comparisons } = this.parts
+    yield* this.#pace()
+    this.#isGivenUp ||= this.nowMs - this.#heardAtMs > senderMs.giveUp
+    const due = [...this.partitions].flatMap(([partition, atMs]) => (atMs <= this.nowMs ? [partition] : []))
+    const known = due.filter(partition => index.trie.isKnown(partition))
+    const empty = known.filter(partition => index.sizeOf(partition) === 0)
+    // An empty partition needs no comparison, so a peer without data opens no connections.
+    if (empty.length > 0) return this.#take(empty)
+    if (due[0] === undefined) return yield* this.io.sleep([...this.partitions.values()].reduce((a, b) => Math.min(a, b)) - this.nowMs)
+    if (known.length === 0) return (yield* index.load(due[0])) ? undefined : yield* this.io.sleep(storageRetryMs)
+    if (!this.#isGivenUp && !routing.isReachable(this.#target)) return yield* this.io.sleep(senderMs.unreachable)
+    if (comparisons.isWith(this.#target)) return yield* this.io.sleep(senderMs.busy)
+    return yield* this.#turns.run(this.#compare(known.slice(0, givenPartitionsMax)))
+  }
+
+  #take(partitions: readonly number[]): Map<number, TrieSum> {
+    for (const partition of partitions) this.partitions.delete(partition)
+    return new Map(partitions.map(partition => [partition, this.parts.index.sumOf(partition)]))
+  }
+
+  *#compare(partitions: readonly number[]): Task<ReadonlyMap<number, TrieSum>> {
+    const sums = this.#take(partitions)
+    const prefixes = partitions.map(prefix => ({ depth: this.parts.index.trie.partitionBits, prefix, isVersion: false }))
+    if (this.#isGivenUp) {
+      this.add(prefixes)
+      return sums
+    }
+    const { status, lacking, later } = yield* this.parts.comparisons.compare(this.#target, prefixes)
+    const isOk = status === 'ok'
+    if (isOk) this.#heardAtMs = this.nowMs
+    const pauseMs = isOk ? Math.min(senderMs.busy * 2 ** this.#busyReplies, senderMs.busyMax) : senderMs.refused
+    this.#busyReplies = isOk && later.size > 0 ? this.#busyReplies + 1 : 0
+    for (const partition of isOk ? later : partitions) {
+      sums.delete(partition)
+      this.partitions.set(partition, this.nowMs + pauseMs)
+    }
+    this.add(lacking)
+    return sums
+  }
+
+  /** Keeps a hint for each of the next missing copies. False when a page has to be read again. */
+  *#keepHints(): Task<boolean> {
+    const ranges = this.#missing.splice(-scansMax)
+    return (yield* all(ranges, range => this.#keepPage(range, Math.ceil(transferPageRows / ranges.length)))).every(Boolean)
+  }
+
+  *#keepPage(range: IndexRange & Pick<Difference, 'isVersion'>, limit: number): Task<boolean> {
+    const { hints, moves } = this.parts
+    const rows = yield* this.io.scan({ ...range, limit })
+    const keys = this.isStopped ? [] : indexedKeys(rows ?? [])
+    const kept = yield* all(keys, key => hints.keep([this.#target], key, range.isVersion ? 'some-version' : undefined))
+    const isDone = rows !== undefined && kept.every(Boolean)
+    const last = rows?.[limit - 1]
+    if (!isDone) this.#missing.push(range)
+    else if (last !== undefined) this.#missing.push({ ...range, after: last.key })
+    if (isDone)
+      moves.moved(
+        'give',
+        keys.length,
+        keys.reduce((bytes, key) => bytes + hints.sizeOf(this.#target, key), 0)
+      )
+    return isDone
+  }
+}

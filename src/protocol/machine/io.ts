@@ -1,0 +1,162 @@
+/**
+ * A peer's only way to the outside: the time of the current step, the effects that the step asks for, and timers.
+ *
+ * Nothing is performed here. The driver in `store/` begins a step, calls the peer, and then performs the effects.
+ */
+import { DeadlineQueue } from '../../core/deadline-queue.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import type { Message } from '../wire/messages.ts'
+import type { BatchOperation, Effect, Lane, Page, ProtocolEvent, ScannedRow } from './effect.ts'
+import { wait, type Task } from './task.ts'
+
+/** The time of a step. Protocol code has no clock of its own. */
+export interface Instant {
+  /** Monotonic milliseconds, for deadlines. */
+  readonly ms: number
+  /** The wall clock, in milliseconds since 1970. It may jump, so it is only for display and tie-breaks. */
+  readonly wallMs: number
+}
+
+/** Pause before a storage call that failed is tried again. */
+export const storageRetryMs = 1000
+/** Distance between the first message ids of two runs. */
+const idsPerRun = 0x10_0000
+
+/** An entry of the timer queue. A cancelled one stays queued, without its callback. */
+interface Scheduled {
+  run: (() => void) | undefined
+}
+
+export class Io {
+  now: Instant = { ms: 0, wallMs: 0 }
+  readonly #timers = new DeadlineQueue<Scheduled>()
+  #effects: Effect[] = []
+  #lastId: number
+
+  /** `run` is 32 random bits. It keeps a reply to an earlier run of this peer from matching a request of this run. */
+  constructor(run: number) {
+    this.#lastId = run * idsPerRun
+  }
+
+  /** Begins a step. Returns the list that collects its effects. */
+  begin(now: Instant): Effect[] {
+    this.now = now
+    this.#effects = []
+    return this.#effects
+  }
+
+  /** A fresh message id, never 0. */
+  nextId(): number {
+    return ++this.#lastId
+  }
+
+  emit(effect: Effect): void {
+    this.#effects.push(effect)
+  }
+
+  /** The network lets requests overtake the bulk lane. */
+  send(to: PeerId, message: Message, lane: Lane = 'request'): void {
+    this.emit({ kind: 'send', to, lane, message })
+  }
+
+  report(event: ProtocolEvent): void {
+    this.emit({ kind: 'report', event })
+  }
+
+  count(name: string): void {
+    this.report({ type: 'counted', name })
+  }
+
+  /** The values at these keys, or `undefined` when the storage failed. */
+  read(keys: readonly Uint8Array[]): Task<readonly (Uint8Array | undefined)[] | undefined> {
+    return wait(done => this.emit({ kind: 'read', keys, done, fail: () => done(undefined) }))
+  }
+
+  /** A page of rows, or `undefined` when the storage failed. */
+  scan(page: Page): Task<readonly ScannedRow[] | undefined> {
+    return wait(done => this.emit({ kind: 'scan', ...page, done, fail: () => done(undefined) }))
+  }
+
+  /** True once the batch is durable, false when the storage failed. */
+  write(batch: readonly BatchOperation[]): Task<boolean> {
+    return wait(done => this.emit({ kind: 'write', batch, done: () => done(true), fail: () => done(false) }))
+  }
+
+  sleep(ms: number): Task {
+    return wait(done => this.at(this.now.ms + ms, done))
+  }
+
+  at(atMs: number, run: () => void): Scheduled {
+    const scheduled = { run }
+    this.#timers.add(atMs, scheduled)
+    return scheduled
+  }
+
+  /** When {@link wake} is due next; `Infinity` for never. */
+  deadline(): number {
+    while (this.#timers.first !== undefined && this.#timers.first.run === undefined) this.#timers.takeDue(Number.POSITIVE_INFINITY)
+    return this.#timers.next()
+  }
+
+  /** Runs the timers that are due. A timer that they set waits for the next step, and so do those after one that throws. */
+  wake(): void {
+    const due: Scheduled[] = []
+    for (let next = this.#timers.takeDue(this.now.ms); next !== undefined; next = this.#timers.takeDue(this.now.ms)) due.push(next)
+    due.reverse()
+    try {
+      while (due.length > 0) due.pop()?.run?.()
+    } finally {
+      for (const left of due) this.#timers.add(this.now.ms, left)
+    }
+  }
+}
+
+/** A callback whose time can be moved. */
+export class Timer {
+  readonly #io: Io
+  readonly #run: () => void
+  #atMs = Number.POSITIVE_INFINITY
+  #scheduled: Scheduled | undefined
+
+  constructor(io: Io, run: () => void) {
+    this.#io = io
+    this.#run = () => {
+      this.stop()
+      run()
+    }
+  }
+
+  at(atMs: number): void {
+    if (this.#scheduled !== undefined) this.#scheduled.run = undefined
+    this.#atMs = atMs
+    this.#scheduled = atMs === Number.POSITIVE_INFINITY ? undefined : this.#io.at(atMs, this.#run)
+  }
+
+  after(ms: number): void {
+    this.at(this.#io.now.ms + ms)
+  }
+
+  /** Fires at this time, unless it is set to an earlier one. */
+  by(atMs: number): void {
+    if (atMs < this.#atMs) this.at(atMs)
+  }
+
+  stop(): void {
+    this.at(Number.POSITIVE_INFINITY)
+  }
+}
+
+/** A state machine of a peer. `Parts` names the other machines that it uses; `ring-peer.ts` has them all. */
+export class Machine<Parts = unknown> {
+  protected readonly parts: Parts
+  protected readonly io: Io
+
+  constructor(parts: Parts & { readonly io: Io }) {
+    this.parts = parts
+    this.io = parts.io
+  }
+
+  protected get nowMs(): number {
+    return this.io.now.ms
+  }
+}

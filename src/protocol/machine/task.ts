@@ -1,0 +1,81 @@
+/**
+ * Tasks: background work that takes many steps, written from top to bottom as a generator.
+ *
+ * `yield*` marks each place where other steps can run and change the peer's state. Unlike a promise, a task resumes inside the step that
+ * ends its wait, so a run stays synchronous and deterministic.
+ */
+
+type Wait = (resume: (value: unknown) => void) => void
+export type Task<Result = void> = Generator<Wait, Result, unknown>
+
+/** Waits for a callback, which must be called once: at once, or in a later step. */
+export function* wait<Value = void>(start: (resume: (value: Value) => void) => void): Task<Value> {
+  return (yield start) as Value
+}
+
+/** Runs a task up to its first wait. Once `isStopped`, it does not go on after a wait; only its `finally` blocks run. */
+export function spawn<Result>(task: Task<Result>, done?: (result: Result) => void, isStopped?: () => boolean): void {
+  // Waits that end at once are taken by the loop, so that the stack does not grow.
+  const results: unknown[] = []
+  let isInLoop = false
+  const resume = (value: unknown): void => {
+    results.push(value)
+    if (isInLoop) return
+    isInLoop = true
+    while (results.length > 0) {
+      const next = isStopped?.() === true ? undefined : task.next(results.pop())
+      if (next === undefined || isStopped?.() === true) return void task.return(undefined as Result)
+      if (next.done === true) return done?.(next.value)
+      next.value(resume)
+    }
+    isInLoop = false
+  }
+  resume(undefined)
+}
+
+/** Runs a task for each item, side by side. The results are in the order of the items. */
+export function all<Item, Result>(items: readonly Item[], task: (item: Item) => Task<Result>): Task<Result[]> {
+  return wait(resume => {
+    const results: Result[] = []
+    let open = items.length
+    if (open === 0) resume(results)
+    for (const [index, item] of items.entries())
+      spawn(task(item), result => {
+        results[index] = result
+        if (--open === 0) resume(results)
+      })
+  })
+}
+
+/** Bounds how many tasks do something at the same time. The others wait in order. */
+export class Semaphore {
+  readonly #waiting: (() => void)[] = []
+  #free: number
+
+  constructor(permits: number) {
+    this.#free = permits
+  }
+
+  *run<Result>(task: Task<Result>): Task<Result> {
+    const permit = { isHeld: false }
+    try {
+      yield* wait(resume => {
+        this.#waiting.push(() => {
+          permit.isHeld = true
+          resume()
+        })
+        this.#admit()
+      })
+      return yield* task
+    } finally {
+      if (permit.isHeld) this.#free += 1
+      this.#admit()
+    }
+  }
+
+  #admit(): void {
+    if (this.#free === 0 || this.#waiting.length === 0) return
+    this.#free -= 1
+    this.#waiting.shift()?.()
+  }
+}

@@ -1,0 +1,76 @@
+/** Matches replies to the requests that wait for them. */
+import type { PeerId } from '../../core/identifiers.ts'
+import { Machine, Timer } from '../machine/io.ts'
+import { wait, type Task } from '../machine/task.ts'
+import { isReply, type Message, type MessageOf, type Reply } from '../wire/messages.ts'
+import type { FailureDetector } from './failure-detector.ts'
+
+/** Waits for the replies with one id. It must check that the sender is a peer that it asked. */
+export interface Waiter<Type extends Reply['type'] = Reply['type']> {
+  readonly replyType: Type
+  replied(from: PeerId, reply: MessageOf<Type>): void
+  /** The request could not be sent. */
+  unsent(to: PeerId): void
+}
+
+/** Why a call has no reply. */
+type NoReply = 'silent' | 'unsent'
+
+export class Rpc extends Machine<{ readonly detector: Pick<FailureDetector, 'times'> }> {
+  readonly #waiters = new Map<number, Waiter>()
+  readonly #calls = new Map<number, { readonly to: PeerId; end(result: NoReply): void }>()
+
+  /** Returns the id for the request. The waiter gets its replies until {@link forget}. */
+  expect<Type extends Reply['type']>(waiter: Waiter<Type>): number {
+    const id = this.io.nextId()
+    this.#waiters.set(id, waiter as unknown as Waiter)
+    return id
+  }
+
+  forget(id: number): void {
+    this.#waiters.delete(id)
+  }
+
+  /** One request on the bulk lane, and its reply. The other peer has `workMs` beside the time that the link needs. */
+  call<Type extends Reply['type']>(
+    to: PeerId,
+    request: (id: number) => Message,
+    replyType: Type,
+    workMs: number
+  ): Task<MessageOf<Type> | NoReply> {
+    const { times } = this.parts.detector
+    return wait(resume => {
+      const sentAtMs = this.nowMs
+      const end = (result: MessageOf<Type> | NoReply): void => {
+        this.forget(id)
+        this.#calls.delete(id)
+        timeout.stop()
+        if (result === 'silent') times.gaveUp(id, sentAtMs)
+        resume(result)
+      }
+      const timeout = new Timer(this.io, () => {
+        const dueMs = times.dueMs(to, sentAtMs, workMs)
+        if (dueMs > this.nowMs) timeout.at(dueMs)
+        else end('silent')
+      })
+      const id = this.expect({ replyType, replied: (from, reply) => from === to && end(reply), unsent: () => end('unsent') })
+      this.#calls.set(id, { to, end })
+      timeout.after(workMs)
+      this.io.send(to, request(id), 'bulk')
+    })
+  }
+
+  replied(from: PeerId, reply: Reply): void {
+    const waiter = this.#waiters.get(reply.id)
+    if (waiter?.replyType === reply.type) waiter.replied(from, reply)
+    else this.parts.detector.times.repliedLate(this.io.now, from, reply.id)
+  }
+
+  unsent(to: PeerId, message: Message): void {
+    if ('id' in message && !isReply(message) && message.type !== 'pong') this.#waiters.get(message.id)?.unsent(to)
+  }
+
+  unreachable(peer: PeerId): void {
+    for (const [id, call] of [...this.#calls]) if (call.to === peer && this.#calls.has(id)) call.end('silent')
+  }
+}

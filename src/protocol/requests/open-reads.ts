@@ -1,0 +1,43 @@
+/** The gets and ranges of this peer's callers that have not ended. */
+import { listeningGetsMax } from '../../core/limits.ts'
+import { Machine } from '../machine/io.ts'
+import { partitionOfKey, partitionOfList } from '../partition/routing.ts'
+import { GetCoordinator, type GetCall } from './get-coordinator.ts'
+import type { ReadParts } from './quorum-read.ts'
+import { RangeCoordinator, type RangeCall } from './range-coordinator.ts'
+
+export class OpenReads extends Machine<ReadParts> {
+  readonly byCall: Map<number, GetCoordinator | RangeCoordinator> = new Map()
+  /** Calls that were answered and wait for the remaining replies, oldest first. */
+  readonly #listening = new Set<number>()
+
+  /** The outcome comes as a `settle` effect with the number of the call. */
+  start(call: number, asked: GetCall | RangeCall): void {
+    const ring = this.parts.routing.ring()
+    const read =
+      'key' in asked
+        ? new GetCoordinator(this.parts, call, asked, partitionOfKey(ring, asked.key))
+        : new RangeCoordinator(this.parts, call, asked, partitionOfList(ring, asked.list))
+    this.byCall.set(call, read)
+    read.start()
+  }
+
+  /** This peer doubts its copies. No read may count one, or repair others with it. */
+  restart(): void {
+    for (const [call, read] of [...this.byCall]) {
+      read.end()
+      if (!read.isSettled) this.start(call, { ...read.asked, timeoutMs: Math.max(read.deadlineMs - this.nowMs, 1) })
+    }
+  }
+
+  answered(call: number): void {
+    if (this.#listening.add(call).size <= listeningGetsMax) return
+    const [oldest = call] = this.#listening
+    this.byCall.get(oldest)?.finish()
+  }
+
+  ended(call: number): void {
+    this.byCall.delete(call)
+    this.#listening.delete(call)
+  }
+}

@@ -1,0 +1,239 @@
+/**
+ * The quorum of a get and of a range (the paper, section 4.5): ask the first N reachable peers of the preference list, and answer at R
+ * replies. While a member joins or leaves, R owners of each of the two rings must reply. `#isAnswered` has the whole rule.
+ *
+ * An owner that denies being one has another view, so the views are compared. It is asked again soon, and so is an owner that still
+ * lacks copies.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import { replicasMax } from '../../core/limits.ts'
+import { askAgain, isShort, wasAsked } from '../../core/quorum-tally.ts'
+import type { Ring } from '../../core/ring/ring.ts'
+import { covers } from '../../core/versions/causal-context.ts'
+import type { StoredRecord } from '../../core/versions/record.ts'
+import type { CallOutcome, QuorumOutcome } from '../machine/effect.ts'
+import type { Membership } from '../membership/membership.ts'
+import { firstReachable, waits } from '../partition/routing.ts'
+import type { Replica } from '../replica/replica.ts'
+import type { Message, MessageOf } from '../wire/messages.ts'
+import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
+
+export interface ReadCall {
+  readonly r: number
+  readonly sloppy: boolean
+  readonly timeoutMs: number
+}
+
+export interface ReadParts extends RequestParts {
+  readonly membership: Pick<Membership, 'compare'>
+  readonly replica: Replica
+  readonly reads: { answered(call: number): void; ended(call: number): void }
+}
+
+/** How a peer replied: as an owner with all copies or with gaps, as an owner that denies being one, or as a fallback. */
+type Standing = 'complete' | 'gaps' | 'not-owner' | 'fallback'
+type ReadReply = MessageOf<'fetched' | 'fetched-range'>
+
+export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply> extends QuorumRequest<ReadParts> {
+  abstract readonly replyType: ReadReply['type']
+  readonly asked: Call
+  readonly #call: number
+  readonly #id = this.expect<ReadReply['type']>(this)
+  /** The unanswered request to each peer, and whether that peer was an owner when it was sent. */
+  readonly #open = new Map<PeerId, { readonly id: number; readonly isOwner: boolean }>()
+  readonly #standings = new Map<PeerId, Standing>()
+  #retryAtMs = Number.POSITIVE_INFINITY
+  #retryPauseMs: number = waits.disagreementMs
+  #isOverloaded = false
+
+  constructor(parts: ReadParts, call: number, asked: Call, partition: number) {
+    super(parts, partition, asked.r, asked.timeoutMs)
+    this.#call = call
+    this.asked = asked
+  }
+
+  start(): void {
+    const { routing } = this.parts
+    this.#askNext(quorumIn(routing.ring(), this.partition, replicasMax))
+    for (const owner of this.owners) if (routing.isReachable(owner) && !wasAsked(this.tally, owner)) this.#ask(owner)
+    this.judge()
+  }
+
+  replied(from: PeerId, reply: ReadReply): void {
+    const request = this.#open.get(from)
+    if (request?.id !== reply.id) return
+    const isServed = reply.status === 'ok' || reply.status === 'not-owner'
+    this.heard(from, isServed)
+    this.#isOverloaded ||= reply.status === 'overloaded'
+    if (!isServed) return this.giveUp(from)
+    this.#open.delete(from)
+    const standing = standingOf(reply, request.isOwner || this.owners.includes(from))
+    this.#standings.set(from, standing)
+    this.take(from, reply as Answer)
+    if (standing === 'not-owner' && from !== this.parts.routing.self) this.parts.membership.compare(from)
+    if (this.#mayCountSoon(from)) this.#retryLater()
+    this.judge()
+  }
+
+  reachable(peer: PeerId): void {
+    if (this.isSettled) return
+    this.#askUpToN()
+    if (this.owners.includes(peer) && !wasAsked(this.tally, peer)) this.#ask(peer)
+  }
+
+  ringChanged(): void {
+    this.#retryAtMs = this.nowMs
+    this.retry()
+    this.judge()
+  }
+
+  /** The read has all replies that it waits for. */
+  finish(): void {
+    this.end()
+  }
+
+  override end(): void {
+    super.end()
+    this.parts.reads.ended(this.#call)
+  }
+
+  protected abstract request(id: number, peer: PeerId): Message
+  protected abstract take(from: PeerId, reply: Answer): void
+  /** True when the peer's reply is worth something even if the peer is no owner. */
+  protected abstract holdsValue(peer: PeerId): boolean
+  /** Asks for values that the replies left out. False when none are missing. */
+  protected abstract fetchesValues(): boolean
+  protected abstract outcome(quorum: QuorumOutcome): CallOutcome
+
+  protected judge(): void {
+    if (!this.isSettled && this.#isAnswered()) {
+      if (this.fetchesValues()) return
+      this.#settle('ok')
+    }
+    if (this.tally.pending.length > 0) return
+    if (this.isSettled) return this.finish()
+    // Empty fallbacks did not count. The next one may hold the key.
+    if (this.#isRetrying() || this.#askNext(1)) return
+    if (this.#isOverloaded) return this.expire()
+    // Without a quorum the caller is shown what there is, and that needs its values too.
+    if (this.nowMs >= this.waitUntilMs && this.fetchesValues()) return
+    if (this.waitsOn()) this.#retryLater()
+    else this.expire()
+  }
+
+  /** In an overloaded cluster, another peer is asked only if the quorum needs it. */
+  protected replace(): void {
+    if (!this.isSettled && (!this.#isOverloaded || isShort(this.tally))) this.#askUpToN()
+  }
+
+  protected retry(): void {
+    if (!this.isSettled && this.tally.pending.length === 0) this.#resend()
+    if (this.#retryAtMs > this.nowMs) return this.reviewBy(this.#retryAtMs)
+    this.#retryAtMs = Number.POSITIVE_INFINITY
+    if (this.isSettled) return
+    for (const owner of this.owners) {
+      const isOpen = this.tally.pending.includes(owner) || this.tally.failed.includes(owner)
+      if (!isOpen && this.#standings.get(owner) !== 'complete' && this.parts.routing.isReachable(owner)) this.#ask(owner)
+    }
+  }
+
+  protected expire(): void {
+    if (!this.isSettled) this.#settle(this.#isOverloaded ? 'overloaded' : 'quorum')
+    this.finish()
+  }
+
+  /**
+   * True when R replies count in each ring. An owner's reply counts, in the serving ring only without gaps. A fallback that holds a value
+   * counts in both rings, unless a joining owner is about to reply.
+   *
+   * Once no other owner can reply, any R replies are enough if one of them counts. After the wait for peers to come back, it is also
+   * enough that one of them holds a value.
+   */
+  #isAnswered(): boolean {
+    const { partition, owners } = this
+    const { serving, next } = this.parts.routing.rings()
+    if (this.#standings.size < quorumIn(next, partition, this.asked.r)) return false
+    const isLate = this.nowMs >= this.waitUntilMs
+    const isAwaited = !isLate && owners.some(owner => this.#isAwaited(owner))
+    const countedIn = (ring: Ring): number =>
+      [...this.#standings].filter(([peer, standing]) => {
+        if (ring.isOwner(peer, partition)) return standing === 'complete' || (standing === 'gaps' && ring !== serving)
+        return standing === 'fallback' && !owners.includes(peer) && !isAwaited && this.holdsValue(peer)
+      }).length
+    const hasQuorum = (ring: Ring): boolean => countedIn(ring) >= quorumIn(ring, partition, this.asked.r)
+    if (hasQuorum(serving) && (serving === next || hasQuorum(next))) return true
+    const isHeld = isLate && [...this.#standings.keys()].some(peer => this.holdsValue(peer))
+    if (countedIn(serving) === 0 && !isHeld) return false
+    return !isAwaited && !this.#isRetrying() && !owners.some(owner => this.tally.pending.includes(owner))
+  }
+
+  /** True for an owner that has not replied, if it or this peer is joining: their first connection is about to open. */
+  #isAwaited(owner: PeerId): boolean {
+    const { routing, detector } = this.parts
+    if (this.tally.failed.includes(owner) || this.#standings.has(owner)) return false
+    if (!routing.isJoining(owner) && !routing.isJoining(routing.self)) return false
+    return routing.isReachable(owner) || detector.opinion(owner) === 'unknown'
+  }
+
+  #mayCountSoon(owner: PeerId): boolean {
+    const standing = this.#standings.get(owner)
+    return standing === 'not-owner' || (standing === 'gaps' && this.parts.routing.rings().serving.isOwner(owner, this.partition))
+  }
+
+  #isRetrying(): boolean {
+    return this.#retryAtMs !== Number.POSITIVE_INFINITY && this.owners.some(owner => this.#mayCountSoon(owner))
+  }
+
+  /** With nobody else to ask, a request that may have been lost is sent again. It keeps its id, so a late reply still counts. */
+  #resend(): void {
+    for (const [peer, { id }] of this.#open) {
+      const isOverdue = this.overdueAtMs(peer, this.sentAtMs.get(peer) ?? 0) <= this.nowMs
+      if (isOverdue && !this.#isAnswered() && this.parts.routing.isReachable(peer)) this.io.send(peer, this.request(id, peer))
+    }
+  }
+
+  #retryLater(): void {
+    const atMs = this.nowMs + this.#retryPauseMs
+    if (this.isSettled || this.#retryAtMs !== Number.POSITIVE_INFINITY || atMs >= this.waitUntilMs) return
+    this.#retryAtMs = atMs
+    this.#retryPauseMs *= 2
+    this.reviewBy(atMs)
+  }
+
+  #askUpToN(): void {
+    this.#askNext(Math.max(this.owners.length, 1) - this.tally.pending.length - this.tally.acknowledged.length)
+  }
+
+  /** Asks further peers of the preference list. False when none is left. */
+  #askNext(count: number): boolean {
+    const peers = firstReachable(this.parts.routing, this.partition, count, !this.asked.sloppy, this.sentAtMs)
+    for (const peer of peers) this.#ask(peer)
+    return peers.length > 0
+  }
+
+  #ask(peer: PeerId): void {
+    // A second request has its own id, so that a duplicate of the first reply does not answer it.
+    const id = this.sentAtMs.has(peer) ? this.expect<ReadReply['type']>(this) : this.#id
+    this.tally = askAgain(this.tally, peer)
+    this.#open.set(peer, { id, isOwner: this.owners.includes(peer) })
+    this.send(peer, this.request(id, peer))
+  }
+
+  #settle(status: QuorumOutcome['status']): void {
+    const ring = this.parts.routing.ring()
+    const [r, n] = [quorumIn(ring, this.partition, this.asked.r), ring.owners(this.partition).length]
+    this.isSettled = true
+    this.io.emit({ kind: 'settle', call: this.#call, outcome: this.outcome({ status, replied: [...this.#standings.keys()], r, n }) })
+    this.parts.reads.answered(this.#call)
+  }
+}
+
+function standingOf({ status, hasGaps }: ReadReply, isAskedAsOwner: boolean): Standing {
+  if (status === 'not-owner') return isAskedAsOwner ? 'not-owner' : 'fallback'
+  return hasGaps ? 'gaps' : 'complete'
+}
+
+/** True when a copy knows all siblings of the merged record. */
+export function hasAll(copy: StoredRecord | undefined, merged: StoredRecord): boolean {
+  return copy !== undefined && merged.siblings.every(({ dot }) => covers(copy.context, dot))
+}

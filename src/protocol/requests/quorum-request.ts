@@ -1,0 +1,143 @@
+/**
+ * What the coordinators of reads and writes share: they ask several peers, and give up on each that refuses, becomes unreachable or is
+ * overdue. A late reply still counts.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import { acknowledge, fail, quorumTally, type QuorumTally } from '../../core/quorum-tally.ts'
+import type { Ring } from '../../core/ring/ring.ts'
+import { Machine, Timer, type Io } from '../machine/io.ts'
+import type { FailureDetector } from '../membership/failure-detector.ts'
+import { ownersInBoth } from '../membership/rings.ts'
+import type { Rpc, Waiter } from '../membership/rpc.ts'
+import { waits, type Routing } from '../partition/routing.ts'
+import type { Message, Reply } from '../wire/messages.ts'
+
+export interface RequestParts {
+  readonly io: Io
+  readonly rpc: Rpc
+  readonly routing: Routing
+  readonly detector: FailureDetector
+}
+
+export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<Parts> {
+  readonly startedMs: number = this.nowMs
+  readonly deadlineMs: number
+  tally: QuorumTally
+  /** True once the caller has its answer. The request may still wait for the other replies. */
+  isSettled = false
+  protected readonly partition: number
+  /** Until then, a request that is short of replies waits for peers to come back. */
+  protected readonly waitUntilMs: number
+  protected readonly sentAtMs: Map<PeerId, number> = new Map()
+  /** Peers that were given up and may still reply. */
+  #late: Set<PeerId> | undefined
+  readonly #ids: number[] = []
+  readonly #timer = new Timer(this.io, () => this.#review())
+  #hasEnded = false
+
+  constructor(parts: Parts, partition: number, quorum: number, timeoutMs: number) {
+    super(parts)
+    this.partition = partition
+    this.tally = quorumTally(quorumIn(parts.routing.ring(), partition, quorum))
+    this.deadlineMs = this.nowMs + timeoutMs
+    this.waitUntilMs = this.nowMs + Math.min(waits.replyMs, timeoutMs)
+  }
+
+  unsent(peer: PeerId): void {
+    if (this.tally.pending.includes(peer)) this.giveUp(peer)
+  }
+
+  unreachable(peer: PeerId): void {
+    if (!this.tally.pending.includes(peer)) return
+    this.#late = (this.#late ?? new Set()).add(peer)
+    this.giveUp(peer)
+  }
+
+  end(): void {
+    this.#hasEnded = true
+    this.#timer.stop()
+    for (const id of this.#ids) this.parts.rpc.forget(id)
+  }
+
+  /** Answers the caller or ends the request, if the replies allow it. */
+  protected abstract judge(): void
+  /** Asks another peer in the place of this one. */
+  protected abstract replace(peer: PeerId): void
+  /** Asks owners again whose replies did not count. */
+  protected abstract retry(): void
+  protected abstract expire(): void
+
+  /** Owners in either ring. */
+  protected get owners(): readonly PeerId[] {
+    return ownersInBoth(this.parts.routing.rings(), this.partition)
+  }
+
+  /** A message id whose replies go to the waiter until this request ends. */
+  protected expect<Type extends Reply['type']>(waiter: Waiter<Type>): number {
+    const id = this.parts.rpc.expect(waiter)
+    this.#ids.push(id)
+    return id
+  }
+
+  protected send(peer: PeerId, message: Message): void {
+    this.sentAtMs.set(peer, this.nowMs)
+    this.reviewBy(this.nowMs + waits.replyMs)
+    this.io.send(peer, message)
+  }
+
+  /** Notes a reply. Only the time of one that `isServed` says something about the peer. */
+  protected heard(peer: PeerId, isServed: boolean): void {
+    const { routing, detector } = this.parts
+    this.#late?.delete(peer)
+    if (!isServed) return
+    this.tally = acknowledge(this.tally, peer)
+    if (peer !== routing.self) detector.times.replied(this.io.now, peer, this.sentAtMs.get(peer) ?? this.nowMs)
+  }
+
+  protected giveUp(peer: PeerId): void {
+    this.tally = fail(this.tally, peer)
+    this.replace(peer)
+    this.judge()
+  }
+
+  protected overdueAtMs(peer: PeerId, sentAtMs: number): number {
+    return this.parts.detector.times.dueMs(peer, sentAtMs, waits.replyMs)
+  }
+
+  protected reviewBy(atMs: number): void {
+    if (!this.#hasEnded) this.#timer.by(this.nowMs < this.deadlineMs ? Math.min(atMs, this.deadlineMs) : atMs)
+  }
+
+  /** True for a peer that this one, which has just started, may still connect to. */
+  protected isUnmet(peer: PeerId): boolean {
+    return peer !== this.parts.routing.self && this.parts.detector.isAwaited(peer)
+  }
+
+  /** With nobody left to ask: waits on, unless no further reply can come. */
+  protected waitsOn(): boolean {
+    const isEarly = this.nowMs < this.waitUntilMs
+    this.reviewBy(isEarly ? this.waitUntilMs : this.nowMs + waits.replyMs)
+    return (
+      isEarly || [...(this.#late ?? [])].some(peer => this.parts.detector.isConnected(peer)) || this.owners.some(peer => this.isUnmet(peer))
+    )
+  }
+
+  #review(): void {
+    if (this.nowMs >= this.deadlineMs) return this.expire()
+    this.retry()
+    const sentMs = (peer: PeerId): number => this.sentAtMs.get(peer) ?? this.nowMs
+    const dueMs = (peer: PeerId): number => this.overdueAtMs(peer, sentMs(peer))
+    const overdue = this.tally.pending.filter(peer => dueMs(peer) <= this.nowMs)
+    for (const peer of overdue) {
+      this.parts.detector.missed(peer, sentMs(peer))
+      this.unreachable(peer)
+    }
+    if (overdue.length === 0) this.judge()
+    this.reviewBy(Math.min(this.nowMs < this.waitUntilMs ? this.waitUntilMs : this.deadlineMs, ...this.tally.pending.map(dueMs)))
+  }
+}
+
+/** R or W shrinks to the owners that exist. */
+export function quorumIn(ring: Ring, partition: number, wanted: number): number {
+  return Math.min(wanted, Math.max(ring.owners(partition).length, 1))
+}

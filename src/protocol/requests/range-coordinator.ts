@@ -1,0 +1,64 @@
+/** Reads one page of a list: each peer of a read quorum sends what it holds of the range, and the replies are merged. */
+import { toMapKey } from '../../core/bytes.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { mergeWithValues } from '../../core/versions/record-values.ts'
+import { emptyRecord } from '../../core/versions/record.ts'
+import type { QuorumOutcome, RangeOutcome } from '../machine/effect.ts'
+import type { KeyCopy, Message, MessageOf } from '../wire/messages.ts'
+import { hasAll, QuorumRead, type ReadCall } from './quorum-read.ts'
+
+/** See the message `fetch-range`. */
+export interface RangeCall extends ReadCall, Omit<MessageOf<'fetch-range'>, 'type' | 'id'> {}
+
+export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-range'>> {
+  readonly replyType = 'fetched-range'
+  readonly #pages = new Map<PeerId, MessageOf<'fetched-range'>>()
+
+  protected request(id: number): Message {
+    const { list, from, before, limit, isBackwards } = this.asked
+    return { type: 'fetch-range', id, list, from, before, limit, isBackwards }
+  }
+
+  protected take(from: PeerId, page: MessageOf<'fetched-range'>): void {
+    if (!this.isSettled) this.#pages.set(from, page)
+  }
+
+  /** A fallback that holds some items does not know the rest of the list. */
+  protected holdsValue(): boolean {
+    return false
+  }
+
+  /** The caller reads a large item with a get. */
+  protected fetchesValues(): boolean {
+    return false
+  }
+
+  protected outcome(quorum: QuorumOutcome): RangeOutcome {
+    const own = this.#pages.get(this.parts.routing.self)?.entries ?? []
+    const page = quorum.status === 'ok' ? pageOf([...this.#pages.values()], own, this.asked) : { entries: [], isEnd: false }
+    this.#pages.clear()
+    return { kind: 'range', ...quorum, ...page }
+  }
+}
+
+/** Merges the replies, as far as all of them reach. */
+function pageOf(
+  replies: readonly MessageOf<'fetched-range'>[],
+  own: readonly KeyCopy[],
+  { limit, isBackwards }: RangeCall
+): Pick<RangeOutcome, 'entries' | 'isEnd'> {
+  const copies = new Map<string, KeyCopy>()
+  for (const { key, record } of replies.flatMap(({ entries }) => entries)) {
+    const name = toMapKey(key)
+    copies.set(name, { key, record: mergeWithValues(copies.get(name)?.record ?? emptyRecord, record) })
+  }
+  const ends = replies.flatMap(({ isEnd, entries }) => (isEnd ? [] : [toMapKey(entries.at(-1)?.key ?? new Uint8Array(0))])).sort()
+  const end = isBackwards ? ends.at(-1) : ends[0]
+  const names = [...copies.keys()].sort().filter(name => end === undefined || (isBackwards ? name >= end : name <= end))
+  const page = (isBackwards ? names.reverse() : names).slice(0, limit)
+  const here = new Map(own.map(({ key, record }) => [toMapKey(key), record]))
+  const entries = page
+    .flatMap(name => copies.get(name) ?? [])
+    .map(copy => ({ ...copy, isHere: hasAll(here.get(toMapKey(copy.key)), copy.record) }))
+  return { entries, isEnd: end === undefined && page.length === names.length }
+}

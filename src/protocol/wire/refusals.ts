@@ -1,0 +1,25 @@
+/** The reply to a request that is not served. */
+import type { Message, MessageOf, ReplicaStatus } from './messages.ts'
+
+/** The result of a put that wrote nothing. */
+export const nothingWritten = { dot: undefined, stamp: 0, wallTime: 0, acknowledged: [], hinted: [], siblings: 0, n: 0 } as const
+
+export function refusalOf(
+  { type, id }: MessageOf<'fetch' | 'fetch-range' | 'replicate' | 'forward-put' | 'handoff' | 'compare'>,
+  status: ReplicaStatus
+): Message {
+  switch (type) {
+    case 'fetch':
+      return { type: 'fetched', id, status, record: undefined, hasGaps: false }
+    case 'fetch-range':
+      return { type: 'fetched-range', id, status, entries: [], isEnd: false, hasGaps: false }
+    case 'replicate':
+      return { type: 'replicated', id, status }
+    case 'forward-put':
+      return { type: 'put-result', id, status, ...nothingWritten }
+    case 'handoff':
+      return { type: 'handed-off', id, stored: [], copies: [] }
+    case 'compare':
+      return { type: 'compared', id, isOwner: false, later: [], nodes: [] }
+  }
+}

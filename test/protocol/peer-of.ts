@@ -1,0 +1,79 @@
+/** A peer that is not started, for tests that step one of its machines by hand. */
+import type { PeerId, ReplicaId } from '../../src/core/identifiers.ts'
+import { evictAfterMsDefault, tombstoneGraceMsDefault } from '../../src/core/limits.ts'
+import { signMember } from '../../src/core/members/member-record.ts'
+import { viewOf } from '../../src/core/members/membership-view.ts'
+import { prng } from '../../src/core/prng.ts'
+import type { Io } from '../../src/protocol/machine/io.ts'
+import { spawn } from '../../src/protocol/machine/task.ts'
+import type { ClusterConfiguration } from '../../src/protocol/membership/hello.ts'
+import type { MembershipParts } from '../../src/protocol/membership/membership.ts'
+import type { Compared } from '../../src/protocol/partition/comparison.ts'
+import { RingPeer } from '../../src/protocol/ring-peer.ts'
+import type { Message } from '../../src/protocol/wire/messages.ts'
+import type { Prefix } from '../../src/protocol/wire/trie-lists.ts'
+import { peerName, simulatedSigner, simulatedVerifier } from '../../src/simulation/cluster/simulated-identity.ts'
+
+export const now = { ms: 1000, wallMs: 1_800_000_000_000 }
+const own = {
+  incarnation: 1,
+  sequence: 0,
+  status: 'up',
+  weight: 1,
+  durable: true,
+  zone: undefined,
+  replica: 'a'.repeat(16) as ReplicaId
+} as const
+
+export function peerNames(count: number): readonly PeerId[] {
+  return Array.from({ length: count }, (_, index) => peerName(index))
+}
+
+/** Its storage is empty, and all `members` are up. */
+export function peerOf(self: PeerId, members: readonly PeerId[], configuration: ClusterConfiguration): RingPeer {
+  const records = members.map(peerId =>
+    signMember({ ...own, peerId, addresses: [], ending: 0 }, configuration.cluster, simulatedSigner(peerId))
+  )
+  const peer = new RingPeer({
+    configuration,
+    signer: simulatedSigner(self),
+    verifier: simulatedVerifier,
+    random: prng(self),
+    own,
+    view: viewOf(records),
+    epochLease: 1,
+    settledRing: '',
+    hintRows: [],
+    sums: { isComplete: true, rows: [], damaged: [] },
+    evictAfterMs: evictAfterMsDefault,
+    tombstoneGraceMs: tombstoneGraceMsDefault,
+    absenceRows: { contact: undefined, discard: undefined }
+  })
+  peer.io.begin(now)
+  return peer
+}
+
+/** What a `Membership` needs of a peer without connections. */
+export function loneParts(io: Io): MembershipParts {
+  const nothing = (): void => undefined
+  const others = {
+    detector: { connectedPeers: () => [], ping: nothing },
+    neighbourhood: { neighbours: new Set<PeerId>() },
+    departure: { heard: nothing }
+  }
+  return { io, ...others, viewsAgreed: nothing, membersChanged: nothing, rolledBack: nothing }
+}
+
+/** One peer compares itself with another. `carry` takes each message from one to the other. */
+export function compare(mine: RingPeer, theirs: RingPeer, prefixes: readonly Prefix[], carry: (message: Message) => Message): Compared {
+  const found: Compared[] = []
+  const [asked, answered] = [mine.io.begin(now), theirs.io.begin(now)]
+  spawn(mine.comparisons.compare(theirs.self, prefixes), compared => found.push(compared))
+  for (let effect = asked.shift(); effect !== undefined; effect = asked.shift() ?? answered.shift()) {
+    if (effect.kind !== 'send') continue
+    const [from, to] = effect.to === theirs.self ? [mine, theirs] : [theirs, mine]
+    to.receive(from.self, carry(effect.message))
+  }
+  if (found[0] === undefined) throw new Error('the comparison did not end')
+  return found[0]
+}
