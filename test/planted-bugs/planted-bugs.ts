@@ -513,8 +513,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'up-before-complete',
     breaks: 'a joining peer counts for quorums before it has what it owns',
     file: 'protocol/handoff/completion.ts',
-    find: 'if (transfer.owes(peer) || isNeeded) continue',
-    replace: 'if (isNeeded) continue'
+    find: 'if (transfer.owes(peer)) continue',
+    replace: ''
   },
   {
     name: 'never-left',

@@ -64,6 +64,32 @@ describe('a task', () => {
     expect(results).toEqual([3, 1, 2])
   })
 
+  test('runs its finally blocks when a task that it waits for throws', () => {
+    const [io, ended] = [new Io(0), [] as string[]]
+    function* child(): Task {
+      yield* io.sleep(1)
+      yield* wait(() => void JSON.parse('{'))
+    }
+    function* parent(): Task {
+      try {
+        yield* all([1], child)
+      } finally {
+        ended.push('parent')
+      }
+    }
+    spawn(parent())
+    expect(() => wakeAt(io, 1)).toThrow(SyntaxError)
+    expect(ended).toEqual(['parent'])
+  })
+
+  test('gets a permit behind 10,000 stopped ones without overflowing the stack', () => {
+    const [io, semaphore, ended] = [new Io(0), new Semaphore(1), [] as string[]]
+    for (let number = 0; number < 10_000; number++) spawn(semaphore.run(io.sleep(1)), undefined, () => io.now.ms > 0)
+    spawn(semaphore.run(io.sleep(1)), () => ended.push('last'))
+    for (const ms of [1, 2]) wakeAt(io, ms)
+    expect(ended).toEqual(['last'])
+  })
+
   test.each(['holds', 'waits for'])('that is stopped while it %s a permit does nothing more, and passes the permit on', state => {
     const [io, semaphore, ended] = [new Io(0), new Semaphore(1), [] as number[]]
     const stopped = new Set<number>()

@@ -2,7 +2,9 @@
 import { describe, expect, test } from 'vitest'
 import { keyBytesMax } from '../../src/core/limits.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
+import { rowKey } from '../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
+import { bytesOfKey } from '../../src/simulation/run/client-keys.ts'
 import type { RangeOptions, RangeResult } from '../../src/store/api.ts'
 import { ada, ben, clusterOf, cyd, dee } from './cast.ts'
 
@@ -187,5 +189,37 @@ describe('a range', () => {
     const cluster = await clusterOf(1)
     await cluster.run(5000)
     expect(await range(cluster, ada)).toMatchObject({ entries: [], next: undefined, from: 'owners' })
+  })
+})
+
+describe('the quorum of a range', () => {
+  test('that is strict does not count an owner that lacks copies, and neither does that of a get', async () => {
+    const cluster = await clusterOf(3)
+    cluster.withholds = ({ to, message: { type } }) => type === 'handoff' || type === 'compare' || (to === ada && type === 'replicate')
+    expect((await cluster.put(ben, 'list/b', 'y', { sloppy: false })).status).toBe('ok')
+    await cluster.run(100)
+    cluster.crash(cyd)
+    cluster.peer(ben).storage.flip(rowKey(bytesOfKey('list/b')))
+    await cluster.restart(ben)
+    await cluster.run(1000)
+    await cluster.get(ben, 'list/b', { quorum: 1 })
+    await cluster.run(3000)
+    await expect(range(cluster, ada, { sloppy: false })).rejects.toMatchObject({ code: 'ERR_READ_QUORUM' })
+    expect((await cluster.get(ada, 'list/b', { sloppy: false })).status).toBe('quorum')
+  })
+
+  test('waits for a slow disk of its own peer', async () => {
+    const cluster = await clusterOf(1)
+    await fill(cluster, ['a'])
+    cluster.peer(ada).storage.deliver = answer => cluster.time.after(1200, answer)
+    expect((await range(cluster, ada)).from).toBe('owners')
+  })
+
+  test('asks an owner again whose disk failed once', async () => {
+    const cluster = await clusterOf(2)
+    await fill(cluster, ['a'])
+    await cluster.run(8000)
+    cluster.peer(ben).storage.failuresLeft = 1
+    expect(itemsOf(await range(cluster, ada, { sloppy: false }))).toEqual(['a'])
   })
 })

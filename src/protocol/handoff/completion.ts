@@ -75,9 +75,9 @@ export class Completion extends Machine<CompletionParts> {
       if (!this.#queries.has(peer) || query.rings !== rings) continue
       if (query.pass !== transfer.pass) transfer.fill(peer)
       query.pass = transfer.pass
+      if (transfer.owes(peer)) continue
       // A leaving peer may go once its status is durable here, and it has given this peer everything.
-      const isNeeded = membership.view.get(peer)?.status === 'leaving' && (!membership.isKept(peer) || gaps.lacks(peer))
-      if (transfer.owes(peer) || isNeeded) continue
+      if (membership.view.get(peer)?.status === 'leaving' && (!membership.isKept(peer) || gaps.lacks(peer))) continue
       this.#queries.delete(peer)
       this.io.send(peer, { type: 'transfer-done', rings, lacking: gaps.lackedFor(peer) })
     }

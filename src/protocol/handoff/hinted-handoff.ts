@@ -9,9 +9,9 @@
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { handoffBytesMax, hintBatchMax } from '../../core/limits.ts'
+import { handoffBytesMax, hintBatchMax, transferHintsMax } from '../../core/limits.ts'
 import { missingParts, type RecordPart } from '../../core/versions/record-parts.ts'
-import { bytesAtHand, isWhole, sizesOnly } from '../../core/versions/record-values.ts'
+import { bytesAtHand, sizesOnly } from '../../core/versions/record-values.ts'
 import { emptyRecord, mergeRecords, recordHash, valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import { workOf, type AdmissionControl } from '../machine/admission-control.ts'
 import type { Io } from '../machine/io.ts'
@@ -44,6 +44,8 @@ interface Parcel extends KeyCopy {
 }
 
 export class HintedHandoff extends HintBook<HintedHandoffParts> {
+  /** Hints that were delivered and are being dropped. The next batch does not wait for that, unless they are too many. */
+  readonly #dropping = new Set<Hint>()
   readonly #delivering = new Set<PeerId>();
 
   /** Adds hints for a copy that is stored already. False when they could not be written. */
@@ -89,6 +91,7 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
     const [owed, strays]: [Hint[], Hint[]] = [[], []]
     let bytes = 0
     for (const hint of this.targets.get(target)?.hints.values() ?? []) {
+      if (this.#dropping.has(hint)) continue
       bytes += Math.min(hint.bytes, replica.partBytesMax)
       if (owed.length >= owedMax || strays.length >= hintBatchMax || (owed.length + strays.length > 0 && bytes > handoffBytesMax)) break
       const owners = this.#ownersOwed(hint.key)
@@ -111,17 +114,30 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
     if (typeof reply === 'string') return reply
     const stored = new Set(reply.stored)
     const theirs = new Map(reply.copies.map(({ key, record }) => [toMapKey(key), record]))
-    const settled: Parcel[] = []
+    const settled = new Map<Hint, StoredRecord>()
     for (const [index, parcel] of entries.entries()) {
       const hint = this.find(target, parcel.key)
       if (hint === undefined) continue
       if (theirs.has(toMapKey(hint.key))) hint.held = theirs.get(toMapKey(hint.key))
       else if (!stored.has(index)) this.defer(target, hint.key)
-      else if (recordHash(parcel.record) === recordHash(parcel.copy)) settled.push(parcel)
+      else if (recordHash(parcel.record) === recordHash(parcel.copy)) settled.set(hint, parcel.copy)
       else hint.held = mergeRecords(typeof hint.held === 'object' ? hint.held : emptyRecord, sizesOnly(parcel.record))
     }
     if (stored.size + theirs.size === 0) return 'refused'
-    return (yield* all(settled, ({ key, copy }) => this.#dropHint(target, key, copy))).every(Boolean) ? 'ok' : 'failed'
+    if (this.#dropping.size < transferHintsMax) spawn(this.#dropAll(target, settled))
+    else yield* this.#dropAll(target, settled)
+    return 'ok'
+  }
+
+  *#dropAll(target: PeerId, delivered: ReadonlyMap<Hint, StoredRecord>): Task {
+    for (const hint of delivered.keys()) this.#dropping.add(hint)
+    try {
+      const results = yield* all([...delivered], ([{ key }, copy]) => this.#dropHint(target, key, copy))
+      if (results.includes(false)) yield* this.io.sleep(pauseMs.failed)
+    } finally {
+      for (const hint of delivered.keys()) this.#dropping.delete(hint)
+    }
+    this.pump()
   }
 
   *#load(target: PeerId, { key, held }: Hint): Task<Parcel | 'absent' | 'failed'> {
@@ -130,7 +146,7 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
     if (row === 'failed') return row
     if (row === undefined) return (yield* this.#dropHint(target, key, undefined)) ? 'absent' : 'failed'
     const { record, hasValues } = nextPart(row.record, held, replica.partBytesMax)
-    if (!hasValues || isWhole(record)) return { key, copy: row.record, record }
+    if (!hasValues) return { key, copy: row.record, record }
     const siblings = yield* values.read(key, record.siblings)
     return siblings === undefined ? 'failed' : { key, copy: row.record, record: { context: record.context, siblings } }
   }
@@ -140,6 +156,7 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
     const { replica, routing, transfer } = this.parts
     return replica.update(key, row => {
       if (row !== undefined && (delivered === undefined || recordHash(row.record) !== recordHash(delivered))) return { row }
+      if (this.find(target, key) === undefined) return { row }
       const operations = [this.remove(target, key)]
       const isNeeded = transfer.isMoving(key) || isInCharge(routing, key) || this.holds(key)
       return { row: isNeeded ? row : undefined, operations, then: [{ kind: 'report', event: { type: 'hint-delivered', target, key } }] }

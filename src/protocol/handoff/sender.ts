@@ -145,7 +145,8 @@ class Handover extends Machine<SenderParts> {
     const { index, routing, comparisons } = this.parts
     yield* this.#pace()
     this.#isGivenUp ||= this.nowMs - this.#heardAtMs > senderMs.giveUp
-    const due = [...this.partitions].flatMap(([partition, atMs]) => (atMs <= this.nowMs ? [partition] : []))
+    const due: number[] = []
+    for (const [partition, atMs] of this.partitions) if (atMs <= this.nowMs && due.push(partition) === givenPartitionsMax) break
     const known = due.filter(partition => index.trie.isKnown(partition))
     const empty = known.filter(partition => index.sizeOf(partition) === 0)
     // An empty partition needs no comparison, so a peer without data opens no connections.
@@ -154,7 +155,7 @@ class Handover extends Machine<SenderParts> {
     if (known.length === 0) return (yield* index.load(due[0])) ? undefined : yield* this.io.sleep(storageRetryMs)
     if (!this.#isGivenUp && !routing.isReachable(this.#target)) return yield* this.io.sleep(senderMs.unreachable)
     if (comparisons.isWith(this.#target)) return yield* this.io.sleep(senderMs.busy)
-    return yield* this.#turns.run(this.#compare(known.slice(0, givenPartitionsMax)))
+    return yield* this.#turns.run(this.#compare(known))
   }
 
   #take(partitions: readonly number[]): Map<number, TrieSum> {

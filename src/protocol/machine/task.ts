@@ -5,45 +5,55 @@
  * ends its wait, so a run stays synchronous and deterministic.
  */
 
-type Wait = (resume: (value: unknown) => void) => void
+type Wait = (resume: (value: unknown) => void, fail: (error: unknown) => void) => void
 export type Task<Result = void> = Generator<Wait, Result, unknown>
 
 /** Waits for a callback, which must be called once: at once, or in a later step. */
-export function* wait<Value = void>(start: (resume: (value: Value) => void) => void): Task<Value> {
+export function* wait<Value = void>(start: (resume: (value: Value) => void, fail: (error: unknown) => void) => void): Task<Value> {
   return (yield start) as Value
 }
 
 /** Runs a task up to its first wait. Once `isStopped`, it does not go on after a wait; only its `finally` blocks run. */
 export function spawn<Result>(task: Task<Result>, done?: (result: Result) => void, isStopped?: () => boolean): void {
   // Waits that end at once are taken by the loop, so that the stack does not grow.
-  const results: unknown[] = []
+  const moves: (() => IteratorResult<Wait, Result>)[] = []
   let isInLoop = false
-  const resume = (value: unknown): void => {
-    results.push(value)
+  const advance = (move: (typeof moves)[number]): void => {
+    moves.push(move)
     if (isInLoop) return
     isInLoop = true
-    while (results.length > 0) {
-      const next = isStopped?.() === true ? undefined : task.next(results.pop())
+    while (moves.length > 0) {
+      const next = isStopped?.() === true ? undefined : moves.pop()?.()
       if (next === undefined || isStopped?.() === true) return void task.return(undefined as Result)
       if (next.done === true) return done?.(next.value)
-      next.value(resume)
+      try {
+        next.value(resume, fail)
+      } catch (error) {
+        fail(error)
+      }
     }
     isInLoop = false
   }
+  const resume = (value: unknown): void => advance(() => task.next(value))
+  const fail = (error: unknown): void => advance(() => task.throw(error))
   resume(undefined)
 }
 
-/** Runs a task for each item, side by side. The results are in the order of the items. */
+/** Runs a task for each item, side by side. The results are in the order of the items. An error of one is thrown in the parent. */
 export function all<Item, Result>(items: readonly Item[], task: (item: Item) => Task<Result>): Task<Result[]> {
-  return wait(resume => {
+  return wait((resume, fail) => {
     const results: Result[] = []
     let open = items.length
+    function* run(item: Item, index: number): Task {
+      try {
+        results[index] = yield* task(item)
+      } catch (error) {
+        return fail(error)
+      }
+      if (--open === 0) resume(results)
+    }
     if (open === 0) resume(results)
-    for (const [index, item] of items.entries())
-      spawn(task(item), result => {
-        results[index] = result
-        if (--open === 0) resume(results)
-      })
+    for (const [index, item] of items.entries()) spawn(run(item, index))
   })
 }
 
@@ -51,6 +61,7 @@ export function all<Item, Result>(items: readonly Item[], task: (item: Item) => 
 export class Semaphore {
   readonly #waiting: (() => void)[] = []
   #free: number
+  #isAdmitting = false
 
   constructor(permits: number) {
     this.#free = permits
@@ -73,9 +84,17 @@ export class Semaphore {
     }
   }
 
+  /** A loop, because an admitted task may end at once and admit the next. */
   #admit(): void {
-    if (this.#free === 0 || this.#waiting.length === 0) return
-    this.#free -= 1
-    this.#waiting.shift()?.()
+    if (this.#isAdmitting) return
+    this.#isAdmitting = true
+    try {
+      while (this.#free > 0 && this.#waiting.length > 0) {
+        this.#free -= 1
+        this.#waiting.shift()?.()
+      }
+    } finally {
+      this.#isAdmitting = false
+    }
   }
 }

@@ -118,7 +118,7 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
     const others = this.#ring.members.filter(({ peerId }) => peerId !== this.#self)
     const isIn = others.length < this.#ring.members.length
     const own = this.#view.get(this.#self)
-    const changed = this.#ringOf(isIn || own === undefined ? others : [...others, own], this.#options)
+    const changed = this.ringOf(isIn || own === undefined ? others : [...others, own])
     const [withSelf, without] = isIn ? [this.#ring, changed] : [changed, this.#ring]
     const found = new Set(byPartitionsShared(withSelf, this.#self))
     for (const partition of withSelf.partitionsOf(this.#self)) for (const owner of without.owners(partition)) found.add(owner)

@@ -83,7 +83,8 @@ export class KeyIndex extends Machine {
         this.trie.know(partition, noSum)
         this.sums.counted(partition, true)
       }
-    while ((yield* all([...this.#unknown.keys()], partition => this.load(partition))).includes(false)) yield* this.io.sleep(storageRetryMs)
+    const unknown = this.#unknown.keys()
+    yield* all(Array.from({ length: partitionLoadsMax }), () => this.#loadEach(unknown))
     this.io.report({ type: 'indexed' })
     for (let partition = 0; partition < this.trie.partitions; partition++) {
       if (!this.trie.isHeld(partition)) yield* this.io.sleep(verifyEveryMs)
@@ -171,6 +172,10 @@ export class KeyIndex extends Machine {
       for (const partition of pinned) this.#pins.add(partition, -1)
       this.#trim(this.trie.partitions)
     }
+  }
+
+  *#loadEach(partitions: Iterable<number>): Task {
+    for (const partition of partitions) while (!(yield* this.load(partition))) yield* this.io.sleep(storageRetryMs)
   }
 
   *#read(partition: number, load: Load): Task<boolean> {

@@ -146,7 +146,7 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
    * True when R replies count in each ring. An owner's reply counts, in the serving ring only without gaps. A fallback that holds a value
    * counts in both rings, unless a joining owner is about to reply.
    *
-   * Once no other owner can reply, any R replies are enough if one of them counts. After the wait for peers to come back, it is also
+   * Once no other owner can reply, any R replies make a sloppy quorum if one of them counts. After the wait for peers to come back, it is also
    * enough that one of them holds a value.
    */
   #isAnswered(): boolean {
@@ -163,6 +163,7 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
     const hasQuorum = (ring: Ring): boolean => countedIn(ring) >= quorumIn(ring, partition, this.asked.r)
     if (hasQuorum(serving) && (serving === next || hasQuorum(next))) return true
     const isHeld = isLate && [...this.#standings.keys()].some(peer => this.holdsValue(peer))
+    if (!this.asked.sloppy) return false
     if (countedIn(serving) === 0 && !isHeld) return false
     return !isAwaited && !this.#isRetrying() && !owners.some(owner => this.tally.pending.includes(owner))
   }

@@ -118,7 +118,9 @@ export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<
     const isEarly = this.nowMs < this.waitUntilMs
     this.reviewBy(isEarly ? this.waitUntilMs : this.nowMs + waits.replyMs)
     return (
-      isEarly || [...(this.#late ?? [])].some(peer => this.parts.detector.isConnected(peer)) || this.owners.some(peer => this.isUnmet(peer))
+      isEarly ||
+      [...(this.#late ?? [])].some(peer => peer === this.parts.routing.self || this.parts.detector.isConnected(peer)) ||
+      this.owners.some(peer => this.isUnmet(peer))
     )
   }
 

@@ -14,6 +14,11 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
   readonly replyType = 'fetched-range'
   readonly #pages = new Map<PeerId, MessageOf<'fetched-range'>>()
 
+  /** An owner reads few pages at a time, so a refusal is usually brief. It counts as silence, and the request is sent again. */
+  override replied(from: PeerId, page: MessageOf<'fetched-range'>): void {
+    if (page.status === 'ok' || page.status === 'not-owner') super.replied(from, page)
+  }
+
   protected request(id: number): Message {
     const { list, from, before, limit, isBackwards } = this.asked
     return { type: 'fetch-range', id, list, from, before, limit, isBackwards }
