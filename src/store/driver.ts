@@ -1,5 +1,5 @@
 /**
- * Runs a {@link RingPeer}: feeds it messages, time and storage results, and performs the effects that it answers with.
+ * Runs a {@link RingPeer}: feeds it messages, time and storage results, and performs the effects that it emits.
  *
  * Each step runs to completion. Messages to the peer itself and re-entrant calls (from a listener) are queued and run next, in order. The
  * effects of a write wait until the storage says that it is durable.

@@ -1,6 +1,6 @@
 /**
- * Runs seeds through the simulator of one copy of the sources until one fails, and tells its parent of each. A process of its own, since each
- * copy has modules of its own, and since a planted bug may run for ever or use up the memory.
+ * Simulates seeds on one copy of the sources until one fails, and reports each to the parent. It is a separate process, because each
+ * copy has its own modules, and a planted bug may loop for ever or exhaust the memory.
  *
  *   node hunt.ts FOLDER SEED,SEED,…
  *
@@ -9,13 +9,13 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
-/** What the hunt tells its parent: a seed that passed, or the problems of the one that failed. */
+/** Sent to the parent after each seed. A seed that passed has no problems. */
 export interface HuntMessage {
   readonly seed: number
   readonly problems: readonly string[]
 }
 
-/** Calls of clients in a run. */
+/** Client calls in a run. */
 const operations = 300
 
 type Simulate = (options: { readonly seed: number; readonly operations: number }) => Promise<{ readonly problems: readonly string[] }>
@@ -25,7 +25,7 @@ const { simulate } = (await import(pathToFileURL(join(folder, 'src', 'simulation
 
 for (const seed of seeds.split(',').map(Number)) {
   const problems = await problemsOf(seed)
-  // Waits until it is on its way: a seed may never end, and what is queued behind it would not leave.
+  // Flush the message now: the next seed may block the event loop for ever.
   await new Promise(resolve => process.send?.({ seed, problems } satisfies HuntMessage, resolve))
   if (problems.length > 0) break
 }

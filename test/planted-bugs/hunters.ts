@@ -1,4 +1,4 @@
-/** Hunts for one planted bug: as a child process, watched for seeds that never end. */
+/** Searches for one planted bug in a child process, with a timeout for each seed. */
 import { fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
@@ -11,7 +11,6 @@ const script = fileURLToPath(new URL('hunt.ts', import.meta.url))
 const seedTimeoutMs = 60_000
 const heapMebibytesMax = 1024
 
-/** What a hunt found. */
 export interface Catch {
   /** Seed that failed; `undefined` when all passed. */
   readonly seed: number | undefined
@@ -46,7 +45,7 @@ export function hunt({ folder }: Planting, seeds: readonly number[]): Promise<Ca
       if (problems.length === 0) done += 1
       watchdog.refresh()
     })
-    // Its last message may still be on its way when it has ended: the channel closes behind it.
+    // The child's last message may arrive after its exit, but always before the channel closes.
     void Promise.all([once(child, 'exit'), once(child, 'disconnect')]).then(([[code]]) => {
       clearTimeout(watchdog)
       const ms = performance.now() - startedAt

@@ -9,7 +9,6 @@ import { compilerErrors, occurrences, plant } from './planting.ts'
 const timeoutMs = 120_000
 const known: Readonly<Record<string, number | undefined>> = findingSeeds
 
-/** What the simulator says of a seed, with a bug in the sources or without. */
 async function problemsAt(seed: number, bug?: PlantedBug): Promise<readonly string[]> {
   const planting = plant(bug)
   try {

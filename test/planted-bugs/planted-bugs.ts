@@ -1,21 +1,20 @@
 /**
- * Faults for the simulator to find, one line each. Whoever changes one of these lines moves the bug along: find the place that has the same
- * job now, and break it there. A bug that the simulator no longer finds shows a hole in its workload, its faults or its checkers.
+ * One-line bugs that the simulator must find. If you change one of these lines, move its bug to the code that now has the same job. A bug
+ * that the simulator no longer finds shows a hole in its workload, its faults or its checkers.
  *
- * Not here, as hardly any seed comes upon them, and tests in `test/scenarios` do: a hint that the disk refused counts all the same; one damaged row takes others
- * along; a copy that was forgotten as a writer counts from the start again; epochs are leased twice.
+ * Some bugs are left to `test/scenarios`, because few seeds reach them: a hint counts although its write failed; one damaged row causes the
+ * loss of others; a copy whose actor was truncated restarts its counter; epochs are leased twice.
  */
 
 export interface PlantedBug {
   readonly name: string
-  /** What goes wrong, in words. */
   readonly breaks: string
   /** File below `src/`. */
   readonly file: string
-  /** Text that is in the file exactly once, and what stands there instead. */
+  /** Text that occurs exactly once in the file. */
   readonly find: string
   readonly replace: string
-  /** File below `test/` that finds it: it takes a coincidence that seeds rarely come upon. */
+  /** The test below `test/` that finds the bug, if seeds rarely reach it. */
   readonly foundBy?: string
 }
 
@@ -23,21 +22,21 @@ export const plantedBugs: readonly PlantedBug[] = [
   // Versions: what a write supersedes, and what a merge keeps.
   {
     name: 'merge-forgets-sibling',
-    breaks: 'a merge forgets a sibling that the other side has never heard of',
+    breaks: 'a merge drops a sibling that the other side has not seen',
     file: 'core/versions/record.ts',
     find: '(order === 0 || (order < 0 && !covers(b.context, mine.dot)))',
     replace: 'order === 0'
   },
   {
     name: 'last-write-by-the-wall-clock',
-    breaks: 'a write after a clock was set back loses to the one before it, where the last write wins',
+    breaks: 'under last-write-wins, a write loses to an earlier one after the wall clock was set back',
     file: 'core/versions/hybrid-clock.ts',
     find: 'Math.max(fromWall(wallMs), ...beside.map(time => time + 1))',
     replace: 'Math.max(fromWall(wallMs), ...beside.map(() => 0))'
   },
   {
     name: 'part-knows-all',
-    breaks: 'a part of a large record takes the siblings in the other parts for superseded',
+    breaks: 'one part of a large record supersedes the siblings in the other parts',
     file: 'core/versions/record-parts.ts',
     find: 'record: siblingsAlone(siblings), hasValues',
     replace: 'record: { context: record.context, siblings }, hasValues'
@@ -51,7 +50,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'context-names-no-writes',
-    breaks: 'who writes through a coordinator that has only the other dot of a repeated request brings that request back',
+    breaks: 'a retried write comes back when the next coordinator holds only its other dot',
     file: 'protocol/replica/replica-operation.ts',
     find: 'deltaOf(record, seen, {',
     replace: 'deltaOf(record, { ...seen, writes: [] }, {'
@@ -114,14 +113,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'last-write-wins',
-    breaks: 'a record that arrives takes the place of the copy',
+    breaks: 'an incoming record replaces the copy instead of being merged',
     file: 'protocol/replica/replica-operation.ts',
     find: 'mergeHeld(copy, theirs)',
     replace: 'mergeHeld(emptyRecord, theirs)'
   },
   {
     name: 'retry-writes-again',
-    breaks: 'a retry that meets its own write is written once more',
+    breaks: 'a retry is written again although the record has its first write',
     file: 'protocol/replica/replica-operation.ts',
     find: 'if (repeated !== undefined) return',
     replace: 'if (repeated !== undefined && this.nowMs < 0) return'
@@ -144,30 +143,30 @@ export const plantedBugs: readonly PlantedBug[] = [
   // Actors and epochs: no dot twice.
   {
     name: 'epoch-not-in-actor',
-    breaks: 'a copy that is born again mints under the actor of the copy before it',
+    breaks: 'a recreated copy mints under the actor of the previous copy',
     file: 'protocol/replica/replica-operation.ts',
     find: 'actorOf(this.mintingId, mint.epoch)',
     replace: 'actorOf(this.mintingId, Math.min(mint.epoch, 1))'
   },
 
-  // Durability: nothing leaves before it is on the disk.
+  // Durability: no acknowledgement before the write is on disk.
   {
     name: 'effects-before-durable',
-    breaks: 'what waits for a write leaves before the write is durable',
+    breaks: 'effects that wait for a write are performed before it is durable',
     file: 'protocol/replica/replica.ts',
     find: "this.io.emit({ kind: 'write', batch, then, done,",
     replace: "for (const early of then) this.io.emit(early); this.io.emit({ kind: 'write', batch, done,"
   },
   {
     name: 'same-dot-after-failed-write',
-    breaks: 'a dot that others know is given to another write, because the disk of its coordinator failed',
+    breaks: 'a replicated dot is minted again after a failed write at its coordinator',
     file: 'protocol/replica/replica-operation.ts',
     find: 'if (isMinted) this.mintingId',
     replace: "if (isMinted && failure === 'overloaded') this.mintingId"
   },
   {
     name: 'anybody-coordinates',
-    breaks: 'a tab numbers writes and acknowledges them, though a durable peer can be reached',
+    breaks: 'a tab coordinates writes although a durable peer is reachable',
     file: 'protocol/partition/routing.ts',
     find: 'routing.isDurable(peer) && isCandidate(peer)',
     replace: 'isCandidate(peer)'
@@ -188,7 +187,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'gone-disk-not-noticed',
-    breaks: 'a peer whose storage was taken away goes on as if single calls of it had failed',
+    breaks: 'a peer treats the loss of its storage as single failed calls',
     file: 'store/driver.ts',
     find: 'if (isStoreError(error) && goneCodes.has(code)) this.#parts.storageGone(error)',
     replace: "if (isStoreError(error) && code === 'ERR_STORE_LOCKED') this.#parts.storageGone(error)"
@@ -204,7 +203,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   // Quorums.
   {
     name: 'one-peer-counts-twice',
-    breaks: 'an acknowledgement that the network repeats counts twice',
+    breaks: 'a duplicated acknowledgement counts twice',
     file: 'core/quorum-tally.ts',
     find: 'if (tally.acknowledged.includes(peer)) return tally',
     replace: 'if (tally.failed.includes(peer)) return tally'
@@ -239,14 +238,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'doubt-is-denied',
-    breaks: 'a write whose coordinator vanished is reported as one that never was',
+    breaks: 'a write whose coordinator vanished is reported as not stored',
     file: 'protocol/requests/put-request.ts',
     find: 'return this.#isLost || this.#forwards.length > 0',
     replace: 'return this.#forwards.length > 0'
   },
   {
     name: 'forward-taken-twice',
-    breaks: 'a forwarded put that the network repeats is carried out again',
+    breaks: 'a duplicate of a forwarded put is coordinated again',
     file: 'protocol/requests/replica-server.ts',
     find: 'if (this.#forwards.get(name) === true) return',
     replace: '',
@@ -261,7 +260,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'read-by-one-ring',
-    breaks: 'while somebody joins or leaves, a read asks a quorum of the next ring alone',
+    breaks: 'during a ring change, a read needs a quorum only in the next ring',
     file: 'protocol/requests/quorum-read.ts',
     find: 'if (hasQuorum(serving) && (serving === next || hasQuorum(next))) return true',
     replace: 'if (hasQuorum(next)) return true',
@@ -269,7 +268,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'write-by-one-ring',
-    breaks: 'while somebody joins or leaves, a write is acknowledged by a quorum of the next ring alone',
+    breaks: 'during a ring change, a write needs a quorum only in the next ring',
     file: 'protocol/requests/put-coordinator.ts',
     find: 'isHeldIn(rings.next) && (rings.serving === rings.next || isHeldIn(rings.serving))',
     replace: 'isHeldIn(rings.next)',
@@ -277,7 +276,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'newcomer-vouches',
-    breaks: 'an owner that has not got its copies yet answers as one that has',
+    breaks: 'an owner with gaps replies as if it had none',
     file: 'protocol/requests/replica-server.ts',
     find: 'hadGaps || (record === undefined && gaps.isIn(partition))',
     replace: 'false',
@@ -286,7 +285,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   // Repairs.
   {
     name: 'reads-repair-nothing',
-    breaks: 'a read that finds stale owners leaves them so',
+    breaks: 'a read does not repair stale owners',
     file: 'protocol/requests/read-repair.ts',
     find: 'if (merged === emptyRecord) return []',
     replace: 'if (merged !== emptyRecord) return []'
@@ -307,7 +306,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'differences-not-given',
-    breaks: 'anti-entropy finds what a co-owner lacks, and does not give it',
+    breaks: 'anti-entropy finds the copies that a co-owner lacks, and does not hand them off',
     file: 'protocol/anti-entropy/anti-entropy.ts',
     find: 'sender.give(peer, lasting)',
     replace: 'sender.give(peer, [])',
@@ -323,7 +322,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'compares-once',
-    breaks: 'a write under way is taken for a lost one, as nobody looks whether a difference lasts',
+    breaks: 'anti-entropy treats a write under way as lost, because it does not check that the difference lasts',
     file: 'protocol/anti-entropy/anti-entropy.ts',
     find: 'found.lacking.filter(difference => seen.has(nameOf(difference)))',
     replace: 'found.lacking',
@@ -345,7 +344,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'compares-other-partitions',
-    breaks: 'co-owners that see two rings compare sums of partitions that are not the same',
+    breaks: 'co-owners with different rings compare sums over different partitions',
     file: 'protocol/partition/comparison-server.ts',
     find: ': ring === routing.ring().digest)',
     replace: ": ring !== '')",
@@ -353,7 +352,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'trie-keeps-old-sums',
-    breaks: 'the Merkle trie adds the new sum of a key and does not take the old one away',
+    breaks: 'the Merkle trie adds the new hash of a key without subtracting the old one',
     file: 'core/merkle/trie-node.ts',
     find: '} else subtractAt(node, at)',
     replace: '}'
@@ -376,7 +375,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'hint-gone-though-copy-changed',
-    breaks: 'a hint is deleted though the copy says more than what was delivered',
+    breaks: 'a hint is deleted although the copy has changed since its delivery',
     file: 'protocol/handoff/hinted-handoff.ts',
     find: ' || recordHash(row.record) !== recordHash(delivered)',
     replace: '',
@@ -399,7 +398,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'hint-counts-twice',
-    breaks: 'a hint that is stored again counts twice, so that the copy never goes',
+    breaks: 'a hint that is stored again counts twice, so the copy is never dropped',
     file: 'protocol/handoff/hint-book.ts',
     find: 'Number(before !== undefined)',
     replace: 'Number(before !== undefined && hint === undefined)'
@@ -413,14 +412,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'stray-hints-wait-for-ever',
-    breaks: 'a hint for a peer that owns the key no longer waits for that peer',
+    breaks: 'a hint still waits for a target that no longer owns the key',
     file: 'protocol/handoff/hinted-handoff.ts',
     find: 'owners.length > 0 && !owners.includes(target)',
     replace: 'owners.length < 0'
   },
   {
     name: 'no-hint-for-silent-owner',
-    breaks: 'an owner that stays silent gets no hint when nobody can stand in',
+    breaks: 'a silent owner gets no hint when no fallback is left',
     file: 'protocol/requests/put-coordinator.ts',
     find: 'if (this.#write !== undefined) spawn',
     replace: 'if (this.#write === undefined) spawn'
@@ -435,7 +434,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'kept-by-stranger',
-    breaks: 'a peer that does not own a key keeps what it is given for good',
+    breaks: 'a non-owner accepts a handoff and keeps the copy for ever',
     file: 'protocol/handoff/receiver.ts',
     find: "if (!ownersOf(routing, key).includes(routing.self)) return 'refused'",
     replace: '',
@@ -443,7 +442,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'stand-in-gets-no-hint',
-    breaks: 'a fallback is not told for whom it stands in',
+    breaks: 'a fallback is not told which owner to keep a hint for',
     file: 'protocol/requests/put-coordinator.ts',
     find: 'record, hintFor })',
     replace: 'record, hintFor: [] })',
@@ -451,24 +450,24 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'replica-kept-by-stranger',
-    breaks: 'a peer that is neither owner nor stand-in keeps a copy',
+    breaks: 'a peer that is neither owner nor fallback keeps a copy',
     file: 'protocol/requests/replica-server.ts',
     find: "return isInCharge(routing, key) ? undefined : 'not-owner'",
     replace: 'return undefined',
     foundBy: 'scenarios/late-messages.test.ts'
   },
 
-  // Change.
+  // Ring changes.
   {
     name: 'transfer-forgotten-after-crash',
-    breaks: 'a transfer that a crash cut short is not taken up again',
+    breaks: 'a transfer is not resumed after a crash',
     file: 'protocol/handoff/transfer.ts',
     find: 'else if (serving !== next || !this.isSettled) {',
     replace: 'else if (this.parts.comparisons.ringChanges > 0 && !this.isSettled) {'
   },
   {
     name: 'obligation-lost-on-full-disk',
-    breaks: 'an owner that lacks a copy counts as one that confirmed it, though the hint for it could not be stored',
+    breaks: 'a partition counts as confirmed although the hint for a missing copy could not be stored',
     file: 'protocol/handoff/sender.ts',
     find: 'rows !== undefined && kept.every(Boolean)',
     replace: 'rows !== undefined',
@@ -476,7 +475,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'newcomers-get-nothing',
-    breaks: 'owners do not give newcomers their copies',
+    breaks: 'owners do not send their copies to pending owners',
     file: 'protocol/handoff/transfer.ts',
     find: 'if (!this.#isEmpty(partition)) this.parts.sender.owe',
     replace: 'if (partition < 0) this.parts.sender.owe'
@@ -497,49 +496,49 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'lacking-counts-as-held',
-    breaks: 'what an owner lacks of a partition is taken for confirmed, and not sent',
+    breaks: 'the copies that an owner lacks count as confirmed, and are not sent',
     file: 'protocol/handoff/sender.ts',
     find: 'this.add(lacking)',
     replace: ''
   },
   {
     name: 'held-when-as-many',
-    breaks: 'an owner confirms a partition of which it holds as many records, not the same ones',
+    breaks: 'an owner confirms a partition when only the number of records matches',
     file: 'protocol/partition/comparison-server.ts',
     find: 'if (equalSums(sum, asked.sum)) {',
     replace: 'if (sum.count === asked.sum.count) {'
   },
   {
     name: 'up-before-complete',
-    breaks: 'a joining peer counts for quorums before it has what it owns',
+    breaks: 'a joining peer is up before it has the copies that it owns',
     file: 'protocol/handoff/completion.ts',
     find: 'if (transfer.owes(peer)) continue',
     replace: ''
   },
   {
     name: 'never-left',
-    breaks: 'a leaving peer never gets to leave',
+    breaks: 'a leaving peer never finishes leaving',
     file: 'protocol/absence/departure.ts',
     find: 'knowsOthers && (!this.isDismissed || coordinator.open.size > 0)',
     replace: 'knowsOthers'
   },
   {
     name: 'left-with-its-hints',
-    breaks: 'a leaving peer is gone before its copies have found their owners',
+    breaks: 'a leaving peer stops before its hints are delivered',
     file: 'protocol/absence/departure.ts',
     find: 'return hints.waiting().length === 0',
     replace: 'return true'
   },
   {
     name: 'left-unheard',
-    breaks: 'a leaving peer goes as soon as it has said so, heard or not',
+    breaks: 'a peer stops right after announcing that it has left, without a confirmation',
     file: 'protocol/absence/departure.ts',
     find: "if (!hasHeirs) return this.io.report({ type: 'left', isHeard: false })",
     replace: "if (untilMs > 0) return this.io.report({ type: 'left', isHeard: hasHeirs })"
   },
   {
     name: 'heard-and-not-kept',
-    breaks: 'a member says of one that left that it remembers it, and would not after a crash',
+    breaks: 'a member confirms a departure before it is durable',
     file: 'protocol/membership/membership.ts',
     find: 'if (!this.#keeper.isAllKept) return',
     replace: '',
@@ -547,14 +546,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'left-without-heirs',
-    breaks: 'a leaving peer takes the only copies along when those who were to get them are evicted',
+    breaks: 'a leaving peer leaves with the only copies when its heirs are evicted',
     file: 'protocol/absence/departure.ts',
     find: 'return index.keys === 0 || this.#heirs.size === 0',
     replace: 'return true'
   },
   {
     name: 'ring-by-number-of-members',
-    breaks: 'a peer computes its ring anew only when the number of members changes, so that two peers have other rings',
+    breaks: 'the ring is recomputed only when the number of members changes, so peers disagree on it',
     file: 'protocol/membership/rings.ts',
     find: 'members.length === others.length && members.every((member, place) => isSame(member, others[place]))',
     replace: 'members.length === others.length'
@@ -570,21 +569,21 @@ export const plantedBugs: readonly PlantedBug[] = [
   // Members.
   {
     name: 'older-member-record-wins',
-    breaks: 'an older record of a member takes the place of a newer one',
+    breaks: 'an older member record replaces a newer one',
     file: 'core/members/membership-view.ts',
     find: 'compareMembers(record, known) <= 0',
     replace: 'compareMembers(record, known) === 0'
   },
   {
     name: 'digest-of-outdated-records',
-    breaks: 'the digest of a view depends on what was known of its members before',
+    breaks: 'the digest of a view depends on member records that were replaced',
     file: 'core/members/membership-view.ts',
     find: 'lasting(before === undefined ? [] : [before])',
     replace: 'lasting(before === undefined ? [] : [])'
   },
   {
     name: 'same-version-said-twice',
-    breaks: 'a peer says new things about itself under a version that it has used',
+    breaks: 'a peer publishes different member records under one version',
     file: 'protocol/membership/membership.ts',
     find: 'this.#sequence += 1',
     replace: 'this.#sequence += 0'
@@ -605,30 +604,30 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'eviction-not-refuted',
-    breaks: 'a peer that was evicted while it was away does not say that it is back',
+    breaks: 'a returning peer does not refute its eviction',
     file: 'protocol/membership/membership.ts',
     find: 'if (about !== undefined) this.#refute(about)',
     replace: 'if (about?.issuer === this.#options.signer.peerId) this.#refute(about)'
   },
 
-  // Deletes that are forgotten.
+  // Reaping.
   {
     name: 'reaped-before-the-grace',
-    breaks: 'a delete is forgotten as soon as all owners hold it',
+    breaks: 'a tombstone is reaped as soon as all owners hold it',
     file: 'protocol/anti-entropy/tombstone-reaper.ts',
     find: 'atMs + time.graceMs <= time.at',
     replace: 'atMs <= time.at'
   },
   {
     name: 'deletes-aged-by-the-wall-clock',
-    breaks: 'a delete is as old as the calendar of the peer that wrote it says',
+    breaks: 'a tombstone is dated by the wall clock of its coordinator',
     file: 'protocol/replica/replica-operation.ts',
     find: 'this.parts.time.ofWrite(this.io.now)',
     replace: 'Math.max(this.io.now.wallMs - 1_700_000_000_000, 1)'
   },
   {
     name: 'reaped-and-not-remembered',
-    breaks: 'what was forgotten is taken back from the next owner, which is about to forget it',
+    breaks: 'a reaped tombstone comes back from an owner that has not reaped it yet',
     file: 'protocol/anti-entropy/tombstone-reaper.ts',
     find: 'reaped.add(key, row.record)',
     replace: 'reaped.undo(key)'
@@ -641,17 +640,17 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: 'return record.siblings.length > 0 && maximalSiblings(record).some(sibling => sibling.value === undefined)'
   },
 
-  // Damage, loss and old states of disks.
+  // Damaged, lost and rolled-back disks.
   {
     name: 'old-disk-keeps-its-id',
-    breaks: 'a peer whose disk is an older state of itself numbers its writes as before',
+    breaks: 'a peer with a rolled-back disk mints dots under its old replica id',
     file: 'protocol/ring-peer.ts',
     find: 'options.mintingId ?? own.replica',
     replace: 'own.replica'
   },
   {
     name: 'damage-not-mended',
-    breaks: 'a damaged row is told, and left as it is',
+    breaks: 'a damaged row is not repaired',
     file: 'protocol/anti-entropy/damaged-rows.ts',
     find: 'if (this.#mending.has(name) || this.#mending.size >= mendsMax) continue',
     replace: 'if (this.#mending.has(name) || this.#mending.size < mendsMax) continue',
@@ -674,14 +673,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   // The public calls.
   {
     name: 'update-denied-after-it-was-made',
-    breaks: 'an update whose merge fails is told as if nothing had been written',
+    breaks: 'an update whose merge fails is reported as if nothing had been written',
     file: 'store/requests.ts',
     find: 'if (isStoreError(error)) return written',
     replace: 'if (!isStoreError(error)) return written'
   },
   {
     name: 'watch-takes-back',
-    breaks: 'who watches a key is shown whatever the last replica says, also what is older',
+    breaks: 'a watch shows the latest reply even if it is from a stale replica',
     file: 'store/watch.ts',
     find: 'isAnew ? emptyRecord : mergeRecords(shown.record, reading.record)',
     replace: 'isAnew ? emptyRecord : reading.record',
@@ -691,23 +690,23 @@ export const plantedBugs: readonly PlantedBug[] = [
   // Lists.
   {
     name: 'page-has-one-copy',
-    breaks: 'of the copies of an item a page shows that of one owner instead of what all say together',
+    breaks: 'a page shows one copy of an item instead of the merge of all copies',
     file: 'protocol/requests/range-coordinator.ts',
     find: 'record: mergeWithValues(copies.get(name)?.record ?? emptyRecord, record)',
     replace: 'record: mergeWithValues(emptyRecord, record)'
   },
   {
     name: 'next-page-skips',
-    breaks: 'the next page of a list leaves out what is behind the one before',
+    breaks: 'the next page of a list skips items',
     file: 'store/ranges.ts',
     find: 'reverse ? itemOf(last).slice() : concatBytes(itemOf(last), ZERO)',
     replace: 'reverse ? itemOf(last).slice() : Uint8Array.of(0xff)'
   },
 
-  // Offline: what a device has shown.
+  // Offline reads from kept copies.
   {
     name: 'kept-only-in-memory',
-    breaks: 'what a device has shown never reaches its disk',
+    breaks: 'kept copies are never written to disk',
     file: 'store/kept-copies.ts',
     find: 'this.#write(mapKey, { key, value })',
     replace: 'this.#unwritten.delete(mapKey)'
@@ -722,7 +721,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'stale-replica-trusted',
-    breaks: 'an owner keeps nothing of what its stale replica lacks',
+    breaks: 'an owner stores no kept copy although its replica is stale',
     file: 'store/reads.ts',
     find: 'if (isHere && record',
     replace: 'if (record',
@@ -738,7 +737,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'late-replies-not-measured',
-    breaks: 'a wait that is too short for a link never grows',
+    breaks: 'a timeout that is too short for a link never grows',
     file: 'protocol/membership/reply-times.ts',
     find: 'this.#givenUp.set(id, sentAtMs)',
     replace: 'void id',

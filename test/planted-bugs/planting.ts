@@ -7,22 +7,22 @@ import { fileURLToPath } from 'node:url'
 import type { PlantedBug } from './planted-bugs.ts'
 
 const projectFolder = fileURLToPath(new URL('../..', import.meta.url))
-/** The layers that a simulation is made of, and what a test takes beside them. */
+/** The files to copy for a simulation, and for a test. */
 const simulated = ['core', 'ports', 'protocol', 'store', 'simulation'].map(layer => join('src', layer))
 const tested = ['src', 'test', 'vite.config.ts']
 
-/** A folder with a copy of what a simulation is made of. */
+/** A temporary copy of the sources. */
 export interface Planting {
   readonly folder: string
   remove(): void
 }
 
-/** How often the bug's text is in today's sources: once, or the bug has to be moved. */
+/** Must be 1. Otherwise the bug has to be moved. */
 export function occurrences({ file, find }: PlantedBug): number {
   return readFileSync(join(projectFolder, 'src', file), 'utf8').split(find).length - 1
 }
 
-/** Copies the sources and plants `bug` in the copy; no bug is a copy as it is. Throws when the bug's text is not there exactly once. */
+/** Copies the sources and plants `bug`, if given. Throws unless the bug's text occurs exactly once. */
 export function plant(bug: PlantedBug | undefined): Planting {
   const folder = mkdtempSync(join(tmpdir(), 'dynamesh-planted-'))
   mkdirSync(join(folder, 'src'))
@@ -39,7 +39,7 @@ function replaceOnce(path: string, { name, file, find, replace }: PlantedBug): v
   writeFileSync(path, pieces.join(replace))
 }
 
-/** What the compiler says about the copy, empty when nothing: a bug that does not compile would be caught by that alone, and prove nothing. */
+/** Empty when the copy compiles. A bug that the compiler catches proves nothing about the simulator. */
 export function compilerErrors({ folder }: Planting): string {
   const compiler = join(projectFolder, 'node_modules', '@typescript', 'native', 'bin', 'tsc')
   const options = ['--noEmit', '--noUnusedLocals', 'false', '--noUnusedParameters', 'false']

@@ -1,5 +1,5 @@
 /**
- * `npm run planted-bugs`: plants one bug after the other in a copy of the sources, and counts how many seeds the simulator needs to find it.
+ * `npm run planted-bugs`: plants each bug in a copy of the sources, and searches for a seed that finds it.
  *
  *   npm run planted-bugs                        all bugs, on both cores
  *   npm run planted-bugs -- --only NAME         one bug; may be given several times
@@ -8,8 +8,9 @@
  *   npm run planted-bugs -- --workers 1         processes at a time (default: one for each core)
  *   npm run planted-bugs -- --keep              writes down which seed found which bug
  *
- * What seeds rarely come upon is found by a test (`foundBy`). Seeds that have found bugs before (`finding-seeds.json`) are tried first; `npm test` runs them all. At the end the sources as they are must pass the seeds that
- * found bugs: a seed that fails without any bug shows nothing. Ends with 1 when one does not pass, or when a bug was not found.
+ * A bug that seeds rarely reach is found by a test (`foundBy`). Seeds that found bugs before (`finding-seeds.json`) are tried first;
+ * `npm test` runs them all. The unchanged sources must pass those seeds, or their failure proves nothing. Exits with 1 when one of them
+ * fails, or when a bug was not found.
  */
 import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
@@ -51,7 +52,7 @@ if (isUsable) {
   process.exitCode = 2
 }
 
-/** Those of bugs that are still planted, by name. */
+/** Sorts by name, and drops the seeds of bugs that are no longer listed. */
 function sorted(seedsByBug: Readonly<Record<string, number>>): Readonly<Record<string, number>> {
   const names = new Set(plantedBugs.map(({ name }) => name))
   return Object.fromEntries(
@@ -61,7 +62,7 @@ function sorted(seedsByBug: Readonly<Record<string, number>>): Readonly<Record<s
   )
 }
 
-/** The sources as they are pass these seeds. */
+/** True when the unchanged sources pass these seeds. */
 async function control(caughtBy: ReadonlySet<number>): Promise<boolean> {
   const planting = plant(undefined)
   try {

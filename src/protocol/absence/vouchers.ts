@@ -1,8 +1,8 @@
 /**
- * Which other owners hold all that is here of a partition: those from whom it came, and whom comparisons in the background find to. Should this peer be away until
- * deletes were forgotten, they know about its copies: what they do not hold any more was deleted.
+ * A *voucher* is another owner that holds all of this peer's copies of a partition: it sent them, or anti-entropy found them there. If this
+ * peer is away while tombstones are reaped, a copy that the voucher no longer holds was deleted.
  *
- * An owner that was met only a moment ago is none of them: it may have everything else, and never have heard of what was written here.
+ * Being an owner is not enough. An owner that was met a moment ago may never have received the writes that were made here.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Routing } from '../partition/routing.ts'
@@ -11,18 +11,17 @@ export class Vouchers {
   readonly #routing: Routing
   readonly #partitions: Map<PeerId, ReadonlySet<number>>
 
-  /** `noted` is what the last run knew. */
+  /** `noted` is from the last run. */
   constructor(routing: Routing, noted: ReadonlyMap<PeerId, ReadonlySet<number>>) {
     this.#routing = routing
     this.#partitions = new Map(noted)
   }
 
-  /** The partitions that each of them vouches for. */
   get all(): ReadonlyMap<PeerId, ReadonlySet<number>> {
     return this.#partitions
   }
 
-  /** `peer` holds all that is here of these partitions. Answers false when that was known. */
+  /** False when `peer` already vouched for all of these partitions. */
   add(peer: PeerId, partitions: readonly number[]): boolean {
     const known = this.#partitions.get(peer)
     if (partitions.every(partition => known?.has(partition) === true)) return false
@@ -30,7 +29,7 @@ export class Vouchers {
     return true
   }
 
-  /** Forgets who is no co-owner any more: for use when all that is not owned here was given away. */
+  /** Forgets vouchers that are no longer co-owners. Call it only after all unowned partitions were handed over. */
   prune(): void {
     const ring = this.#routing.ring()
     const { self } = this.#routing
@@ -41,7 +40,6 @@ export class Vouchers {
     }
   }
 
-  /** Partitions that one of these peers vouches for. */
   partitionsOf(isThere: (peer: PeerId) => boolean): ReadonlySet<number> {
     const found = new Set<number>()
     for (const [peer, partitions] of this.#partitions) if (isThere(peer)) for (const partition of partitions) found.add(partition)

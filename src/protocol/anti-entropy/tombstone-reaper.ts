@@ -1,12 +1,12 @@
 /**
- * Reaps tombstones. A delete is kept for `tombstoneGrace`, so that it meets every copy of the value. Then all owners forget it together.
+ * Reaps tombstones. A delete is kept for `tombstoneGraceMs`, so that it meets every copy of the value. Then all owners forget it together.
  *
  * The first owner finds the tombstones that are due, and asks the other owners whether they hold exactly the same record. If all do, it
  * orders them to drop it, and drops its own copy last. An interrupted round therefore leaves the tombstone at the first owner, which asks
  * again. An owner drops the record only if it is unchanged, so a concurrent write stays.
  *
- * Nothing is reaped while an owner is away, the ring is changing, or an owner holds a hint for the key. A hint from elsewhere that
- * arrives after the grace period may bring a deleted value back: an acknowledged write outranks a delete (the paper, section 4.4).
+ * Nothing is reaped while an owner is away, the ring is changing, or an owner holds a hint for the key. A hint from elsewhere that arrives
+ * after the grace period may bring a deleted value back: an acknowledged write outranks a delete (the paper, section 4.4).
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -84,7 +84,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
     return first === routing.self && areUp && !hints.holds(key) && !replica.isBusy(key)
   }
 
-  /** On the way, a delete without a time begins to age, and a tombstone row that has outlived its record goes. */
+  /** Also starts the ageing of an undated delete, and deletes a tombstone row that has outlived its record. */
   *#entryIfDue({ key: storageKey, value }: ScannedRow): Task<ReapEntry | undefined> {
     const { replica, time } = this.parts
     const tombstone = parseTombstoneKey(storageKey)

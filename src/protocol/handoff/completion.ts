@@ -17,7 +17,7 @@ import { waits } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import type { Transfer, TransferParts } from './transfer.ts'
 
-/** How often the members are looked at, when a query is repeated, and how long a member has to connect for the first time. */
+/** Time between two checks, time until a query is retried, and time that a member has for its first connection. */
 const completionMs = { look: 500, repeat: 2000, meet: 2000 } as const
 
 export interface CompletionParts extends TransferParts {

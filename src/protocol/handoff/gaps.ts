@@ -1,9 +1,9 @@
 /**
- * Whose copies of what this peer has come to own it has not got yet, by partition. Until they have given everything, what this peer holds of such a partition
- * does not tell what was acknowledged, and its "nothing" is no answer.
+ * A *gap*: this peer owns a partition, and another peer may hold copies of it that have not arrived. Until they do, acknowledged writes may
+ * be missing here, so this peer's "not found" does not count.
  *
- * An owner lacks what the others hold that own the partition, or did before. One says that it has given everything with the same answer that a joining peer waits for (`completion.ts`). Who
- * cannot be reached goes on being lacked until it is back, or gone for good.
+ * The *sources* of a gap are the partition's other owners, current and former. Each is queried until it replies `transfer-done`
+ * (`completion.ts`). An unreachable source is awaited until it is back or gone for good; `#of` has the exceptions.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { lackedPeersMax } from '../../core/limits.ts'
@@ -16,7 +16,6 @@ import type { KeyIndex } from '../partition/key-index.ts'
 import { partitionOfKey, type Routing } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
 
-/** Time after which a peer is asked again whether it has given everything. */
 const askAgainMs = 1000
 
 export interface GapsParts {
@@ -29,19 +28,19 @@ export interface GapsParts {
 }
 
 export class Gaps extends Machine<GapsParts> {
-  /** By partition, and whether each was an owner: others may hold a part only, which they got while an owner could not be reached. */
+  /** Sources by partition, and whether each was an owner. A non-owner holds only what it took while an owner was unreachable. */
   readonly #lacking = new Map<number, Map<PeerId, boolean>>()
-  /** Partitions of which one that was an owner has given everything, and whether a durable one has. */
+  /** Partitions that an owner has handed over in full, and whether a durable one has. */
   readonly #given = new Map<number, boolean>()
-  /** Partitions of which nothing was here before: whatever comes of them comes from their owners, or is written to these as well. */
+  /** Partitions that were empty here. Their other owners have sent, or also got, every copy that has arrived since. */
   readonly #empty = new Set<number>()
-  /** Who has given everything in which ring, since the rings changed. */
+  /** Peers that have sent `transfer-done` since the last ring change, with the rings that it named. */
   readonly #givers = new Map<PeerId, string>()
   #before = this.parts.routing.rings()
   readonly #timer = new Timer(this.io, () => this.#query())
   #isWorkedThrough = false
 
-  /** True for an owner, as far as this peer can know: one that joins and has only heard of others, or met a client, does not know whose place it takes. */
+  /** True for an owner in either ring. Not for a joining peer that knows of others but has compared no view: its ring may be wrong. */
   isOwner(partition: number): boolean {
     const { routing, neighbourhood, detector } = this.parts
     const hasMet = !neighbourhood.isAlone || detector.connectedPeers().length > 0
@@ -53,28 +52,28 @@ export class Gaps extends Machine<GapsParts> {
     return this.#lacking.has(partition) && this.#of(partition).length > 0
   }
 
-  /** True while copies that this peer lacks are on their way here. */
+  /** True while a gap has a reachable source. */
   get isFilling(): boolean {
     const hasSource = (partition: number): boolean => this.#of(partition).some(peer => this.parts.routing.isReachable(peer))
     return this.#lacking.size > 0 && this.#owned().some(hasSource)
   }
 
-  /** True while a peer that leaves has not said that it gave everything: once it is gone, nobody could tell. */
+  /** True while the peer is a source. It must not leave yet, or this peer could never learn that it has everything. */
   lacks(peer: PeerId): boolean {
     return this.#owned().some(partition => this.#lacking.get(partition)?.has(peer))
   }
 
-  /** True while nothing is lacking of what this peer owns: a restart may forget the rest. */
+  /** True when no owned partition has a gap. A restart may forget the gaps of other partitions. */
   get isEmpty(): boolean {
     return this.#owned().length === 0
   }
 
-  /** True when of each partition that this peer owns one who had everything has given it: it can vouch for what others held of it. */
+  /** True when a complete owner has handed over each owned partition that has a gap. This peer can then vouch for others. */
   get hasAll(): boolean {
     return this.#owned().every(partition => this.#given.has(partition))
   }
 
-  /** This peer has restarted, and may have lacked copies before: all that it owns is asked for. */
+  /** Gaps are not stored. So after a restart or a rollback, every owned partition gets one. */
   doubtAll(): void {
     const { routing } = this.parts
     const rings = routing.rings()
@@ -83,7 +82,7 @@ export class Gaps extends Machine<GapsParts> {
     this.#query()
   }
 
-  /** A copy of which this peer is an owner was lost: that it is not here is no answer until the other owners have been asked. */
+  /** A copy was lost. Its absence must not count as "not found" until the other owners have been queried. */
   lost(key: Uint8Array): void {
     const { routing } = this.parts
     const partition = partitionOfKey(routing.ring(), key)
@@ -94,7 +93,6 @@ export class Gaps extends Machine<GapsParts> {
     this.#timer.after(0)
   }
 
-  /** One of the rings changed. */
   ringChanged(): void {
     const { routing } = this.parts
     const { self } = routing
@@ -103,7 +101,7 @@ export class Gaps extends Machine<GapsParts> {
     this.#before = rings
     if (digestOfBoth(before) !== digestOfBoth(rings)) this.#givers.clear()
     this.#forget(before)
-    // Rings that it computed before it knew all members do not count.
+    // Rings from before the first view exchange do not count.
     if (this.#isNew) this.#lacking.clear()
     const held = new Map<PeerId, number[]>()
     for (const partition of new Set([...rings.next.partitionsOf(self), ...rings.serving.partitionsOf(self)])) {
@@ -121,12 +119,12 @@ export class Gaps extends Machine<GapsParts> {
     this.#query()
   }
 
-  /** A peer has given this one everything that it is to own in a ring, but for what it never got itself: that is still lacking. */
+  /** A source has handed over all that it holds. The peers whose copies it never got become sources here. */
   gave(from: PeerId, { rings, lacking }: MessageOf<'transfer-done'>): void {
     this.#givers.set(from, rings)
     const { routing } = this.parts
     if (rings !== digestOfBoth(routing.rings())) return
-    // A tab that is gone for good lacks in nothing that a durable peer gives, see `#of`.
+    // A tab that is gone for good adds nothing to a durable peer's copies; see `#of`.
     const isClosedTab = (peer: PeerId): boolean => routing.isDurable(from) && !routing.isDurable(peer) && !this.#mayGive(peer)
     const others = lacking.filter(peer => peer !== routing.self && this.#givers.get(peer) !== rings && !isClosedTab(peer))
     const held: number[] = []
@@ -145,7 +143,7 @@ export class Gaps extends Machine<GapsParts> {
     if (this.#lacking.size > 0) this.#timer.by(this.nowMs + askAgainMs)
   }
 
-  /** Peers whose copies of what another peer owns never came here: it cannot have got them from this one. Where nobody gave everything, those that are gone count. */
+  /** This peer's sources for the partitions of `peer`. Departed ones count too, unless an owner has handed over in full. */
   lackedFor(peer: PeerId): readonly PeerId[] {
     const ring = this.parts.routing.ring()
     const lacking = [...this.#lacking]
@@ -154,7 +152,7 @@ export class Gaps extends Machine<GapsParts> {
     return [...new Set(lacking)].filter(other => other !== peer).slice(0, lackedPeersMax)
   }
 
-  /** All that was here of what this peer does not own any more is with its owners. They are told what is lacking as long as the rings are the same. */
+  /** All partitions that this peer lost are handed over. Their gaps are still reported to the owners until the next ring change. */
   workedThrough(): void {
     this.#isWorkedThrough = true
   }
@@ -187,17 +185,17 @@ export class Gaps extends Machine<GapsParts> {
     const owners = routing.ring().owners(partition)
     const given = this.#given.get(partition)
     const lacked = [...(this.#lacking.get(partition) ?? [])]
-    // Nobody waits for a tab that is away, whether it is still an owner or not, once a durable peer has given everything: its writes are there too, unless no
-    // durable one could be reached then.
+    // An absent tab, owner or not, is not awaited once a durable peer has handed over in full. That peer has the tab's writes,
+    // except those made while no durable peer was reachable.
     const isClosedTab = (peer: PeerId): boolean => given === true && !routing.isDurable(peer)
-    // Each write of a quorum is at two owners. So one of them is not worth waiting for while it is away, when all others have given everything.
+    // A quorum write is at two owners. So one absent owner is not awaited once all others have handed over.
     const ownersLeft = lacked.filter(([peer, wasOwner]) => wasOwner && !isClosedTab(peer)).length
     const isSpare = (peer: PeerId): boolean => isClosedTab(peer) || (owners.includes(peer) && ownersLeft <= 1)
     const isWaitedFor = (peer: PeerId): boolean => given === undefined || routing.isReachable(peer) || !isSpare(peer)
     return lacked.flatMap(([peer]) => (this.#mayGive(peer) && isWaitedFor(peer) ? [peer] : []))
   }
 
-  /** What is lacking of partitions that were given away is the business of their owners. */
+  /** The new owners track the gaps of partitions that were handed over. */
   #forget(before: Rings): void {
     const { self } = this.parts.routing
     if (this.#isWorkedThrough)
@@ -225,7 +223,7 @@ export class Gaps extends Machine<GapsParts> {
     this.#lacking.set(partition, peers)
   }
 
-  /** One that was evicted may be there all the same. */
+  /** An evicted peer may still be reachable. */
   #mayGive(peer: PeerId): boolean {
     const { routing, neighbourhood } = this.parts
     return !neighbourhood.isGone(peer) || routing.isReachable(peer)

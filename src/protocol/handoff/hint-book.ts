@@ -1,4 +1,4 @@
-/** The hints that wait here, by target and key. A change counts as soon as its row is on the way to the disk, and is undone if that fails. */
+/** Hints by target and key. A change counts as soon as its row is on the way to the disk, and is undone if that write fails. */
 import { toMapKey } from '../../core/bytes.ts'
 import { Counts } from '../../core/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'

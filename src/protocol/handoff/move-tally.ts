@@ -5,7 +5,6 @@ import type { HintedHandoff } from './hinted-handoff.ts'
 
 const reportEveryMs = 250
 
-/** One direction. */
 class Tally {
   /** Records of each partition that is left, by partition and owner. */
   readonly left = new Map<string, number>()
@@ -40,7 +39,7 @@ export class MoveTally extends Machine<{ readonly hints: Pick<HintedHandoff, 'wa
     return { give: this.#tallies.give.count(hintBytes), take: this.#tallies.take.count(0) }
   }
 
-  /** What is left is found out again. */
+  /** The next pass plans the remaining partitions again. */
   ringChanged(): void {
     for (const tally of Object.values(this.#tallies)) {
       tally.isOver = tally.left.size === 0
@@ -48,7 +47,7 @@ export class MoveTally extends Machine<{ readonly hints: Pick<HintedHandoff, 'wa
     }
   }
 
-  /** A partition with so many records is to move; to `target`, if it is given. */
+  /** A partition with this many records has to move. `target` is set for the direction `give`. */
   planned(direction: Direction, partition: number, records: number, target = ''): void {
     if (this.#tallies.give.isOver && this.#tallies.take.isOver) this.#tallies = { give: new Tally(), take: new Tally() }
     if (this.#tallies[direction].isOver) this.#tallies[direction] = new Tally()

@@ -1,71 +1,64 @@
 /**
- * Admission control of background work (the paper, section 6.5): handoff, moves and repair run in what requests leave them.
+ * Admission control (the paper, section 6.5): background work gets the capacity that requests leave.
  *
- * A peer measures how long requests wait for its copies: its own disk, event loop and processor, not the network. While at most one in a hundred waits longer than
- * the target, background work gets a little more each half second; when more do, it gets half. Like a sender that feels its way to what a
- * network carries, it so finds the share of the machine that requests can spare. Where there are no requests there is nobody to disturb.
+ * A peer measures how long requests wait for its own disk, event loop and processor. While at most one in a hundred exceeds the target, the
+ * background rate grows a little every half second. Otherwise it is halved, as in TCP congestion control. Without requests it doubles.
  *
- * The unit is a record given, taken, repaired or dropped; larger ones count more. What is under way is never stopped: too much of it is paid back by
- * starting nothing for a while. A floor lets every join end; a machine that is too slow for its requests alone stays at it.
+ * The unit of work is a record; large records count more. Work under way is never stopped, but an excess delays the next start. A minimum
+ * rate lets every join finish, even on a machine that is too slow for its requests alone.
  */
 import { backgroundRecordsPerSecondMax, backgroundRecordsPerSecondMin, foregroundTargetMs, hintBatchMax } from '../../core/limits.ts'
 import { Machine } from './io.ts'
 import type { Task } from './task.ts'
 
 const judgeEveryMs = 500
-/** Records a second that are added after half a second without complaint. */
+/** Records a second that are added after an interval that met the target. */
 const increase = 250
-/** Share of a second's work that may start at once after a rest, and that may be owed. */
+/** Seconds of work that may start at once after an idle time. It also bounds the excess. */
 const burstSeconds = 0.25
 /** Requests of which one may exceed the target. */
 const servedPerSlow = 100
 /** Bytes that count as a record. */
 const recordBytes = 4096
 
-/** Work of giving or taking so many records. */
 export function workOf(records: number, bytes: number): number {
   return records + bytes / recordBytes
 }
 
 export class AdmissionControl extends Machine {
   #perSecond = backgroundRecordsPerSecondMax
-  /** Records that may be started now; below zero what was started too early. */
+  /** Records that may be started now; negative after an excess. */
   #allowance = hintBatchMax
   #refilledMs = Number.NEGATIVE_INFINITY
   #judgedMs = Number.NEGATIVE_INFINITY
   #served = 0
   #slow = 0
 
-  /** Records of background work that may be started a second. */
   get recordsPerSecond(): number {
     return this.#perSecond
   }
 
-  /** A request waited so long for a copy of this peer. */
+  /** Notes how long a request waited for the replica here. */
   served(waitMs: number): void {
     this.#judge(this.nowMs)
     this.#served += 1
     if (waitMs > foregroundTargetMs) this.#slow += 1
   }
 
-  /** True when more background work may be started. */
   mayStart(): boolean {
     this.#judge(this.nowMs)
     this.#refill(this.nowMs)
     return this.#allowance > 0
   }
 
-  /** How long until more may be started, in milliseconds. */
   waitMs(): number {
     return this.mayStart() ? 0 : Math.ceil(((1 - this.#allowance) / this.#perSecond) * 1000)
   }
 
-  /** Waits until more may be started. */
   *turn(): Task {
     while (!this.mayStart()) yield* this.io.sleep(this.waitMs())
   }
 
-  /** So much was started. */
   spend(work: number): void {
     this.#allowance = Math.max(this.#allowance - work, -this.#burst)
   }
@@ -85,7 +78,7 @@ export class AdmissionControl extends Machine {
     if (intervals === 0) return
     this.#refill(nowMs)
     this.#judgedMs = nowMs
-    // Nothing was asked for in all intervals but the first, or they had been judged.
+    // A request would have closed its interval, so all intervals after the first were idle.
     if (this.#served === 0 || intervals > 1) this.#set(this.#perSecond * 2 ** Math.min(intervals, 10))
     else if (this.#slow * servedPerSlow > this.#served) this.#set(this.#perSecond / 2)
     else this.#set(this.#perSecond + increase)

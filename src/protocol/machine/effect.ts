@@ -9,12 +9,10 @@ import type { StoredRecord, WholeRecord } from '../../core/versions/record.ts'
 import type { KeyCopy, Message, MessageOf } from '../wire/messages.ts'
 import type { MoveProgress } from './move-progress.ts'
 
-/** One change of a storage batch. */
 export type BatchOperation =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'delete'; readonly key: Uint8Array }
 
-/** A row that a scan found. */
 export interface ScannedRow {
   readonly key: Uint8Array
   readonly value: Uint8Array
@@ -32,7 +30,6 @@ export interface Page {
   readonly bytesMax?: number
 }
 
-/** How the quorum of a read ended. */
 export interface QuorumOutcome {
   readonly status: 'ok' | 'quorum' | 'overloaded'
   readonly replied: readonly PeerId[]
@@ -40,17 +37,16 @@ export interface QuorumOutcome {
   readonly n: number
 }
 
-/** How a caller's get ended. */
 export interface GetOutcome extends Omit<QuorumOutcome, 'status'> {
   readonly kind: 'get'
-  /** `too-large`: the record has more than a read returns; `unfinished`: not all of its values came in time. Then it is the part that did. */
+  /** `too-large`: the record exceeds the read limit. `unfinished`: some values came too late. In both cases `record` is partial. */
   readonly status: 'ok' | 'quorum' | 'overloaded' | 'too-large' | 'unfinished'
   readonly record: WholeRecord
   /** True when this peer's own replica answered with all of the record. */
   readonly isHere?: boolean
 }
 
-/** How a caller's read of a range ended: one page of it. */
+/** One page of a range. */
 export interface RangeOutcome extends QuorumOutcome {
   readonly kind: 'range'
   /** In order; deletes included, and values that did not fit left out. */
@@ -59,52 +55,49 @@ export interface RangeOutcome extends QuorumOutcome {
   readonly isEnd: boolean
 }
 
-/** How a caller's put ended. */
 export interface PutOutcome extends Omit<MessageOf<'put-result'>, 'type' | 'id'> {
   readonly kind: 'put'
   /** False when the write certainly did not happen and will not. */
   readonly mayHaveHappened: boolean
   readonly coordinator: PeerId | undefined
-  /** True when a durable peer is among those who acknowledged. */
+  /** True when a durable peer acknowledged. */
   readonly durable: boolean
   readonly request: RequestId
   readonly w: number
 }
 
-/** An eviction was kept and told to the others. */
+/** The eviction was written and sent to the other members. */
 export interface EvictOutcome {
   readonly kind: 'evict'
 }
 
-/** How a call ended. */
 export type CallOutcome = GetOutcome | RangeOutcome | PutOutcome | EvictOutcome
 
-/** News for whoever watches the peer; nothing depends on it. */
+/** Events for the store and other observers. The protocol itself does not depend on them. */
 export type ProtocolEvent =
   | { readonly type: 'key-changed'; readonly key: Uint8Array; readonly record: StoredRecord }
   /** This peer's copy is gone; `record` is what it held. */
   | { readonly type: 'key-dropped'; readonly key: Uint8Array; readonly record: StoredRecord }
-  /** Others have something new of a key that is followed. */
+  /** A watched key may have changed at its owners. */
   | { readonly type: 'key-news'; readonly key: Uint8Array }
   | { readonly type: 'members-changed'; readonly peers: readonly PeerId[] }
   /** Views were exchanged with another member for the first time since the start. */
   | { readonly type: 'members-known' }
   | { readonly type: 'ring-changed' }
   | { readonly type: 'reachability'; readonly peer: PeerId; readonly reachable: boolean }
-  /** A reply did not come in time: the peer is asked whether it is there. */
+  /** The failure detector now checks the peer. */
   | { readonly type: 'reply-overdue'; readonly peer: PeerId }
   | { readonly type: 'hint-stored'; readonly target: PeerId; readonly key: Uint8Array }
   | { readonly type: 'hint-delivered'; readonly target: PeerId; readonly key: Uint8Array }
   | { readonly type: 'repair-sent'; readonly target: PeerId; readonly key: Uint8Array }
-  /** A co-owner lacks so many copies of a partition, or has them otherwise: it is given them. */
+  /** This many copies are missing or different at a co-owner, and are handed off to it. */
   | { readonly type: 'difference-found'; readonly peer: PeerId; readonly partition: number; readonly copies: number }
-  /** Every owner has deleted the key for longer than the grace: nothing is left of it here. */
+  /** All owners hold the delete and its grace period is over, so the record is gone here. */
   | { readonly type: 'tombstone-reaped'; readonly key: Uint8Array; readonly record: StoredRecord }
-  /** A copy went because deletes may have been forgotten while this peer was away. */
+  /** A copy was dropped because tombstones may have been reaped while this peer was away. */
   | { readonly type: 'key-discarded'; readonly key: Uint8Array; readonly record: StoredRecord }
-  /** A copy that may be the last was kept by a peer back from a long absence, though it may have been deleted meanwhile. */
+  /** A copy was kept after a long absence because it may be the last one. Its key may have been deleted meanwhile. */
   | { readonly type: 'key-kept'; readonly key: Uint8Array }
-  /** Copies move because the ring changed: how far that has come. */
   | { readonly type: 'progress'; readonly moves: MoveProgress }
   /** All keys in storage are known. */
   | { readonly type: 'indexed' }
@@ -112,7 +105,7 @@ export type ProtocolEvent =
   /** A stored row cannot be read: it counts as lost. */
   | { readonly type: 'row-damaged'; readonly storageKey: Uint8Array }
   | { readonly type: 'rolled-back' }
-  /** This peer has left. Where `isHeard`, a member of the ring would remember that; otherwise some may wait for it until it is evicted. */
+  /** With `isHeard`, a member has stored that this peer has left. Otherwise members may wait for it until it is evicted. */
   | { readonly type: 'left'; readonly isHeard: boolean }
   | { readonly type: 'counted'; readonly name: string }
 
@@ -147,5 +140,4 @@ export type Effect =
   | { readonly kind: 'want'; readonly peers: readonly { readonly peer: PeerId; readonly addresses: readonly string[] }[] }
   | { readonly kind: 'report'; readonly event: ProtocolEvent }
 
-/** Why storage could not do what an effect asked. */
 export type StorageFailure = 'full' | 'failed'

@@ -13,7 +13,7 @@ import { wait, type Task } from './task.ts'
 export interface Instant {
   /** Monotonic milliseconds, for deadlines. */
   readonly ms: number
-  /** The wall clock, in milliseconds since 1970. It may jump, so it is only for display and tie-breaks. */
+  /** The wall clock, in milliseconds since 1970. It may jump, so no deadline uses it. */
   readonly wallMs: number
 }
 

@@ -1,8 +1,9 @@
 /**
- * Where things are in a peer's storage: one letter, then the rest of the key.
+ * The keys of a peer's storage. The first letter tells the kind of row:
  *
- * `m` meta rows by name · `z` spares of some · `r` replica rows by key · `t` their hashes by position and key · `s` sums of these by partition · `h` hints by target and
- * key · `x` large values by key and dot · `d` tombstones by time and key · `v` member records by peer id · `k` kept copies by key, which belong to the store (`store/kept-copies.ts`).
+ * `m` meta rows by name · `z` spares of some meta rows · `r` replica rows by key · `t` their hashes by position and key · `s` sums of the
+ * hashes by partition · `h` hints by target and key · `x` large values by key and dot · `d` tombstones by time and key · `v` member records
+ * by peer id · `k` kept copies by key, which belong to the store (`store/kept-copies.ts`).
  */
 import { concatBytes, fromHex, toHex } from '../../core/bytes.ts'
 import { decodeUtf8, encodeUtf8, Reader, Writer } from '../../core/codec.ts'
@@ -12,7 +13,6 @@ import type { Dot } from '../../core/versions/dot.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import { readRecord, writeRecord } from '../../core/versions/record-codec.ts'
 
-/** First bytes of the rows of each kind. */
 export const prefixes: {
   readonly [Kind in 'meta' | 'row' | 'value' | 'index' | 'sum' | 'hint' | 'tombstone' | 'member' | 'kept']: Uint8Array
 } = {
@@ -27,7 +27,7 @@ export const prefixes: {
   kept: letter('k')
 }
 
-/** What a replica stores for a key. Epoch and count are this copy's own and never replicated: a copy that forgot what it wrote begins a new epoch. */
+/** A replica's row for a key. `epoch` and `minted` are never replicated. A copy that forgot its own dots begins a new epoch. */
 export interface LocalRow {
   readonly epoch: number
   /** Dots that this copy minted in its epoch. */
@@ -39,7 +39,7 @@ export function metaKey(name: string): Uint8Array {
   return concatBytes(prefixes.meta, encodeUtf8(name))
 }
 
-/** Where the second copy of a meta row is that nobody else could give back. */
+/** Key of the second copy of a meta row that no other peer could restore. */
 export function spareKey(name: string): Uint8Array {
   return encodeUtf8(`z${name}`)
 }
@@ -51,12 +51,11 @@ export function rowKey(key: Uint8Array): Uint8Array {
   return concatBytes(prefixes.row, key)
 }
 
-/** Where a value that has a row of its own is; `value-rows.ts` says which do. */
+/** `value-rows.ts` says which values have a row of their own. */
 export function valueKey(key: Uint8Array, { actor, counter }: Dot): Uint8Array {
   return concatBytes(prefixes.value, key, hexBytes(actor), hexBytes(counter.toString(16).padStart(counterHexDigits, '0')))
 }
 
-/** Key and dot of the storage key of a value. */
 export function parseValueKey(storageKey: Uint8Array): { readonly key: Uint8Array; readonly dot: Dot } {
   const counterAt = storageKey.length - counterHexDigits / 2
   const actorAt = counterAt - identifierBytes.actor
@@ -136,9 +135,9 @@ function letter(text: string): Uint8Array {
 }
 
 const ZERO = Uint8Array.of(0)
-/** Room for any counter, in digits. */
+/** Enough for any counter. */
 const counterHexDigits = 14
-/** Rows are written one after the other; what leaves is a copy. */
+/** Shared by all rows: they are encoded one at a time, and the result is copied. */
 const scratch = new Writer()
 /** Larger rows get a buffer of their own, so that the shared one stays small. */
 const scratchBytesMax = 64 * 1024

@@ -1,27 +1,26 @@
 /**
- * How long the cluster has lived: milliseconds that pass while members are in contact, and stand still while they are not. No wall clock is asked.
+ * Cluster time: milliseconds that pass only while members are in contact. It does not depend on wall clocks.
  *
- * Each peer counts by its monotonic clock while it hears of others or is the whole cluster, keeps the sum on its disk, and takes over the time of
- * whoever is ahead. So a peer that was cut off, asleep or switched off is behind by as long as the others lived on without it; and in a cluster that was
- * switched off for a weekend nobody is behind.
+ * Each peer counts on its monotonic clock while it hears from others or is the whole cluster. It stores the sum, and adopts the time of any
+ * member that is ahead. So a peer that was cut off, suspended or stopped is behind by as long as the others ran without it. If the whole
+ * cluster was stopped, no peer is behind.
  *
- * Deletes are forgotten at an age in cluster time (`tombstone-reaper.ts`), and by the same time a peer that comes back knows whether any were (`absence.ts`).
+ * Tombstones age in cluster time (`tombstone-reaper.ts`), so a returning peer can tell whether any may have been reaped (`absence.ts`).
  */
 import { clusterTimeLeadMsMax } from '../../core/limits.ts'
 import type { Instant } from '../machine/io.ts'
 import { decodeNote } from './contact-note.ts'
 
-/** Shortest silence that counts as one. */
 const silenceMsMin = 15_000
 
 export class ClusterTime {
-  /** Age at which deletes are forgotten. */
+  /** Age at which tombstones are reaped. */
   readonly graceMs: number
-  /** Silence after which a peer counts as cut off: a 24th of the grace, which is no absence. */
+  /** Silence after which this peer counts as cut off. A 24th of the grace period is far less than a long absence. */
   readonly #silenceMs: number
   #ms: number
   #countedMs: number
-  /** Monotonic time of the last sign of others, and by how much the calendar was ahead of it. */
+  /** Monotonic time of the last contact, and the wall clock's offset from it then. */
   #heardMs = Number.POSITIVE_INFINITY
   #aheadMs = 0
   #isShared = false
@@ -35,12 +34,12 @@ export class ClusterTime {
     this.#silenceMs = Math.max(Math.floor(graceMs / 24), silenceMsMin)
   }
 
-  /** The time at the last sign of others. */
+  /** The time of the last contact. */
   get latestMs(): number {
     return Math.floor(this.#ms)
   }
 
-  /** What this peer has counted itself: never put forward by others. */
+  /** The time that this peer has counted itself, without jumps to the time of others. */
   counted(now: Instant): number {
     return Math.floor(this.#countedMs + Math.min(this.#silentMs(now), this.#silenceMs))
   }
@@ -50,23 +49,23 @@ export class ClusterTime {
     return this.#isShared
   }
 
-  /** The time now: it runs on for a while after the last sign of others. */
+  /** The time runs on for a while after the last contact. */
   at(now: Instant): number {
     return Math.floor(this.#ms + Math.min(this.#silentMs(now), this.#silenceMs))
   }
 
-  /** False while this peer is cut off, or doubts its copies, or may have slept: monotonic time stands still on many machines then, and the calendar does not. */
+  /** False while this peer is cut off, doubts its copies, or may have been suspended, which often stops only the monotonic clock. */
   isRunning(now: Instant): boolean {
     const mayHaveSlept = now.wallMs - now.ms - this.#aheadMs > silenceMsMin
     return now.ms >= this.#heardMs && this.#silentMs(now) <= this.#silenceMs && !mayHaveSlept
   }
 
-  /** The time that a write carries which is made now; 0 while this peer is cut off or alone, and does not know that of others. */
+  /** The time for a new write; 0 while this peer is cut off or alone, because others may be ahead. */
   ofWrite(now: Instant): number {
     return this.#isShared && this.isRunning(now) ? this.at(now) : 0
   }
 
-  /** There is a sign of others. Answers for how long there was none. */
+  /** Notes a contact. Returns the length of the silence before it. */
   heard(now: Instant): number {
     const silentMs = this.#silentMs(now)
     this.#isShared &&= this.isRunning(now)
@@ -78,13 +77,13 @@ export class ClusterTime {
     return silentMs
   }
 
-  /** Another member tells its time: whoever is ahead is right. */
+  /** Adopts another member's time if it is ahead. */
   follow(ms: number): void {
     this.#isShared = true
     this.#ms = Math.max(this.#ms, Math.min(ms, this.#ms + clusterTimeLeadMsMax))
   }
 
-  /** Stands still until {@link heard}. */
+  /** Stops the time until {@link heard}. */
   stop(): void {
     this.#heardMs = Number.POSITIVE_INFINITY
   }

@@ -1,11 +1,8 @@
-/**
- * What a peer keeps on its disk of its contacts with other members (`absence.ts`): the cluster time, and which other owners hold what is here (`vouchers.ts`).
- */
+/** What a peer stores to judge a later absence (`absence.ts`): the cluster time and its vouchers (`vouchers.ts`). */
 import type { PeerId } from '../../core/identifiers.ts'
 import { metaKey } from '../machine/storage-layout.ts'
 import { bool, codecOf, list, part, partitionSet, peer, rowCodec, uint } from '../wire/fields.ts'
 
-/** Meta row of the {@link ContactNote}. */
 export const contactKey: Uint8Array = metaKey('contact')
 
 const voucher = codecOf('a voucher', { owner: peer(1), partitions: partitionSet(2) })
@@ -21,15 +18,15 @@ const noteRow = rowCodec('a note of contacts', {
 /** Cluster times in milliseconds. */
 export interface ContactNote {
   readonly timeMs: number
-  /** What of it this peer has counted itself. */
+  /** The part of `timeMs` that this peer has counted itself. */
   readonly countedMs: number
-  /** Every delete that was made until then, and that this peer owned, is known here. */
+  /** This peer knows all deletes of its keys up to this time. */
   readonly knownMs: number
-  /** Everything that was coordinated here until then has its copies or its hints. */
+  /** Every put that was coordinated here up to this time has its copies or its hints. */
   readonly confirmedMs: number
   /** True while this peer doubts its copies. */
   readonly isInDoubt: boolean
-  /** Other owners that hold all that is here of these partitions. */
+  /** By owner: the partitions of which it holds all of this peer's copies. */
   readonly vouchers: ReadonlyMap<PeerId, ReadonlySet<number>>
 }
 
@@ -39,7 +36,7 @@ export function encodeNote({ timeMs, countedMs, knownMs, confirmedMs, isInDoubt,
   return noteRow.encode({ ...times, isInDoubt, vouchers: [...vouchers].map(([owner, partitions]) => ({ owner, partitions })) })
 }
 
-/** A note; `undefined` where there is none that can be read: this peer then counts as one that has just begun. */
+/** `undefined` for a missing or unreadable note. The peer then counts as new. */
 export function decodeNote(bytes: Uint8Array | undefined): ContactNote | undefined {
   const note = noteRow.decode(bytes)
   return note && { ...note, vouchers: new Map(note.vouchers.map(({ owner, partitions }) => [owner, partitions])) }

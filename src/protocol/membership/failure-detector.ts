@@ -1,29 +1,27 @@
 /**
- * Who can be reached, judged by this peer alone (the paper, section 4.8.3): a closed connection makes a peer suspect, and so does a missed reply that is
- * followed by a missed ping; any sign of life makes it reachable again. Suspects that are connected are probed.
+ * Local failure detection (the paper, section 4.8.3). A peer becomes suspect when its connection closes, or when it misses a reply and then
+ * a ping. Any message from it clears the suspicion. Connected and distant suspects are probed.
  *
- * A missed reply may be this peer's own fault: its tab was frozen, its laptop slept, its network is gone for a moment. So, after Lifeguard (Dadgar et al.
- * 2018), nobody is suspected before it had a ping and the time to answer it, more time where others are silent as well, and all of it again where the
- * timer that ends this time was late itself.
+ * A missed reply may be this peer's own fault: a frozen tab, a suspended laptop, a short network outage. So, as in Lifeguard (Dadgar et al.
+ * 2018), the ping gets more time when other peers are silent too, and is retried once when its timer fires late.
  *
- * A peer expects a connection to its neighbours; of the others, the distant ones, it thinks well until a dial to them fails or a reply is missed. So
- * whoever talks with a peer judges it, and nobody pings everybody. One that could not be dialled is thought well of again as soon as it says something new of
- * itself, long before the next probe where those have become rare.
+ * Only neighbours are expected to be connected. A distant peer counts as reachable until a dial fails or it misses a reply, so no peer has
+ * to ping all others. A new member record from a distant suspect clears the suspicion without waiting for the next probe.
  *
- * A wrong suspicion costs a hint, never a write. No opinion is taken over from other peers.
+ * A wrong suspicion costs a hint, never a write. Peers do not share their suspicions.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { ReplyTimes } from './reply-times.ts'
 
-/** Time between two probes of a suspect, doubled each time up to the longest: each probe of a distant one is a dial. */
+/** Pause between probes of a suspect, doubled each time. It grows longer for a distant peer, because each probe is a dial. */
 const probeMs = { first: 250, longest: 4000, longestDistant: 60_000 } as const
 
-/** Time that a ping needs at the other end, and what a timer may be late before it says something of this peer itself. */
+/** Time for the other peer to answer a ping, and the timer delay from which this peer counts as having been suspended. */
 const checkMs = { ping: 500, late: 250 } as const
 /** Time after a start in which members may still be met for the first time. */
 const meetingMs = 5000
-/** Others that are silent as well and add to the time, at most. */
+/** Each other silent peer extends the wait for a ping, up to this many. */
 const silentCountedMax = 3
 
 interface Health {
@@ -31,7 +29,7 @@ interface Health {
   suspected: boolean
   heardMs: number
   probeAfterMs: number
-  /** Ends its check, or sends the next probe while it is suspected. */
+  /** Ends the check of the peer, or sends the next probe to a suspect. */
   readonly timer: Timer
 }
 
@@ -42,7 +40,6 @@ export interface FailureDetectorParts {
 
 export class FailureDetector extends Machine<FailureDetectorParts> {
   readonly #peers = new Map<PeerId, Health>()
-  /** How long each peer is waited for. */
   readonly times: ReplyTimes = new ReplyTimes()
   /** Peers that missed a reply and were pinged. */
   readonly #checks = new Map<PeerId, { readonly sentAtMs: number; readonly workMs: number; readonly isRepeated: boolean }>()
@@ -64,12 +61,12 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
     return this.isReachable(peer) ? 'reachable' : 'suspect'
   }
 
-  /** True while a connection to it is open: what was sent to it may still be answered, whatever is thought of it. */
+  /** A connected peer may still reply, even if it is suspect. */
   isConnected(peer: PeerId): boolean {
     return this.#peers.get(peer)?.connected === true
   }
 
-  /** True while a peer that has just started may still meet this one: a request can wait for it. */
+  /** True just after the start for a peer that has not connected yet. A request may wait for it. */
   isAwaited(peer: PeerId): boolean {
     return !this.#peers.has(peer) && this.nowMs - this.#startedMs < meetingMs
   }
@@ -93,7 +90,7 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
     const wasReachable = this.isReachable(peer)
     health.connected = false
     this.#checks.delete(peer)
-    // Perhaps the connection was dead and the peer is not: a dial tells.
+    // Only the connection may have failed, so the peer is dialled at once.
     if (health.suspected && this.parts.neighbourhood.isDistant(peer)) health.timer.after(0)
     if (wasReachable && !this.isReachable(peer)) this.parts.reachabilityChanged(peer, false)
   }
@@ -104,7 +101,7 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
     if (!health.connected && !health.suspected) this.#suspect(peer, health, health.probeAfterMs)
   }
 
-  /** There is a reason to think well of a distant peer that is not connected: it has become distant, or is heard of. The next dial will tell. */
+  /** Counts an unconnected peer as reachable until the next dial, because it has just become distant or published a record. */
   trust(peer: PeerId): void {
     const health = this.#peers.get(peer)
     if (health?.connected === true || !this.parts.neighbourhood.isDistant(peer)) return
@@ -115,7 +112,6 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
     this.parts.reachabilityChanged(peer, true)
   }
 
-  /** Any message of a peer is a sign of life. */
   heard(peer: PeerId): void {
     const health = this.#peers.get(peer)
     if (health === undefined) return
@@ -127,13 +123,13 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
     if (this.isReachable(peer)) this.parts.reachabilityChanged(peer, true)
   }
 
-  /** A part of a large message arrived from a peer, or was taken by it: the line to it is slow, and it is there. */
+  /** Part of a large message moved to or from the peer. So the peer is alive, and its link is slow. */
   partMoved(peer: PeerId): void {
     this.times.partMoved(this.io.now, peer)
     this.heard(peer)
   }
 
-  /** A reply to something sent at `sentAtMs` is overdue. A peer that was heard since then is slow, not gone; any other is asked whether it is there. */
+  /** A reply is overdue. A peer that was heard since `sentAtMs` is only slow. Any other is pinged, or suspected if unconnected. */
   missed(peer: PeerId, sentAtMs: number): void {
     const health = this.#peers.get(peer)
     if (health === undefined || health.suspected || health.heardMs > sentAtMs || this.#checks.has(peer)) return

@@ -1,6 +1,6 @@
 /**
- * The first exchange on every connection: protocol versions, cluster configuration, member record and cluster time, both ways. Nothing else of a
- * peer is heard before its hello was accepted.
+ * The first exchange on every connection: both peers send their protocol versions, cluster configuration, member record and cluster time.
+ * No message from a peer is processed before its hello is accepted.
  */
 import { Reader, Writer } from '../../core/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -13,7 +13,7 @@ import { codecOf, needed, nested, text, uint } from '../wire/fields.ts'
 /** Oldest and newest protocol version that this code speaks. */
 export const protocolVersions = { min: 1, max: 1 } as const
 
-/** What must be the same on all peers of a cluster, for the cluster's life; and whose tickets let a peer in, which may change. */
+/** Settings that all peers share and that never change, and the accepted ticket issuers, which may change. */
 export interface ClusterConfiguration extends Admittance {
   /** Q, a power of two. */
   readonly partitions: number
@@ -21,10 +21,9 @@ export interface ClusterConfiguration extends Admittance {
   readonly replicas: number
 }
 
-/** What a peer says of itself. */
 export interface Greeting {
   readonly member: MemberRecord
-  /** Its cluster time in milliseconds; see `cluster-time.ts`. */
+  /** The sender's cluster time; see `cluster-time.ts`. */
   readonly timeMs: number
 }
 
@@ -54,21 +53,19 @@ export function encodeHello(configuration: ClusterConfiguration, greeting: Greet
   return out.finish()
 }
 
-/** Reads a hello strictly. */
 export function decodeHello(bytes: Uint8Array): Hello {
   const { versionMin, versionMax, member, timeMs, ...configuration } = helloCodec.read(new Reader(bytes))
   return { versionMin, versionMax, configuration, greeting: { member, timeMs } }
 }
 
-/** Why a hello is refused, or `undefined` when the peer may come in. */
 export interface Refusal {
   readonly code: string
   readonly message: string
 }
 
 /**
- * Judges the hello of `peer`, whose key the connection has already proved. `read` opens it, or throws why it cannot. Returns what it says of itself, or a refusal. The ticket comes first: who has
- * none is told nothing of this cluster, not even how its configuration differs.
+ * Checks the hello of `peer`, whose key the connection has already proved. `read` unseals the hello, or throws. The ticket is checked
+ * first, so that a stranger learns nothing about the cluster, not even how its configuration differs.
  */
 export function judgeHello(
   own: ClusterConfiguration,

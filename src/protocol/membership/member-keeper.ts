@@ -1,7 +1,7 @@
 /**
- * Member records on their way to the disk. One that the disk refused is written again until it is kept: a peer that lets a leaving member go
- * must know so after a restart too, when perhaps nobody is left to tell it. What is known counts at once, durable or not; after a crash the rest
- * is learnt from others, where there are others.
+ * Writes member records to storage, and retries until they are durable. A peer that lets a leaving member go must still know that after a
+ * restart, when no other member may be left to tell it. A record takes effect before it is durable. If a crash loses it, the peer learns it
+ * again from other members, if there are any.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { encodeMember, type MemberRecord } from '../../core/members/member-record.ts'
@@ -10,14 +10,14 @@ import { Machine, storageRetryMs, Timer } from '../machine/io.ts'
 import { memberKey } from '../machine/storage-layout.ts'
 import { spawn } from '../machine/task.ts'
 
-/** What is kept of a member, and replaces all that was kept of it before. */
+/** The rows of one member. They replace its earlier rows. */
 export interface MemberRows {
   readonly peer: PeerId
   readonly batch: readonly BatchOperation[]
 }
 
 export class MemberKeeper extends Machine<{ allKept(): void }> {
-  /** The newest of each member that is not durable yet. */
+  /** Each member's newest rows, until they are durable. */
   readonly #unkept = new Map<PeerId, MemberRows>()
   readonly #retry = new Timer(this.io, () => this.keep([...this.#unkept.values()]))
 
@@ -30,7 +30,7 @@ export class MemberKeeper extends Machine<{ allKept(): void }> {
     return this.#unkept.size === 0
   }
 
-  /** Writes them in one batch; `told` follows once that ended, well or badly, and at once where there is nothing to write. */
+  /** Writes one batch. `told` is called when the write succeeds or fails, or at once if there is nothing to write. */
   keep(members: readonly MemberRows[], told?: () => void): void {
     if (members.length === 0) return told?.()
     for (const rows of members) this.#unkept.set(rows.peer, rows)
@@ -43,7 +43,6 @@ export class MemberKeeper extends Machine<{ allKept(): void }> {
   }
 }
 
-/** The row of a member's newest record. */
 export function memberRow(record: MemberRecord): BatchOperation {
   const known = rows.get(record)
   if (known !== undefined) return known
@@ -54,7 +53,7 @@ export function memberRow(record: MemberRecord): BatchOperation {
 
 const rows = new WeakMap<MemberRecord, BatchOperation>()
 
-/** What is kept of a member that is forgotten. */
+/** Deletes the row of a forgotten member. */
 export function noRow(peer: PeerId): MemberRows {
   return { peer, batch: [{ type: 'delete', key: memberKey(peer) }] }
 }

@@ -1,9 +1,9 @@
 /**
- * Who is in the cluster (the paper, section 4.8): signed member records, merged into a view that ends up the same everywhere.
+ * Membership (the paper, section 4.8): signed member records, merged into a view that converges on all peers.
  *
- * Records spread by gossip when they change and at a slow heartbeat. Gossip may be lost, so each peer also compares the digest of its view
- * with a random peer every few seconds, and both pull what they lack. Nobody speaks for another; what others say about this peer is
- * answered with a higher incarnation.
+ * Records are gossiped when they change, and at a slow heartbeat. Gossip may be lost, so every few seconds each peer also compares views
+ * with a random neighbour, and both pull what they lack. Except for evictions, a peer signs only its own record. It refutes a newer record
+ * about itself with a higher incarnation.
  */
 import { equalBytes, toHex } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -41,15 +41,15 @@ import type { Neighbourhood } from './neighbourhood.ts'
 import { answerSummary, compareVersions, isNews, summaryOf, viewDigest } from './view-exchange.ts'
 import { encodeUtf8 } from '../../core/codec.ts'
 
-/** How often views are compared with a random peer, and the own record is gossiped again: the latter at most once in ten seconds by all members together. */
+/** Intervals of view exchanges and heartbeats. All members together gossip about one heartbeat in ten seconds at most. */
 export const membershipMs = { exchange: 3000, heartbeat: 30_000, heartbeatPerMember: 10_000 } as const
 
 /** Meta row of this storage incarnation's replica id. */
 export const replicaIdKey: Uint8Array = metaKey('replica')
 
-/** What this peer says of itself when it starts. */
+/** This peer's member record at its start. */
 export interface OwnMember {
-  /** Version of the first that it says; see `nextRun`. */
+  /** With `sequence`, the version of this run's first record; see `nextRun`. */
   readonly incarnation: number
   readonly sequence: number
   readonly status: MemberStatus
@@ -68,7 +68,7 @@ export interface MembershipOptions {
   readonly view: MembershipView
   /** Absence after which a member that is not durable is evicted. */
   readonly evictAfterMs: number
-  /** Reads a gossiped record; simulated peers share what they have in common. @default the codec itself */
+  /** Decodes a gossiped record. Simulated peers share the results. @default `decodeMember` */
   readonly recordOf?: (bytes: Uint8Array) => MemberRecord
 }
 
@@ -80,7 +80,7 @@ export interface MembershipParts {
   /** This peer is joining, and has exchanged views with a member: it knows the ring. */
   viewsAgreed(): void
   membersChanged(peers: readonly PeerId[]): void
-  /** Another process used this storage's identity later than this one knew: its replica id is not safe any more. */
+  /** A member knows a later run of this peer than its storage does. The old replica id is unsafe, and `replica` replaces it. */
   rolledBack(replica: ReplicaId): void
 }
 
@@ -90,16 +90,16 @@ export class Membership extends Machine<MembershipParts> {
   #sequence: number
   #addresses: readonly string[] = []
   readonly #options: MembershipOptions
-  /** Not before this time, however many heartbeats pass. */
+  /** Heartbeats before this time do not gossip the own record. */
   #broadcastAtMs = Number.NEGATIVE_INFINITY
   /** Members without a connection, and since when. */
   #absentSinceMs = new Map<PeerId, number>()
-  /** Those that were absent for too long at the last heartbeat. The others have been asked whether they see them. */
+  /** Members that were due for eviction at the last heartbeat. The connected peers were asked whether they see them. */
   #missed: readonly PeerId[] = []
   readonly #keeper = new MemberKeeper({ io: this.io, allKept: () => this.#tellParting() })
   /** Members that have left and wait until all of this view is durable. */
   readonly #parting = new Set<PeerId>()
-  /** Until the first exchange with any member has ended: with whom one is under way. */
+  /** Set until the first view exchange has ended. `with` is the partner of the exchange under way. */
   #firstExchange: { readonly with: PeerId | undefined } | undefined = { with: undefined }
   /** Messages whose records wait to be checked. One is checked at a time. */
   #arrivals = 0
@@ -119,7 +119,7 @@ export class Membership extends Machine<MembershipParts> {
     return this.#view
   }
 
-  /** What views are compared by. A client that passes by knows itself, and nobody else has to. */
+  /** The view that is compared with others. A transient client leaves itself out, because no other view has it. */
   get shared(): MembershipView {
     const { record } = this
     return record !== undefined && isPassing(record) ? this.#view.without(record.peerId) : this.#view
@@ -129,7 +129,7 @@ export class Membership extends Machine<MembershipParts> {
     return this.#own.status
   }
 
-  /** True once this peer knows all that another member knew. */
+  /** True once the first view exchange has ended. */
   get knowsMembers(): boolean {
     return this.#firstExchange === undefined
   }
@@ -152,7 +152,7 @@ export class Membership extends Machine<MembershipParts> {
     })
   }
 
-  /** True when a restart would not forget what this peer knows of that member. */
+  /** True when the member's newest record is durable here. */
   isKept(peer: PeerId): boolean {
     return this.#keeper.isKept(peer)
   }
@@ -163,12 +163,11 @@ export class Membership extends Machine<MembershipParts> {
     return record === undefined ? undefined : memberRow(record)
   }
 
-  /** The row of this storage incarnation's replica id. */
   identityRow(): BatchOperation {
     return { type: 'put', key: replicaIdKey, value: encodeUtf8(this.#own.replica) }
   }
 
-  /** This peer's status changed; `told` is called once the others were told. */
+  /** `told` is called once the new status has been sent to the other members. */
   setStatus(status: MemberStatus, told?: () => void): void {
     if (this.#own.status === status) return
     this.#own = { ...this.#own, status }
@@ -182,7 +181,7 @@ export class Membership extends Machine<MembershipParts> {
     this.#publish()
   }
 
-  /** A connection was admitted: its hello carried `record`; then views are compared at once. */
+  /** `record` is from the hello of the new connection. */
   connected(peer: PeerId, record: MemberRecord | undefined): void {
     if (record !== undefined) {
       const isForgotten = this.#mayBeForgotten(record)
@@ -192,12 +191,12 @@ export class Membership extends Machine<MembershipParts> {
     this.compare(peer)
   }
 
-  /** Begins to compare views with a member, unless that has left. */
+  /** Begins a view exchange, unless the member has left. */
   compare(peer: PeerId): void {
     if (this.#view.get(peer)?.status !== 'left') this.io.send(peer, viewDigest(this.shared))
   }
 
-  /** A gossip message: accepted ones are passed on by the network. */
+  /** The network forwards only gossip that is accepted. */
   gossip(bytes: Uint8Array): 'accept' | 'ignore' | 'reject' {
     const second = Math.floor(this.nowMs / 1000)
     this.#gossipCount = second === this.#gossipSecond ? this.#gossipCount + 1 : 1
@@ -205,10 +204,10 @@ export class Membership extends Machine<MembershipParts> {
     if (this.#gossipCount > gossipPerSecondMax) return 'ignore'
     try {
       const record = (this.#options.recordOf ?? decodeMember)(bytes)
-      // Whoever passes on a newcomer that finds no room here did nothing wrong.
+      // A full view here is not the sender's fault.
       if (isPassing(record) || !hasRoomFor(this.#view, record)) return 'ignore'
       const known = this.#view.get(record.peerId)
-      // What was checked before is passed on, and what is outdated stops here, without another look at its signature.
+      // Known and outdated records need no signature check.
       if (known === record || (known !== undefined && equalBytes(encodeMember(known), bytes))) return 'accept'
       if (compareVersions(record, known) < 0) return 'ignore'
       checkMember(record, this.#options.configuration, this.#options.verifier, known)
@@ -230,8 +229,8 @@ export class Membership extends Machine<MembershipParts> {
   }
 
   /**
-   * Members that are not durable, such as tabs, do not say that they are gone for good. One is evicted that nobody sees: it may be this peer's way to it that is
-   * broken. A peer that sees nobody evicts nobody.
+   * Tabs and other non-durable members vanish without notice, and so may a leaving member. Such a member is evicted only if no connected
+   * peer sees it either, because this peer's own link may be at fault. For the same reason, a peer without connections evicts no member.
    */
   #evictAbsent(): void {
     const connected = new Set(this.parts.detector.connectedPeers())
@@ -256,14 +255,14 @@ export class Membership extends Machine<MembershipParts> {
     for (const record of evicted) this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
   }
 
-  /** Another member is connected to these, which this one misses. */
+  /** Another member is connected to these peers, so their absence is counted again from now. */
   seen(peers: readonly PeerId[]): void {
     if (peers.length === 0) return
     this.#missed = this.#missed.filter(peer => !peers.includes(peer))
     for (const peer of peers) if (this.#absentSinceMs.has(peer)) this.#absentSinceMs.set(peer, this.nowMs)
   }
 
-  /** An operator declares a member gone for good; `told` is called once this is kept, or the disk refused, and the others were told. */
+  /** Declares a member gone for good. `told` is called once the write has ended, durable or not, and the eviction has been sent. */
   evict(peer: PeerId, told?: () => void): void {
     const record = this.#view.get(peer)
     if (record === undefined || isGone(record.status)) return told?.()
@@ -276,15 +275,15 @@ export class Membership extends Machine<MembershipParts> {
   }
 
   /**
-   * True for a member of which this peer ought to know, and does not: it is up, not for the first time, and endings were forgotten. So it may have been
-   * evicted, and miss what its partitions' owners took since.
+   * True for an unknown member that is up and past its first run, while this view may have forgotten old evictions. The member may have
+   * been evicted, and then lacks the writes to its partitions since.
    */
   #mayBeForgotten(record: MemberRecord): boolean {
     const isUp = this.#own.status === 'up' && record.status === 'up' && !isPassing(record)
     return isUp && !isFirstRun(record) && this.#view.goneCount >= goneMembersMax && this.#view.get(record.peerId) === undefined
   }
 
-  /** To all that can be told at once, and to the others by whom those tell. */
+  /** Connected peers get the record directly, all others by gossip. */
   #tell(record: MemberRecord, told?: () => void): void {
     if (!isPassing(record)) {
       this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
@@ -295,7 +294,7 @@ export class Membership extends Machine<MembershipParts> {
 
   #digestArrived(from: PeerId, digest: string): void {
     if (digest === this.shared.digest) {
-      // A client that passes by is a member to nobody, so nobody compares views with it again: it would wait for ever for an answer that was lost.
+      // No member begins an exchange with a transient client. If its first reply was lost, the client would wait for ever.
       if (this.shared === this.#view && this.#view.get(from) === undefined) this.compare(from)
       if (this.#own.status === 'left') this.parts.departure.heard(from)
       else if (this.#view.get(from)?.status === 'left') this.#parting.add(from)
@@ -307,7 +306,7 @@ export class Membership extends Machine<MembershipParts> {
     this.io.send(from, summaryOf(this.shared))
   }
 
-  /** A member that has left goes once somebody would remember all that it knew: it is shown the same digest when that is durable, and not before. */
+  /** A member that has left stops when it gets its own digest back. So the digest is sent only once the view is durable. */
   #tellParting(): void {
     if (!this.#keeper.isAllKept) return
     for (const peer of this.#parting) this.io.send(peer, viewDigest(this.shared))
@@ -360,7 +359,6 @@ export class Membership extends Machine<MembershipParts> {
     this.#agreed()
   }
 
-  /** All that another member knew is known here. */
   #knowsMembers(): void {
     if (this.#firstExchange === undefined) return
     this.#firstExchange = undefined
@@ -372,7 +370,7 @@ export class Membership extends Machine<MembershipParts> {
     if (this.#own.status === 'joining') this.parts.viewsAgreed()
   }
 
-  /** Merges checked records, but no newcomer into a full view; `told` is called once they are kept, or the disk refused. */
+  /** Merges checked records. A full view takes no new member. `told` is called once their write has ended, durable or not. */
   #merge(records: readonly MemberRecord[], told?: () => void): void {
     const changed: MemberRecord[] = []
     const forgotten: PeerId[] = []
@@ -389,7 +387,7 @@ export class Membership extends Machine<MembershipParts> {
     }
     if (changed.length === 0) return
     const about = changed.find(record => record.peerId === this.#options.signer.peerId)
-    // What others say of this peer is not kept, but the answer to it.
+    // A record about this peer is not stored; its refutation is.
     const rows = changed.filter(record => record !== about).map(record => ({ peer: record.peerId, batch: [memberRow(record)] }))
     this.#keeper.keep([...rows, ...forgotten.map(noRow)], told)
     if (about !== undefined) this.#refute(about)
@@ -398,9 +396,9 @@ export class Membership extends Machine<MembershipParts> {
   }
 
   /**
-   * Somebody knows a newer record of this peer than it made itself: an eviction, or its own words from a life that it has forgotten. One that was evicted
-   * is no owner any more, and has missed what its partitions' owners took: it joins again. It goes on with the sequences of this run: others may hear
-   * it before it is kept, and the next run must not say something else under the same version.
+   * Refutes a newer record about this peer: an eviction, or its own record from a run that its storage has forgotten. An evicted peer has
+   * missed writes to its partitions, so it joins again. The new incarnation uses this run's sequence numbers. Others may get the record
+   * before it is durable, and the next run must not publish a different one under the same version.
    */
   #refute(record: MemberRecord): void {
     const forgotten = record.issuer === this.#options.signer.peerId
@@ -412,7 +410,7 @@ export class Membership extends Machine<MembershipParts> {
     this.#publish()
   }
 
-  /** Signs the own record anew, keeps it, and tells the others once it is kept, or the disk refused. */
+  /** Signs and stores a new own record. It is sent once the write has ended, durable or not. */
   #publish(told?: () => void): void {
     const { signer, configuration } = this.#options
     const { incarnation, status, weight, durable, zone, replica } = this.#own
@@ -446,7 +444,7 @@ export class Membership extends Machine<MembershipParts> {
     if (record !== undefined && !isPassing(record)) this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
   }
 
-  /** Each pause is between 3/4 and 5/4 of `ms`, so that peers do not fall into step. */
+  /** Each pause is between 3/4 and 5/4 of `ms`, so that peers do not synchronize. */
   #every(ms: number, run: () => void): void {
     this.io.at(this.nowMs + Math.floor(ms * 0.75) + this.#options.random.below(Math.floor(ms / 2)), () => {
       this.#every(ms, run)

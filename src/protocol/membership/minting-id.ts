@@ -1,14 +1,14 @@
 /**
- * Under which replica id a run of a peer numbers its writes.
+ * The replica id under which a run mints its dots.
  *
- * Others may know a write that this storage has not: a coordinator tells them while its own disk still writes, and may crash. Or the storage is an older state
- * of itself, restored from a backup, set back by a snapshot of a virtual machine, or copied. New writes would be numbered the same, and one of the two would
- * vanish without a trace. So each run numbers its writes under an id of its own, with one exception: a run that ends in good order leaves its id for the next one, as its very last row. The next run takes it if it is the row of the
- * run right before, and only minutes old. After a crash, or a long time, there is a new id, which costs each key that is then written here one
- * more entry in its version vector.
+ * Other peers may know a dot that this storage does not. A coordinator may crash after replicating a write and before storing it, or the
+ * storage may come from a backup, a snapshot or a copy. Minting that dot again would silently lose one of the two writes.
  *
- * Not covered: a copy of a storage that was taken after a good end, and put back within those minutes. That is noticed only when the peer meets
- * somebody who knows its later run (`membership.ts`).
+ * So each run takes a new id, which adds one version vector entry to each key that it writes. The exception is a clean stop, which saves
+ * the id as its last row. The run directly after it reuses the id if the row is only minutes old.
+ *
+ * Not covered: a copy of the storage that is taken after a clean stop and restored within those minutes. The peer notices that only when it
+ * meets a member that knows its later run (`membership.ts`).
  */
 import { toHex } from '../../core/bytes.ts'
 import { identifierBytes, type ReplicaId } from '../../core/identifiers.ts'
@@ -22,10 +22,9 @@ import { hex, rowCodec, text, uint } from '../wire/fields.ts'
 /** Meta row of the id that a run leaves for the next. */
 export const mintingIdKey: Uint8Array = metaKey('minting-id')
 
-/** The id that was left is taken up once. */
+/** A saved id is used only once. */
 export const takeMintingId: BatchOperation = { type: 'delete', key: mintingIdKey }
 
-/** A replica id that nobody has had. */
 export function freshReplicaId(random: Prng): ReplicaId {
   return toHex(Uint8Array.from({ length: 8 }, () => random.below(256))) as ReplicaId
 }
@@ -33,13 +32,12 @@ export function freshReplicaId(random: Prng): ReplicaId {
 /** The id, the name of the run that left it (`runOf`), and when. */
 const leftRow = rowCodec('a minting id', { id: hex<ReplicaId>(1, identifierBytes.replica), run: text(2, 64), wallMs: uint(3) })
 
-/** A run, by the id that it numbers its writes under and what it said of itself. */
 export interface MintingRun {
   readonly mintingId: ReplicaId
   readonly member: MemberRecord | undefined
 }
 
-/** The last row that a run of a peer writes when it ends in good order, after everything else. */
+/** The row that saves the id at a clean stop. It must be the run's last write. */
 export function leaveMintingId({ mintingId, member }: MintingRun, wallMs: number): BatchOperation {
   return {
     type: 'put',
@@ -48,7 +46,7 @@ export function leaveMintingId({ mintingId, member }: MintingRun, wallMs: number
   }
 }
 
-/** The id for a run that follows the one that said `last` of itself (if any): the id that it left, or else `fresh`. */
+/** The saved id, if it is recent and from the run that published `last`. Otherwise `fresh`. */
 export function mintingIdOf(
   row: Uint8Array | undefined,
   last: Pick<MemberRecord, 'incarnation' | 'sequence'> | undefined,

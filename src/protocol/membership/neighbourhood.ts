@@ -1,6 +1,4 @@
-/**
- * The ring and the neighbours that follow from the newest view, kept up to date at little cost: most news of a large cluster change neither.
- */
+/** The rings and the neighbours of the newest view. They are cached, because most view changes in a large cluster affect neither. */
 import type { PeerId } from '../../core/identifiers.ts'
 import { membersMax } from '../../core/limits.ts'
 import { isGone } from '../../core/members/member-record.ts'
@@ -11,23 +9,22 @@ import { ringsOf, type Rings } from './rings.ts'
 import type { FailureDetector } from './failure-detector.ts'
 import { byPartitionsShared, keepers, neighboursOf } from './wanted-peers.ts'
 
-/** The ring function, or one that remembers what it computed. */
+/** `createRing`, or a cached version of it. */
 export type RingFunction = (members: readonly RingMember[], options: RingOptions) => Ring
 
 export interface NeighbourhoodOptions {
   readonly signer: { readonly peerId: PeerId }
   readonly configuration: RingOptions
   readonly view: MembershipView
-  /** Simulated peers share the rings that they have in common. @default the ring function itself */
+  /** Lets simulated peers share their rings. @default `createRing` */
   readonly ringOf?: RingFunction
-  /** Members that a connection is kept to, at most; with fewer it is kept to all. @default all */
+  /** Most members that this peer stays connected to. @default all */
   readonly neighboursMax?: number
 }
 
-/** What a new view changed. */
 export interface NeighbourhoodNews {
   readonly areOtherRings: boolean
-  /** Distant members that may be there though nothing was sent to them: they were neighbours until now, or came back. */
+  /** Distant members to count as reachable again: former neighbours, and suspects that published a new record. */
   readonly hopeful: readonly PeerId[]
 }
 
@@ -39,7 +36,7 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
   #view: MembershipView
   #rings: Rings
   #neighbours: ReadonlySet<PeerId>
-  /** False until the neighbours that the storage knew of were asked for. */
+  /** False until the network has been told the neighbours for the first time. */
   #isWanted = false
   #concerned: { readonly ring: Ring; readonly peers: readonly PeerId[] } | undefined
 
@@ -62,12 +59,11 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
     return this.#rings.next
   }
 
-  /** The ring of other members than the present ones. */
   ringOf(members: readonly RingMember[]): Ring {
     return this.#ringOf(members, this.#options)
   }
 
-  /** True for a peer that has heard of no other that is there. */
+  /** True when the view has no other present member. */
   get isAlone(): boolean {
     return this.#view.present.every(peer => peer === this.#self)
   }
@@ -98,14 +94,14 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
   }
 
   /**
-   * Members that hold, or are to hold, what this peer owns while it is in the ring: everybody where everybody is a neighbour, else those that own the
-   * same partitions in the ring with this peer or in the one without it. Some neighbours where it owns nothing.
+   * The members that a join or a leave of this peer has to query. In a fully connected cluster, those are all that store data. Otherwise
+   * they are the owners of this peer's partitions, in the rings with and without it.
    */
   concerned(): readonly PeerId[] {
     if (!this.#hasDistant) return keepers(this.#view, this.#self)
     if (this.#concerned?.ring !== this.#ring) this.#concerned = { ring: this.#ring, peers: this.#ownersWithAndWithout() }
     if (this.#concerned.peers.length > 0) return this.#concerned.peers
-    // One that owns nothing has only to be known: by those that store something, or by whoever is near.
+    // A peer that owns nothing only has to be known: to the neighbours that store data, or else to any.
     const near = keepers(this.#view, this.#self).filter(peer => this.#neighbours.has(peer))
     return near.length > 0 ? near : [...this.#neighbours]
   }
@@ -125,7 +121,7 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
     return [...found]
   }
 
-  /** True when the neighbours are others than before. */
+  /** Recomputes the neighbours. True when they changed. */
   #meet(): boolean {
     const before = this.#neighbours
     const present = neighboursOf(this.#view, this.#ring, this.#self, this.#neighboursMax)
@@ -141,7 +137,7 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
     return status !== undefined && !isGone(status)
   }
 
-  /** True for a distant member that was taken for gone, and whose newest record is its own word. */
+  /** True for a distant suspect that signed its newest record itself. */
   #isBack(peer: PeerId): boolean {
     return this.#view.get(peer)?.issuer === peer && this.isDistant(peer) && !this.parts.detector.isReachable(peer)
   }

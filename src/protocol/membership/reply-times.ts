@@ -1,20 +1,20 @@
 /**
- * How long each peer may take to answer: the one place that everybody asks who waits for a peer.
+ * Adaptive reply timeouts, by peer.
  *
- * A reply takes the way there and back, which is measured as TCP does it (RFC 6298: the smoothed time and four times its variation); the peer's own work,
- * for which whoever waits names a time; and the time that the bytes under way need. That one is not guessed: while parts of a large message arrive
- * or are taken, the peer is not late, however slow the line is.
+ * A timeout has three parts. The round trip is measured as in TCP (RFC 6298: the smoothed time plus four times its variation). The caller
+ * names the time for the peer's work. Transfer time is not estimated: a peer is not late while parts of a large message still move, however
+ * slow the link is.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { lateRepliesMax, membersMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import type { Instant } from '../machine/io.ts'
 
-/** One reply counts as so many times the wait at most: a peer that slept once is not waited for as long from then on. */
+/** A sample is capped at this multiple of the timeout, so that one suspension of a peer does not inflate later timeouts. */
 const surpriseMax = 2
-/** A reply that is later than this says that the peer, or the way to it, has slowed down, also when nothing was measured before. */
+/** The work time that this cap assumes, so that it also applies to the first sample. */
 const usualMs = 1000
-/** No link takes longer. A later reply comes from a peer that stood still, and many such come at once: they are not measured. */
+/** No link is slower. Later replies come in bursts from a peer that was suspended, and are not measured. */
 const roundTripMsMax = 15_000
 
 interface ReplyTime {
@@ -36,10 +36,9 @@ export class ReplyTimes {
     return time === undefined ? sentAtMs + workMs : Math.max(sentAtMs, time.movedMs) + workMs + wayMs(time)
   }
 
-  /** A reply arrived to something sent at `sentAtMs`. */
   replied(now: Instant, peer: PeerId, sentAtMs: number): void {
     const time = this.#timeOf(peer)
-    // What a large message took says nothing of the way, but for what came after its last part.
+    // The transfer of a large message is not round-trip time, so only the time after its last part counts.
     const sinceMs = now.ms - Math.max(sentAtMs, time.movedMs)
     if (sinceMs > roundTripMsMax) return
     const tookMs = Math.min(sinceMs, surpriseMax * (usualMs + wayMs(time)))
@@ -52,18 +51,17 @@ export class ReplyTimes {
     time.smoothedMs += (tookMs - time.smoothedMs) / 8
   }
 
-  /** A request is not waited for any more. */
   gaveUp(id: number, sentAtMs: number): void {
     this.#givenUp.set(id, sentAtMs)
   }
 
-  /** A reply came too late. It is measured all the same: else a wait that is too short for the link would never grow. */
+  /** Late replies are measured too. Otherwise a timeout that is too short for the link would never grow. */
   repliedLate(now: Instant, peer: PeerId, id: number): void {
     const sentAtMs = this.#givenUp.take(id)
     if (sentAtMs !== undefined) this.replied(now, peer, sentAtMs)
   }
 
-  /** Part of a large message arrived from a peer, or was taken by it. */
+  /** Part of a large message moved to or from the peer. */
   partMoved(now: Instant, peer: PeerId): void {
     this.#timeOf(peer).movedMs = now.ms
   }

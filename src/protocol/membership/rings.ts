@@ -1,9 +1,9 @@
 /**
- * The two rings that follow from a view of the members: *serving*, of those that are up or leaving, and *next*, of those that are up or joining. They are one
- * while nobody joins or leaves.
+ * The two rings of a view. The *serving* ring has the members that are up or leaving, the *next* ring those that are up or joining. They
+ * are the same while no member joins or leaves. A *pending owner* owns a partition only in the next ring.
  *
- * Copies move to the owners in the next ring. Until the change has ended, those in the serving ring keep theirs, and requests need a quorum of both: so
- * it does not matter who has heard of the change, and who has not yet.
+ * Copies move to the pending owners. Until the change has ended, the serving owners keep their copies, and requests need a quorum in both
+ * rings. So quorums overlap whether or not a coordinator has heard of the change.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { ringMembers, type MembershipView } from '../../core/members/membership-view.ts'
@@ -14,7 +14,7 @@ export interface Rings {
   readonly next: Ring
 }
 
-/** The rings of a view. Those of an earlier view are taken over where their members are the same: a ring takes time to compute. */
+/** Reuses an earlier ring with the same members, because computing a ring is slow. */
 export function ringsOf(view: MembershipView, ringOf: (members: readonly RingMember[]) => Ring, earlier?: Rings): Rings {
   const known = earlier === undefined ? [] : [earlier.next, earlier.serving]
   const ringWith = (members: readonly RingMember[]): Ring => known.find(ring => isRingOf(ring, members)) ?? ringOf(members)
@@ -24,7 +24,7 @@ export function ringsOf(view: MembershipView, ringOf: (members: readonly RingMem
   return { serving: serving.length === 0 ? next : ringWith(serving), next }
 }
 
-/** Names both rings. Who has heard of the next one only does not know who joins with what it owned before, as a peer does that lost its disk. */
+/** The next ring's digest is not enough: it stays the same when an owner joins again, for example after losing its disk. */
 export function digestOfBoth({ serving, next }: Rings): string {
   return serving.digest + next.digest
 }

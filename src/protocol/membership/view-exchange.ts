@@ -1,8 +1,8 @@
 /**
- * Two peers compare their views of the members, and each sends what the other lacks: the answer to gossip that was lost.
+ * Repairs lost gossip: two peers compare their views, and each sends the records that the other lacks.
  *
- * First only the digests of whole views are compared. Where they differ, small views are compared member by member; large ones first by the
- * digests of their branches (`view-branches.ts`), so that a difference of a few members among a thousand costs a kilobyte and not fifty.
+ * They begin with the digests of the whole views. If those differ, small views are compared member by member. Large views are first
+ * compared by branch (`view-branches.ts`), so a few differences among a thousand members cost one kilobyte instead of fifty.
  */
 import { equalBytes, fromHex } from '../../core/bytes.ts'
 import type { MemberRecord } from '../../core/members/member-record.ts'
@@ -23,7 +23,7 @@ export function summaryOf(view: MembershipView): Message {
   return count === 1 ? wholeSummary(view) : { type: 'view-summary', entries: [], branches: view.branchDigests(count), covers: NOTHING }
 }
 
-/** The reply to a summary: a more detailed one, or the records that the other peer lacks and a request for those that it has newer. */
+/** Replies with a more detailed summary, or with the records that the other peer lacks and a request for its newer ones. */
 export function answerSummary(view: MembershipView, summary: MessageOf<'view-summary'>): MessageOf<'view-summary' | 'view-records'> {
   if (summary.branches.length > 0) return closerSummary(view, summary.branches)
   const theirs = new Map(summary.entries.map(entry => [entry.peerId, entry]))
@@ -43,7 +43,7 @@ export function compareVersions(
   return a.incarnation - b.incarnation || a.sequence - b.sequence
 }
 
-/** The members of the branches that differ; of all where none seems to. */
+/** Lists the members of the branches that differ, or all members if no branch does. */
 function closerSummary(view: MembershipView, branches: Uint8Array): MessageOf<'view-summary'> {
   const count = branches.length / branchDigestBytes
   const covers = differingBranches(branches, view.branchDigests(count))
@@ -55,7 +55,6 @@ function wholeSummary(view: MembershipView): MessageOf<'view-summary'> {
   return { type: 'view-summary', entries: view.all().map(versionOf), branches: NOTHING, covers: NOTHING }
 }
 
-/** Members that a summary speaks of. */
 function covered(view: MembershipView, covers: Uint8Array): readonly MemberRecord[] {
   if (covers.length === 0) return view.all()
   return view.inBranches(covers.subarray(1), 2 ** (covers[0] ?? 0))
@@ -73,7 +72,7 @@ function versionOf({ peerId, incarnation, sequence }: MemberRecord): MessageOf<'
   return { peerId, incarnation, sequence }
 }
 
-/** False for what is known, or older: that is not worth the check of a signature. */
+/** False for a known or older record, which is not worth a signature check. */
 export function isNews(record: MemberRecord, known: MemberRecord | undefined): boolean {
   const compared = compareVersions(record, known)
   return compared > 0 || (compared === 0 && !(known?.issuer === record.issuer && equalBytes(known.signature, record.signature)))

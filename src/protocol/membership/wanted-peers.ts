@@ -1,20 +1,20 @@
 /**
- * Whom a peer stays connected to: its neighbours.
+ * Chooses the *neighbours*, to which a peer stays connected. All other members are *distant*, and are dialled on demand.
  *
- * While the members are few, that is everybody. Beyond the bound it is those with whom something goes on all the time: the owners of the partitions that
- * this peer owns too, the next one on each side in the list of members, so that all hang together, and some that chance gives it: a hash of both names
- * is low. By these any news reaches everybody in a few hops, and the number of connections grows with the logarithm of the members. Two peers have one hash,
- * whoever computes it, so those with the same view agree on who is a neighbour, but where the bound of one of them cuts its list: then the other keeps the
- * connection. And it is the same whoever else comes or goes, so a change makes few new neighbours; peers at certain distances in the list (the fingers of
- * Chord, Stoica et al. 2001) would be others for everybody with each newcomer. All other members are distant: a request that is for one of them opens a
- * connection.
+ * In a small cluster every member is a neighbour. Beyond the bound there are three kinds. Co-owners exchange data all the time. The two
+ * adjacent members in the sorted list keep the cluster connected. Pseudo-random members, for which the hash of both peer ids is low, spread
+ * gossip in a few hops over a logarithmic number of connections.
+ *
+ * The hash is symmetric, so peers with the same view choose each other. If the bound cuts one peer's list, the other keeps the connection.
+ * The hash does not depend on other members, so a join or a leave changes few neighbours. Chord's fingers (Stoica et al. 2001), taken at
+ * fixed distances in the list, would change at every peer with each join.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import { mix } from '../../core/ring/token.ts'
 
-/** Members other than this peer that have not gone: the neighbours where they are few, the best `most` of them otherwise. */
+/** All other present members, or a choice of up to `most` if there are more. */
 export function neighboursOf(view: MembershipView, ring: Ring, self: PeerId, most: number): ReadonlySet<PeerId> {
   const { present } = view
   const place = present.indexOf(self)
@@ -29,7 +29,7 @@ export function keepers(view: MembershipView, self: PeerId): readonly PeerId[] {
   return view.present.filter(peer => peer !== self && (view.get(peer)?.weight ?? 0) > 0)
 }
 
-/** Owners of the partitions that `peer` owns in `ring`, the most often met first. */
+/** The co-owners of `peer`, ordered by the number of shared partitions, highest first. */
 export function byPartitionsShared(ring: Ring, peer: PeerId): readonly PeerId[] {
   const shared = new Map<PeerId, number>()
   for (const partition of ring.partitionsOf(peer)) {
@@ -38,15 +38,15 @@ export function byPartitionsShared(ring: Ring, peer: PeerId): readonly PeerId[] 
   return [...shared].toSorted(([a, often], [b, oftener]) => oftener - often || (a < b ? -1 : 1)).map(([owner]) => owner)
 }
 
-/** Those before and after a place in the sorted list, which is a circle; none for one that is not in it. */
+/** The two adjacent members in the circular list; none for a peer that is not in it. */
 function nextTo(sorted: readonly PeerId[], place: number): readonly PeerId[] {
   if (place < 0) return []
   return [1, sorted.length - 1].map(step => sorted[(place + step) % sorted.length] as PeerId)
 }
 
 /**
- * Of the `others` about twice as many as the logarithm of their number, by the hash of both names in ascending order: the lowest first, as they have it
- * too. Everybody looks at all whenever anybody comes or goes, so it makes no list but of those that it finds.
+ * About 2 log2(`others`) members, lowest hash first, so that both ends rank a connection alike. Every peer runs this over all members at
+ * each join or leave, so it allocates only for the chosen ones.
  */
 function byChance(present: readonly PeerId[], self: PeerId, others: number): readonly PeerId[] {
   const below = (2 ** 32 * 2 * (31 - Math.clz32(others))) / others

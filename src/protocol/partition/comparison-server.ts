@@ -1,10 +1,10 @@
 /**
- * Answers other peers that ask what is held here of the partitions that this peer owns (`comparison.ts`), so that they hand over what it lacks.
+ * Answers comparisons (`comparison.ts`) of the partitions that this peer owns, so that other peers can hand off what it lacks.
  *
- * Several peers may have the same copies to give. Whoever asks first about a partition of which it holds more gives it, and the others are told to ask later: then
- * they find it equal. So each record travels about once.
+ * Several peers may have the same copies. The first that asks with more records than are here becomes the partition's *giver*. The others
+ * are told to ask later, and then find no difference. So each record travels about once.
  *
- * That something is held is said of what is durable only: somebody may drop a copy because of it.
+ * Replies cover only durable copies, because the asking peer may drop its own in response.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { comparedEntriesMax, comparisonsMax, listedEntriesMax } from '../../core/limits.ts'
@@ -22,7 +22,7 @@ import { SharedTrie } from './shared-trie.ts'
 
 /** Silence of a giver after which another may give the partition. */
 const turnMs = 4000
-/** Entries that are listed rather than told apart by a further level. */
+/** A node with up to this many entries lists them instead of its children. */
 const listedMax = 16
 const noBytes: Uint8Array = new Uint8Array(0)
 
@@ -46,12 +46,12 @@ interface NumberedPrefix {
 }
 
 export class ComparisonServer extends Machine<ComparisonServerParts> {
-  /** Who gives a partition, and when it was last heard. */
+  /** The giver of each partition, and when it was last heard. */
   readonly #givers = new Map<number, { readonly giver: PeerId; heardMs: number }>()
   /** Questions that wait for storage. */
   #open = 0
 
-  /** What is still owned goes on being given by who gives it. */
+  /** A partition that is still owned keeps its giver. */
   ringChanged(): void {
     for (const partition of this.#givers.keys()) if (!this.#isOwner(partition)) this.#givers.delete(partition)
   }
@@ -75,7 +75,7 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
     const refuse = (): void => this.io.send(from, refusalOf(question, 'not-owner'), 'bulk')
     const { routing, index } = this.parts
     const trie = new SharedTrie(index.trie, sharedPartitions(routing, from))
-    // Above the partitions both must see the same ring: else they would add up different ones.
+    // Above the partition level both peers need the same ring, or their sums would cover different partitions.
     const isMine = (asked: SummedPrefix): boolean =>
       trie.isLevel(asked) &&
       (trie.isBelowPartitions(asked) ? trie.partitions(asked).every(partition => this.#isOwner(partition)) : ring === routing.ring().digest)
@@ -83,13 +83,13 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
     const later: number[] = []
     const nodes: TrieNode[] = []
     const closer: NumberedPrefix[] = []
-    /** Partitions whose entries are needed, and how many these are. */
+    /** Partitions whose entries have to be in memory. */
     const partitionsNeeded = new Set<number>()
     let entries = 0
     const hasRoom = (partition: number): boolean => {
       if (partitionsNeeded.has(partition)) return true
       entries += index.sizeOf(partition)
-      // The first is looked at whatever its size.
+      // The first partition is taken whatever its size.
       if (this.#open >= comparisonsMax || (partitionsNeeded.size > 0 && entries > comparedEntriesMax)) return false
       partitionsNeeded.add(partition)
       return true
@@ -117,7 +117,7 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
     yield* index.withEntries([...partitionsNeeded], answer)
   }
 
-  /** What the sums alone tell: the same; what is here, where that is nothing, or digests are enough to go on; or that a closer look is needed. */
+  /** Decides from sums alone. Returns the sum here if the reply needs no entries, and `closer` if it does. */
   #look(from: PeerId, trie: SharedTrie, asked: SummedPrefix): TrieSum | 'same' | 'closer' | 'later' {
     const { index } = this.parts
     const { partitionBits } = index.trie
@@ -137,7 +137,7 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
     return sum.count === 0 ? sum : 'closer'
   }
 
-  /** One that is joining does not count for quorums yet: nobody is kept waiting by what it takes. */
+  /** A joining peer skips admission control, because it is not in the serving ring yet. */
   #mayGive(from: PeerId, partition: number): boolean {
     const { admission, detector, routing } = this.parts
     const turn = this.#givers.get(partition)

@@ -1,11 +1,11 @@
 /**
- * Finds which copies that are here another peer lacks, or has otherwise (the paper, section 4.7).
+ * Finds the copies here that another peer lacks or holds in another version (the paper, section 4.7).
  *
- * This peer asks, level by level: it tells what it holds below some prefixes of positions, and the other one says what it holds there if that is something else. So
- * only branches that differ are looked at, and the bytes grow with the differences. What the other one has and this peer lacks is not looked for: that one asks in
- * its turn.
+ * This peer sends its Merkle sums level by level, and the other peer replies with the nodes that differ. So the traffic grows only with the
+ * differences. A comparison is one-way: the other peer's own comparison finds what is missing here.
  *
- * A peer that lies costs a bounded number of questions, and can make nobody accept or lose anything: copies are merged, and stay until they are acknowledged.
+ * A lying peer costs a bounded number of round trips. It cannot plant or destroy data by its replies: copies are merged, and stay until
+ * they are acknowledged.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { Counts } from '../../core/counts.ts'
@@ -22,21 +22,20 @@ import type { TrieNode } from '../wire/messages.ts'
 import { digestBytes, placeBits, unpackDigests, unpackEntries, type Prefix, type SummedPrefix } from '../wire/trie-lists.ts'
 import { SharedTrie } from './shared-trie.ts'
 
-/** Silence after which a question counts as lost, beside the way there and back. */
+/** Time for the other peer to reply, beside the round trip. */
 const silenceMs = 2000
 
-/** What is here below a prefix, and the other peer lacks or has otherwise. */
+/** Copies below a prefix that are missing or different at the other peer. */
 export interface Difference extends SummedPrefix {
-  /** True for a single copy of which it holds another version. */
+  /** True for a single copy of which the other peer holds another version. */
   readonly isVersion: boolean
 }
 
-/** What came of a comparison. */
 export interface Compared {
   /** `refused` by a peer that sees another ring, `silent` for one that did not answer. */
   readonly status: 'ok' | 'refused' | 'silent'
   readonly lacking: readonly Difference[]
-  /** Partitions to be compared again: not all of them was looked at. */
+  /** Partitions that were not fully compared. */
   readonly later: ReadonlySet<number>
 }
 
@@ -125,7 +124,7 @@ export class Comparisons extends Machine<ComparisonParts> {
     return about
   }
 
-  /** Compares what the other peer holds below a prefix with what is here. False for a node that no trie has. */
+  /** Compares a node of the other peer with the trie here. False for a malformed node. */
   #look({ trie, open, lacking }: Comparison, asked: SummedPrefix, { digests, entries }: TrieNode): boolean {
     if (digests.length > 0) {
       const children = trie.children(asked)
@@ -150,7 +149,7 @@ export class Comparisons extends Machine<ComparisonParts> {
     return true
   }
 
-  /** All that is here below a prefix, by partition. */
+  /** All copies below a prefix, split by partition. */
   #whole(trie: SharedTrie, prefix: SummedPrefix): readonly Difference[] {
     const { partitionBits: depth } = this.parts.index.trie
     if (prefix.depth >= depth) return [{ ...prefix, isVersion: false }]
@@ -163,7 +162,7 @@ function needsEntries(trie: SharedTrie, asked: Prefix, { digests, entries }: Tri
   return trie.isBelowPartitions(asked) && digests.length + entries.length > 0
 }
 
-/** An entry as the only one below its prefix. */
+/** The longest prefix of an entry, with that entry as its sum. */
 function entryPrefix(place: Uint8Array, hash: Uint8Array): SummedPrefix {
   const [position, record] = [place, hash].map(bytes => new DataView(bytes.buffer, bytes.byteOffset)) as [DataView, DataView]
   const prefix = prefixOf(position.getUint32(0), position.getUint32(4), placeBits)

@@ -1,12 +1,11 @@
 /**
- * The sums of the partitions, kept on disk, so that a start reads one small row per partition instead of one per key.
+ * Stores the sum of each partition, so that a start reads one small row per partition instead of one per key.
  *
- * The rows are kept as a RAID keeps its write-intent bitmap: a sum is on disk only while it is right. The first write to a partition replaces its sum by a
- * mark, in the same batch; the writes after it add nothing; and once the partition has been quiet for a while its sum is written again. So a
- * busy store pays next to nothing, and whatever happens between (a crash, a write that fails behind or before others, a full disk) leaves a
- * partition marked, never a wrong sum: its index rows are counted again at the next start. The price is paid after a crash, not per write.
+ * A sum is on disk only while it is right. The first write to a partition replaces the sum by a dirty *mark*, in the same batch. Further
+ * writes cost nothing. The sum is written again once the partition has been quiet for a while. So a crash, a failed write or a full disk
+ * leaves a mark and never a wrong sum. The next start recounts the index rows of marked partitions.
  *
- * It relies on batches becoming durable in the order in which they were asked for, and not on their success.
+ * Batches may fail, but must become durable in the order in which they were issued.
  */
 import { noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import { sumRowsMax } from '../../core/limits.ts'
@@ -16,7 +15,7 @@ import { Machine, storageRetryMs, Timer } from '../machine/io.ts'
 import { metaKey, prefixes } from '../machine/storage-layout.ts'
 import { spawn, type Task } from '../machine/task.ts'
 
-/** Meta row that is there when each partition without a row is empty: a new storage lacks it, and one whose index was rebuilt. */
+/** Meta row that says that a partition without a row is empty. It is absent in a new storage and after an index rebuild. */
 export const summedKey: Uint8Array = metaKey('summed')
 
 /** How long a partition is without writes before its sum is written. */
@@ -28,7 +27,6 @@ const lookEveryMs = 1000
 const MARK_BYTES = 4
 const SUM_BYTES = 12
 
-/** What a storage says of its partitions. */
 export interface StoredSums {
   /** True when {@link summedKey} is there. */
   readonly isComplete: boolean
@@ -43,7 +41,7 @@ interface OpenPartition {
   underWay: number
   /** True when its row on disk is surely a mark. */
   isMarked: boolean
-  /** False after a write failed: it may have been applied all the same. */
+  /** False after a failed write, which may still have been applied. */
   isSure: boolean
   /** Number of the last write, 0 for none. */
   changes: number
@@ -54,12 +52,12 @@ interface OpenPartition {
 export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(partition: number): Task<boolean> }> {
   readonly #trie = this.parts.trie
   readonly #open = new Map<number, OpenPartition>()
-  /** Writes to all partitions: one that is opened anew must not look like what a sum was saved of before. */
+  /** Numbers the writes across all partitions, so that a reopened partition never matches the number of an earlier save. */
   #changes = 0
   #isComplete = false
   readonly #timer = new Timer(this.io, () => this.#look())
 
-  /** Takes over what the storage knew when the peer started. Answers about how many entries the partitions have that must be counted. */
+  /** Loads the stored sums. Returns the partitions that need a recount, with their estimated sizes. */
   restore({ isComplete, rows, damaged }: StoredSums): Map<number, number> {
     this.#isComplete = isComplete
     const unknown = new Map<number, number>()
@@ -77,7 +75,7 @@ export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(
     return unknown
   }
 
-  /** A batch that changes an entry of the partition is about to be written; answers what it has to carry. */
+  /** Call before a write to the partition. Returns the mark, if the batch has to carry it. */
   begin(partition: number): BatchOperation | undefined {
     const open = this.#opened(partition)
     open.underWay += 1
@@ -86,7 +84,7 @@ export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(
     return open.isMarked ? undefined : markOperation(partition, this.#sumOf(partition).count)
   }
 
-  /** That batch is durable, or failed; `hasMark` says whether it carried the mark. */
+  /** The write has ended. `hasMark` says whether its batch carried the mark. */
   end(partition: number, hasMark: boolean, isDurable: boolean): void {
     const open = this.#opened(partition)
     open.underWay -= 1
@@ -100,18 +98,18 @@ export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(
     return (this.#open.get(partition)?.underWay ?? 0) === 0
   }
 
-  /** True while the sum of the partition, if it is known, is that of what is on disk. */
+  /** True while the partition's sum, if known, matches the disk. */
   isSure(partition: number): boolean {
     const open = this.#open.get(partition)
     return open === undefined || (open.underWay === 0 && open.isSure)
   }
 
-  /** True for a partition that nobody wrote to since the start. */
+  /** True for a partition without a write in this run. */
   isUntouched(partition: number): boolean {
     return (this.#open.get(partition)?.changes ?? 0) === 0
   }
 
-  /** The index rows of the partition were counted. `isRight` is false when the sum was another before. */
+  /** The partition's index rows were counted. `isRight` is false when that changed the sum. */
   counted(partition: number, isRight: boolean): void {
     const open = isRight ? this.#open.get(partition) : this.#opened(partition)
     if (open === undefined) return
@@ -119,14 +117,14 @@ export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(
     this.#lookLater(open, this.nowMs)
   }
 
-  /** The sum of the partition may not be that of what is on disk: it is counted again, after a while. */
+  /** Schedules a recount, because the sum may not match the disk. */
   doubt(partition: number, waitMs = 0): void {
     const open = this.#opened(partition)
     open.isSure = false
     this.#lookLater(open, this.nowMs + waitMs)
   }
 
-  /** A row of these is damaged: it is written again. Answers false for a row of no partition. */
+  /** Schedules the rewrite of a damaged sum row. False when the key names no partition. */
   mend(storageKey: Uint8Array): boolean {
     const partition = partitionOfSumKey(storageKey)
     if (partition >= this.#trie.partitions) return false
@@ -155,7 +153,7 @@ export class PartitionSums extends Machine<{ readonly trie: MerkleTrie; recount(
     this.#complete()
   }
 
-  /** The peer is about to stop in good order: writes every sum that can be known. */
+  /** Writes all reliable sums before a clean stop. */
   rest(): void {
     const ready = [...this.#open].filter(([partition, open]) => open.underWay === 0 && open.isSure && this.#trie.isKnown(partition))
     this.#save(ready.map(([partition]) => partition))
@@ -229,12 +227,12 @@ export function sumOfRow(value: Uint8Array): TrieSum | undefined {
   return value.length === SUM_BYTES ? readSum(value) : undefined
 }
 
-/** A row of another form belongs to a partition that there is not. */
+/** `Infinity` for a malformed key. */
 export function partitionOfSumKey(key: Uint8Array): number {
   return key.length === 3 ? ((key[1] as number) << 8) | (key[2] as number) : Number.POSITIVE_INFINITY
 }
 
-/** A mark says how many entries there were, about: so a count knows how much to read at a time. */
+/** A mark holds the number of entries, as an estimate of the partition's size until the recount. */
 function markOperation(partition: number, count: number): BatchOperation {
   const value = new Uint8Array(MARK_BYTES)
   new DataView(value.buffer).setUint32(0, Math.max(count, 0))

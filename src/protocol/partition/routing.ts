@@ -1,8 +1,8 @@
 /**
- * Whom to ask: the ring as this peer sees it, and who of it can be reached at the moment.
+ * Chooses peers for a request, from this peer's rings and its failure detector.
  *
- * "The first N reachable" of a preference list is the paper's sloppy quorum (section 4.6): owners while they answer, fallbacks in walk
- * order in place of those that do not.
+ * The first N reachable peers of a preference list are the paper's sloppy quorum (section 4.6): the reachable owners, then fallbacks in
+ * walk order.
  */
 import { concatBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -22,15 +22,15 @@ export interface Routing {
   isDurable(peer: PeerId): boolean
   /** True for a member that has not got all that it owns yet. */
   isJoining(peer: PeerId): boolean
-  /** True while this peer gives its copies away in order to go for good. */
+  /** True while this peer hands over its copies to leave for good. */
   isLeaving(): boolean
-  /** True while this peer, back from a long absence, tells nobody of its copies. */
+  /** True while this peer doubts or discards its copies after a long absence, and serves none. */
   isClosed(): boolean
 }
 
 let last: { readonly key: Uint8Array; readonly position: Position } | undefined
 
-/** The position of a key, hashed once however often a step asks. A peer's keys are its own copies, and never change. */
+/** Caches the last position by object identity. That is safe because a peer copies its keys and never changes them. */
 export function positionOf(key: Uint8Array): Position {
   if (last?.key !== key) last = { key, position: position(key) }
   return last.position
@@ -68,8 +68,8 @@ export function sharedPartitions(routing: Routing, peer: PeerId): readonly numbe
 }
 
 /**
- * Owners that this peer owes its copies of a partition. One that leaves does not wait for tabs that were closed, who may never come back: while a durable owner
- * can be reached, that one gets everything, and gives them theirs.
+ * The owners that this peer owes its copies of a partition. A leaving peer skips unreachable tabs, which may never return, as long as a
+ * durable owner is reachable. That owner gets everything and passes it on.
  */
 export function ownersOwed(routing: Routing, partition: number): readonly PeerId[] {
   const owners = routing.ring().owners(partition)
@@ -95,17 +95,17 @@ export function firstReachable(
 }
 
 /**
- * Who is to coordinate a put: this peer, if it is a durable owner, or the first durable peer of the preference list that can be reached, or else the first of
- * all. So few peers ever number the writes of a key, and an acknowledged write is on a durable disk. Only owners when `strict`; nobody in `except`.
+ * The coordinator of a put: this peer if it is a durable owner, else the first reachable durable peer of the preference list, else the
+ * first reachable peer. So few peers mint dots for a key, and an acknowledged write is on a durable disk. `strict` allows only owners.
  */
 export function nextCoordinator(routing: Routing, partition: number, strict: boolean, except: ReadonlySet<PeerId>): PeerId | undefined {
   const ring = routing.ring()
   const isCandidate = (peer: PeerId): boolean => !except.has(peer) && routing.isReachable(peer)
   const isDurable = (peer: PeerId): boolean => routing.isDurable(peer) && isCandidate(peer)
   const owners = ring.owners(partition)
-  // A durable owner's own callers are spared the way to another one.
+  // This saves a network hop.
   if (owners.includes(routing.self) && isDurable(routing.self) && !routing.isJoining(routing.self)) return routing.self
-  // The list of everybody is long, and nearly always an owner is durable.
+  // The full preference list is long, and an owner is nearly always durable.
   const owner = owners.find(isDurable)
   if (owner !== undefined) return owner
   const list = strict ? owners : ring.preferenceList(partition)
@@ -116,7 +116,7 @@ export function nextCoordinator(routing: Routing, partition: number, strict: boo
 export const waits = {
   /** Silence after which a replica is given up and a fallback is asked. */
   replyMs: 1000,
-  /** First pause before an owner is asked again that does not know yet, or no more, that it is one; each further one is twice as long. */
+  /** Pause before a retry at an owner that denies being one. A read doubles it each time. */
   disagreementMs: 40,
   /** Time that a coordinator leaves for its answer to travel back. */
   replyMarginMs: 50

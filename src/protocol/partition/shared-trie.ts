@@ -1,6 +1,6 @@
 /**
- * This peer's Merkle trie as it compares it with another's: above the partitions a node's sum is that over the partitions which both own, so that one small message
- * compares all of them at once. Below them a trie is the same for everybody who holds the same.
+ * This peer's Merkle trie, restricted to the partitions that it shares with another peer. One small message then compares all of them.
+ * Within a partition, peers with the same copies have the same trie.
  */
 import type { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
 import { addWords, noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
@@ -18,7 +18,7 @@ export class SharedTrie {
     this.#isShared = new Set(shared)
   }
 
-  /** The sum below a prefix. Below a partition it takes one whose entries are in memory. */
+  /** For a prefix within a partition, the partition's entries must be in memory. */
   sum({ depth, prefix }: Prefix): TrieSum {
     const { partitionBits } = this.#trie
     if (depth >= partitionBits) {
@@ -34,7 +34,7 @@ export class SharedTrie {
     return total
   }
 
-  /** The children of a prefix: levels meet at the partitions, and go on by 4 bits. None where that is as close as prefixes get. */
+  /** Levels are 4 bits apart, and aligned so that the partitions are one level. The deepest level has no children. */
   children({ depth, prefix }: Prefix): readonly SummedPrefix[] {
     const { partitionBits } = this.#trie
     const first = partitionBits % 4
@@ -61,7 +61,7 @@ export class SharedTrie {
     return depth === 0 || depth % 4 === this.#trie.partitionBits % 4
   }
 
-  /** True for a partition, and what is below one. */
+  /** True at the partition level too. */
   isBelowPartitions({ depth }: Prefix): boolean {
     return depth >= this.#trie.partitionBits
   }

@@ -1,8 +1,8 @@
 /**
- * Epochs for copies that are born here, leased from storage in blocks so that a birth costs no write of its own.
+ * Epochs for new copies. They are leased from storage in blocks, so that a new copy costs no extra write.
  *
- * An epoch is never used twice, whatever crashes: the end of a block is durable before the block's first epoch is used, and a
- * restart begins behind the last block. A storage that lost the lease gets a new replica id, and begins behind the epochs of its copies.
+ * No crash makes an epoch repeat: the end of a block is durable before its first epoch is used, and a restart begins after the last block.
+ * A storage that lost the lease gets a new replica id, and begins after the epochs of its copies.
  */
 import { epochLeaseSize } from '../../core/limits.ts'
 import type { StorageFailure } from '../machine/effect.ts'
@@ -22,7 +22,7 @@ export class EpochLease extends Machine<{ readonly replica: Replica }> {
     this.#limit = leased
   }
 
-  /** The epoch of the next copy that is born here; past all that were. */
+  /** Higher than the epoch of every existing copy. */
   get next(): number {
     return this.#next
   }

@@ -1,11 +1,10 @@
 /**
- * What was reaped here a short while ago: the context of each reaped record, by key.
+ * Remembers the contexts of recently reaped records.
  *
- * Owners drop a tombstone one after the other, and messages about the key may still be under way. Without a memory, a comparison with an owner that
- * drops it a moment later would bring the tombstone back, and a repair that was sent before the delete would bring the value back. Whatever the
- * remembered context covers is gone for good; a write that it does not cover is a new one, and is taken.
+ * Owners drop a tombstone one after the other, and messages about the key may still be under way. A slower owner could bring the tombstone
+ * back, and a delayed repair the value. So a write that the remembered context covers is ignored. Any other write is new, and is stored.
  *
- * Bounded in time and number, and lost with the process. What arrives after that is judged like any other record.
+ * This memory is bounded in time and size, and lost at a restart. A record that arrives later is merged like any other.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'
@@ -19,7 +18,7 @@ const hashesMax = 8
 
 interface Reaped {
   readonly context: CausalContext
-  /** Records that the context covers: the one that was reaped, and those that others were found to hold still, the oldest first. */
+  /** Hashes of the reaped record and of covered records that other peers still held, oldest first. */
   readonly hashes: Set<string>
   readonly untilMs: number
 }
@@ -27,7 +26,7 @@ interface Reaped {
 export class ReapedKeys extends Machine {
   /** The oldest first. */
   readonly #keys = new Map<string, Reaped>()
-  /** Keys that others still hold; past the bound they are left to the next time that they are compared. */
+  /** Reaped keys that other peers still hold. A key beyond the bound waits for the next comparison. */
   readonly #held = new Map<string, ReapEntry>()
 
   add(key: Uint8Array, record: StoredRecord): void {
@@ -45,14 +44,14 @@ export class ReapedKeys extends Machine {
     this.#keys.delete(toMapKey(key))
   }
 
-  /** Everything that was known of a key that was reaped here lately, as a record without siblings. */
+  /** The context of a recently reaped key, as a record without siblings. */
   contextOf(key: Uint8Array): StoredRecord | undefined {
     if (this.#keys.size === 0) return undefined
     const reaped = this.#current(key)
     return reaped === undefined ? undefined : { context: reaped.context, siblings: [] }
   }
 
-  /** Another peer still has, or has again, what was reaped here: {@link takeHeldElsewhere} tells the reaper, which asks once more. */
+  /** Another peer holds a record that was reaped here. The reaper gets it from {@link takeHeldElsewhere}, and tries again. */
   heldElsewhere(key: Uint8Array, record: StoredRecord): void {
     const reaped = this.#current(key)
     if (reaped === undefined) return

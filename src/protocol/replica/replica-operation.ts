@@ -1,6 +1,4 @@
-/**
- * The two changes that writes make to a replica's row: a dot is minted for one that is coordinated here, and a record from elsewhere is merged in.
- */
+/** The two ways in which a write changes a row: the coordinator mints a dot, and other replicas merge the record. */
 import { toMapKey } from '../../core/bytes.ts'
 import { covers, mayFollow, stampOf, withDot, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
@@ -37,7 +35,6 @@ import type { ReplicaFailure, RowChange, RowOperation } from './row-operation.ts
 import type { LocalRow } from '../machine/storage-layout.ts'
 import type { ReapedKeys } from './reaped-keys.ts'
 
-/** What the operations work with. */
 export interface ReplicaOperationsParts {
   readonly io: Io
   readonly index: KeyIndex
@@ -49,13 +46,12 @@ export interface ReplicaOperationsParts {
   readonly random: Prng
 }
 
-/** What the operations of one peer share. */
 export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   /** The replica id that new dots are minted under. */
   mintingId: ReplicaId
   readonly #random = this.parts.random.fork('ids')
   readonly #keysMax: number
-  /** Dots of the latest writes that were minted or merged here, by key and request. A record names only some of those that it superseded. */
+  /** Dots of recent writes, by key and request. They detect retries, since a record names only some of its superseded writes. */
   readonly #met = new RecentMap<string, SupersededWrite>(rememberedRequestsMax)
 
   constructor(parts: ReplicaOperationsParts, replicaId: ReplicaId, keysMax: number = keysMaxDefault) {
@@ -65,8 +61,8 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   }
 
   /**
-   * Mints a dot for a write and stores it. Others may know the dot before it is durable here. So when that fails, all further writes are numbered under a new
-   * replica id: the same dot is never given to another write.
+   * Mints a dot for a write and stores it. Other peers may get the dot before it is durable here. So after a failed write this peer takes a
+   * new replica id, and never gives that dot to another write.
    */
   mint(from: PeerId, write: PutCall, listener: MintListener): void {
     let isMinted = false
@@ -123,7 +119,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     for (const { request, dot } of siblings) this.#met.set(nameOf(key, request), { request, dot })
   }
 
-  /** What the request wrote, where the record does not name it any more. A dot that the record does not know was never durable here: its write had failed. */
+  /** An earlier write of this request that the record no longer names. A dot outside the context is from a write that failed. */
   #metBefore({ context }: StoredRecord, { key, request, isUpdate }: PutCall): EarlierWrite | undefined {
     const met = this.#met.get(nameOf(key, request))
     const isSame = met !== undefined && (isUpdate || met.request === request)
@@ -131,8 +127,8 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   }
 
   /**
-   * The row's epoch and count with one more dot, or `undefined` until there are more epochs. A new epoch begins where the copy's own entry is not what it should
-   * be.
+   * Epoch and counter of the next dot; `undefined` until more epochs are leased. A copy begins a new epoch when its counter disagrees with
+   * the contexts.
    */
   #nextMint(row: LocalRow | undefined, held: CausalContext, { seen: { context } }: PutCall): Omit<LocalRow, 'record'> | undefined {
     if (row !== undefined) {
@@ -156,7 +152,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     }
     this.#meet(key, theirs)
     if (row !== undefined && record === row.record) return { row, operations: hints(record), then }
-    // All that it tells was deleted, and the tombstone reaped.
+    // All writes of the record were deleted, and the tombstone was reaped.
     if (row === undefined && record.siblings.length === 0) {
       this.parts.reaped.heldElsewhere(key, theirs)
       return { row, then }
@@ -206,9 +202,9 @@ function storing(row: LocalRow, dot: Dot, delta: WholeRecord, wallTime: number, 
 }
 
 /**
- * A write that is here already, or was superseded here, is told once more. The others get all that is known here, of a large record the one value that matters,
- * and nothing of the caller's context: a retry may carry a newer context, and would delete values that it does not replace. `undefined` where that value is not
- * in memory: then the write is stored once more, and shown once.
+ * Replicates a retried write again under its first dot. The replicas get the whole record, or only this write's value if the record is
+ * large. The caller's context is left out: a retry may carry a newer one, which would delete values that the write does not replace.
+ * Returns `undefined` if the value is not in memory. The write is then stored again, and still shown once.
  */
 function repeat(row: LocalRow, { dot, current }: EarlierWrite, listener: MintListener, partBytesMax: number): RowChange | undefined {
   const record = withEvent(row.record, dot)
@@ -227,7 +223,7 @@ function withEvent<Value extends ValueSize>(record: StoredRecord<Value>, dot: Do
   return covers(context, dot) ? record : { context: withDot(context, dot), siblings }
 }
 
-/** A delete supersedes concurrent deletes once they are many: they all say the same. */
+/** Concurrent deletes are equivalent, so a new one supersedes them once there are many. */
 function withTombstones(seen: Seen, { siblings }: StoredRecord): Seen {
   const dots = siblings.flatMap(({ dot, value }) => (value === undefined ? [dot] : []))
   return dots.length < tombstoneSiblingsMax ? seen : { ...seen, context: withDots(seen.context, dots) }

@@ -1,9 +1,8 @@
 /**
- * This peer's copies of keys: reads them, merges what arrives, and mints the dots of writes that it coordinates.
+ * This peer's copies: a row cache, and a queue of operations for each key.
  *
- * Per key, one thing happens at a time. What arrives for a key while its row is being read or written waits, and is then applied
- * together: a hot key costs one row write per commit however many writes it gets. Reads are answered from the last durable row
- * and wait for nothing but the first load.
+ * Operations that arrive while a row is read or written wait, and are then applied together. So a hot key costs one row write per commit,
+ * however many writes it gets. Reads return the last durable row, and wait only for the first load.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -34,17 +33,16 @@ interface Slot {
   loaded: boolean
   loading: boolean
   writing: Writing | undefined
-  /** True when the index on disk says otherwise than the row. */
+  /** True when the index row on disk does not match the row. */
   isMisindexed: boolean
   readings: RowReading[]
   waiting: RowOperation[]
   valueBytes: number
 }
 
-/** Who asked for an operation, and what it holds. */
 type Asked = Pick<RowOperation, 'from' | 'bytes'>
 
-/** What several operations made of a row. */
+/** The combined result of several operations. */
 interface Applied {
   readonly row: LocalRow | undefined
   readonly applied: readonly RowOperation[]
@@ -55,7 +53,7 @@ interface Applied {
 export interface ReplicaParts {
   readonly io: Io
   readonly index: KeyIndex
-  /** Told that a write ended before its operations are. */
+  /** Learns that a write has ended before the operations do. */
   readonly hints: { written(key: Uint8Array, isDurable: boolean): void }
   copyChanged(key: Uint8Array, copy: StoredRecord | undefined): void
 }
@@ -66,7 +64,7 @@ export class Replica extends Machine<ReplicaParts> {
   /** Goes into every batch. */
   alsoWritten: readonly BatchOperation[] = []
   readonly #slots = new Map<string, Slot>()
-  /** Rows that nothing is under way for, the one used longest ago first: these may be forgotten. */
+  /** Idle rows, least recently used first. Only these may leave the cache. */
   readonly #resting = new Set<Slot>()
   /** Work that waits for storage, by the peer that asked for it. */
   readonly #work = new FairShare<PeerId>()
@@ -94,7 +92,7 @@ export class Replica extends Machine<ReplicaParts> {
     return slot !== undefined && (slot.writing !== undefined || slot.waiting.length > 0)
   }
 
-  /** True while this replica takes requests that nobody has done anything for yet. */
+  /** New requests get only half of the queue, so that requests under way can finish. */
   takesNew(from: PeerId): boolean {
     return this.#work.hasRoom(from, replicaWorkMax / 2)
   }
@@ -129,7 +127,7 @@ export class Replica extends Machine<ReplicaParts> {
     return wait(done => this.change(key, { from, apply, settled: () => done(true), fail: () => done(false) }))
   }
 
-  /** Tries the operations again that answered `'wait'`; with a failure, gives them up instead. */
+  /** Retries the operations that returned `'wait'`, or fails them with `failure`. */
   resume(failure: StorageFailure | undefined): void {
     const stalled = [...this.#stalled]
     this.#stalled.clear()
@@ -213,7 +211,6 @@ export class Replica extends Machine<ReplicaParts> {
     })
   }
 
-  /** Goes on with what waits for a row. */
   #advance(slot: Slot): void {
     if (slot.waiting.length > 0 && slot.writing === undefined) {
       if (slot.loaded) this.#applyWaiting(slot)
@@ -222,7 +219,7 @@ export class Replica extends Machine<ReplicaParts> {
     this.#rest(slot)
   }
 
-  /** Applies what waits, in order, and writes the result once. */
+  /** Applies the queued operations in order, and writes the result once. */
   #applyWaiting(slot: Slot): void {
     let row = slot.row
     const batch: BatchOperation[] = []
@@ -270,7 +267,7 @@ export class Replica extends Machine<ReplicaParts> {
     this.io.emit({ kind: 'write', batch, then, done, fail: failure => this.#failed(slot, failure) })
   }
 
-  /** Lets an operation change a row; `undefined` when it cannot, e.g. because a forged context used up all counters. */
+  /** `undefined` when the operation fails, for example because a forged context used up all counters. */
   #apply(operation: RowOperation, row: LocalRow | undefined): RowChange | 'wait' | undefined {
     try {
       return operation.apply(row)
@@ -281,7 +278,7 @@ export class Replica extends Machine<ReplicaParts> {
     }
   }
 
-  /** Together these operations make a row that is past the limits of what can be stored. */
+  /** Together these operations make a row that exceeds the limits. */
   #refuse(slot: Slot, operations: readonly RowOperation[]): void {
     this.parts.hints.written(slot.key, false)
     this.#fail(operations, 'failed')
@@ -311,15 +308,15 @@ export class Replica extends Machine<ReplicaParts> {
     this.#cachedBytes += slot.valueBytes
   }
 
-  /** A row was used: once nothing is under way for it, it may be forgotten, after all others. */
+  /** Marks a row as the most recently used, if it is idle. */
   #rest(slot: Slot): void {
     this.#resting.delete(slot)
     if (!slot.loading && slot.writing === undefined && slot.waiting.length === 0) this.#resting.add(slot)
   }
 
   /**
-   * Forgets rows where there are more than the bounds allow, a sixteenth of them at a time: a map finds its oldest entry the slower the more were deleted before it.
-   * Not while an operation runs, which may be about to change one.
+   * Shrinks a full cache by a sixteenth at a time, because a set finds its oldest entry more slowly after each deletion. It must not run
+   * during an operation, which may be about to change a row.
    */
   #trim(): void {
     const isWithin = (share: number): boolean => this.#slots.size <= rowCacheMax * share && this.#cachedBytes <= rowCacheBytesMax * share
@@ -358,14 +355,13 @@ function workOf({ bytes = 0 }: Asked): number {
   return 1 + Math.floor(bytes / 16_384)
 }
 
-/** Writes a key's index row as its row is. */
 const rewriteIndex: RowOperation = {
   from: undefined,
   apply: row => ({ row, isReindexed: true }),
   fail: () => undefined
 }
 
-/** `undefined` for bytes that are no row, and for a row with more actors or siblings than the limits allow. */
+/** `undefined` for malformed bytes, and for a row with more actors or siblings than the limits allow. */
 function unlessRefused<From, To>(convert: (from: From) => To, from: From): To | undefined {
   try {
     return convert(from)

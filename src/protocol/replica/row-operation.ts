@@ -1,32 +1,29 @@
-/** What can be done to a key's row in a replica: operations take turns, each is told the row as it is then. */
+/** Operations on a key's row. They run in order, and each sees the result of the one before. */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { BatchOperation, Effect, StorageFailure } from '../machine/effect.ts'
 import type { LocalRow } from '../machine/storage-layout.ts'
 
-/** Why an operation could not be carried out. */
 export type ReplicaFailure = StorageFailure | 'overloaded'
 
-/** What an operation makes of a row. */
 export interface RowChange {
-  /** The row after it; the same object when it stays, `undefined` when it is dropped. */
+  /** The new row: the same object if unchanged, `undefined` to drop it. */
   readonly row: LocalRow | undefined
   /** Further rows to write with it, e.g. hints. */
   readonly operations?: readonly BatchOperation[]
-  /** What may leave once all that is durable. */
+  /** Effects that wait until the batch is durable. */
   readonly then?: readonly Effect[]
-  /** The key's index row is written again, though the row stays: what is on disk of it is not what it should be. */
+  /** Rewrites a wrong index row, even if the row is unchanged. */
   readonly isReindexed?: boolean
 }
 
-/** Something to do with a key's row. */
 export interface RowOperation {
-  /** Peer on whose behalf it is done: each may have a bounded number waiting. `undefined` for the peer's own upkeep, which bounds itself. */
+  /** The peer whose share of the queue this uses. `undefined` for background work, which bounds itself. */
   readonly from: PeerId | undefined
-  /** What it holds in memory. @default as good as nothing */
+  /** Memory that the operation holds. @default 0 */
   readonly bytes?: number
-  /** Applies to the row as it is when its turn comes. `'wait'` tries again when `Replica.resume` is called. */
+  /** After `'wait'`, `Replica.resume` calls this again. */
   apply(row: LocalRow | undefined): RowChange | 'wait'
-  /** What the operation left is durable. */
+  /** The result is durable. */
   settled?(): void
   /** The operation was not carried out, and will not be. */
   fail(failure: ReplicaFailure): void

@@ -1,9 +1,8 @@
 /**
- * Which keys are deleted here, and since when: one small row per tombstone, in order of time, so that what is due for reaping is found by reading a
- * few rows, and no value.
+ * One small row for each deleted key, ordered by time, so that the reaper finds due tombstones without reading records.
  *
- * A row is written in the same batch as the record that is nothing but tombstones, and goes in the batch that makes it something else. Deletes of a peer
- * that was cut off have no time: their rows come first, and their value says since when they are counted here.
+ * The row is written and deleted in one batch with the record, and exists while the record has only tombstones. Deletes from a peer that
+ * was cut off are undated. Their rows sort first, and hold the time at which they began to age here.
  */
 import { concatBytes } from '../../core/bytes.ts'
 import { isDeleted, type StoredRecord } from '../../core/versions/record.ts'
@@ -28,29 +27,29 @@ export function tombstoneKey(atMs: number, key: Uint8Array): Uint8Array {
   return concatBytes(prefixes.tombstone, time, key)
 }
 
-/** The row of a delete without a time, which is counted from `sinceMs` on. */
+/** The row of an undated delete that ages from `sinceMs`. */
 export function countedFrom(storageKey: Uint8Array, sinceMs: number): BatchOperation {
   return { type: 'put', key: storageKey, value: encodeNumber(sinceMs) }
 }
 
-/** What a tombstone row says: which key, and since when; 0 for a delete without a time. */
+/** `atMs` is 0 for an undated delete. */
 export interface Tombstone {
   readonly atMs: number
   readonly key: Uint8Array
 }
 
-/** The tombstone of a row; `undefined` for bytes that are none. */
+/** `undefined` for a malformed key. */
 export function parseTombstoneKey(storageKey: Uint8Array): Tombstone | undefined {
   if (storageKey.length <= HEADER_BYTES) return undefined
   const view = new DataView(storageKey.buffer, storageKey.byteOffset)
   return { atMs: Number(view.getBigUint64(1)), key: storageKey.subarray(HEADER_BYTES) }
 }
 
-/** What to write with a row that changes. */
+/** Changes of tombstone rows, to be written in one batch with the record. */
 export function tombstoneOperations(key: Uint8Array, before: LocalRow | undefined, after: LocalRow | undefined): readonly BatchOperation[] {
   const was = before === undefined ? undefined : deletedAtMs(before.record)
   const is = after === undefined ? undefined : deletedAtMs(after.record)
-  // What has no time is counted anew when there is a newer delete.
+  // An undated delete ages from zero again when a newer delete arrives.
   if (was === is && (is !== 0 || before?.record === after?.record)) return NOTHING
   const operations: BatchOperation[] = []
   if (was !== undefined && was !== is) operations.push({ type: 'delete', key: tombstoneKey(was, key) })

@@ -1,9 +1,9 @@
 /**
- * Values with rows of their own. A copy whose values are more than fit into one row keeps the large ones beside it: so a write to a key with many siblings writes
- * one value, not all, and a copy in memory has no more than their sizes ({@link StoredRecord}).
+ * A copy that is too large for one row stores its large values in separate rows. So a write to a key with many siblings writes only one
+ * value, and the cached copy holds only their sizes ({@link StoredRecord}).
  *
- * Such a row is written with the copy that names it, never changed, and deleted with the first copy that does not. One that is gone or damaged counts as a
- * value that this peer has never heard of: it comes back from the other owners.
+ * A value row is written with the first copy that names it, never changed, and deleted with the first copy that does not. If it is missing
+ * or damaged, the copy forgets that write and gets it back from the other owners.
  */
 import type { Dot } from '../../core/versions/dot.ts'
 import { valueReadsMax } from '../../core/limits.ts'
@@ -15,10 +15,10 @@ import { valueKey, type LocalRow } from '../machine/storage-layout.ts'
 import { all, Semaphore, spawn, type Task } from '../machine/task.ts'
 import type { RowChange } from './row-operation.ts'
 
-/** Values that are smaller than this share of what a row takes stay in it, however many there are. */
+/** A value below this fraction of the row limit always stays in the row. */
 const valuesOfRow = 1024
 
-/** A copy as it is stored: the row that takes the place of `before`, and what changes beside it. */
+/** Splits `after` into the row to store and the changes of its value rows. */
 export function withValueRows(
   key: Uint8Array,
   before: LocalRow | undefined,
@@ -43,12 +43,12 @@ export function withValueRows(
   return { row: after === undefined ? undefined : { ...after, record: { context: after.record.context, siblings } }, operations }
 }
 
-/** Storage keys of the values of a copy that have rows of their own, in order. For who looks at the storage from outside. */
+/** Keys of a copy's value rows, in order. For code that reads the storage directly. */
 export function valueRowsOf(key: Uint8Array, record: StoredRecord): readonly Uint8Array[] {
   return record.siblings.flatMap(sibling => (isAtHand(sibling) ? [] : [valueKey(key, sibling.dot)]))
 }
 
-/** The copy with what was found at {@link valueRowsOf}. A value that was not there counts as never heard of. */
+/** Fills in the values that were read from {@link valueRowsOf}. A write whose value is missing is left out. */
 export function withStoredValues(record: StoredRecord, values: readonly (Uint8Array | undefined)[]): WholeRecord {
   const elsewhere = record.siblings.filter(sibling => !isAtHand(sibling))
   const found = elsewhere.flatMap((sibling, index) => {
@@ -63,7 +63,7 @@ export class ValueReader extends Machine<{
 }> {
   readonly #reads = new Semaphore(valueReadsMax);
 
-  /** The siblings with their values, which must fit into a message. `undefined` when one is gone or unreadable: the copy may have changed. */
+  /** Loads values, which must fit into a message. `undefined` when one is gone or unreadable: the copy may have changed. */
   *read(key: Uint8Array, siblings: readonly Sibling[]): Task<readonly Sibling[] | undefined> {
     if (siblings.every(isAtHand)) return siblings
     const found = yield* this.#reads.run(all(siblings, sibling => this.#withValue(key, sibling)))

@@ -1,14 +1,11 @@
-/**
- * What a read sends to the replicas that it found stale (the paper, section 5: read repair). Only owners are repaired: a fallback that got a copy it has no
- * hint for would only have to give it back.
- */
+/** Read repair (the paper, section 5). Only owners are repaired: a fallback would have to hand the copy back. */
 import type { PeerId } from '../../core/identifiers.ts'
 import { repairBytesMax } from '../../core/limits.ts'
 import { compareRecords, emptyRecord, type StoredRecord } from '../../core/versions/record.ts'
 import { missingParts } from '../../core/versions/record-parts.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 
-/** What the owners lack whose replies lack something that `merged` knows. */
+/** The records to send to each owner whose reply was stale. */
 export function readRepairs(
   merged: StoredRecord,
   replies: ReadonlyMap<PeerId, StoredRecord | undefined>,

@@ -1,8 +1,7 @@
 /**
- * The kinds of fields that a message has: how each is written, read and bounded, and what `wire.proto` calls it. A message is a table of them; see
- * `messages.ts`.
+ * Field types of messages (`messages.ts`): how each is written, read and bounded, and its name in `wire.proto`.
  *
- * What is the default is left out, and refused where it is written out: a message has one encoding.
+ * Default values are omitted by the writer and refused by the reader, so a message has only one encoding.
  */
 import { Reader, Writer } from '../../core/codec.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -14,18 +13,16 @@ export interface Field<Value> {
   readonly number: number
   /** Its type in `wire.proto`, with `repeated` or `optional`. */
   readonly proto: string
-  /** What a message has that lacks the field. `undefined` where it may not lack it. */
+  /** The value of an omitted field; `undefined` for a required one. */
   readonly absent: Value | undefined
   readonly isNeeded: boolean
   write(out: Writer, value: Value): void
-  /** Reads one occurrence; `before` is what the message had before, for lists. */
+  /** Reads one occurrence. `before` has the earlier items of a list. */
   read(reader: Reader, before: Value): Value
 }
 
-/** Fields by name. */
 export type Fields = Readonly<Record<string, Field<unknown>>>
 
-/** What a message with these fields holds. */
 export type ValuesOf<Table> = { readonly [Name in keyof Table]: Table[Name] extends Field<infer Value> ? Value : never }
 
 const none: readonly never[] = []
@@ -46,7 +43,7 @@ function field<Value>(
   return { number, proto, absent, isNeeded: false, write, read }
 }
 
-/** The same field where no message may lack it. */
+/** Makes a field required. */
 export function needed<Value>(other: Field<Value>): Field<Exclude<Value, undefined>> {
   return { ...(other as Field<Exclude<Value, undefined>>), absent: undefined, isNeeded: true }
 }
@@ -77,7 +74,7 @@ export function bool(number: number): Field<boolean> {
   )
 }
 
-/** Bytes, as a view of the message; none are left out. `unit`: a whole number of so many. */
+/** Bytes, as a view of the message; omitted when empty. The length must be a multiple of `unit`. */
 export function bytes(number: number, most: number, unit = 1): Field<Uint8Array> {
   return field(
     number,
@@ -92,7 +89,7 @@ export function bytes(number: number, most: number, unit = 1): Field<Uint8Array>
   )
 }
 
-/** Bytes that may be there and empty, or not be there. */
+/** Bytes for which empty and absent differ. */
 export function optionalBytes(number: number, most: number): Field<Uint8Array | undefined> {
   return field<Uint8Array | undefined>(
     number,
@@ -103,19 +100,19 @@ export function optionalBytes(number: number, most: number): Field<Uint8Array | 
   )
 }
 
-/** An identifier or a digest of so many bytes, as hexadecimal text. */
+/** An identifier or a digest of `length` bytes, as hexadecimal text. */
 export function hex<Text extends string = string>(number: number, length: number): Field<Text> {
   const write = (out: Writer, value: Text): void => out.hex(number, value)
   return needed(field<Text>(number, 'bytes', undefined, write, reader => reader.hex(length) as Text))
 }
 
-/** One of the words, by its number from 1. */
+/** An enumeration, numbered from 1. */
 export function word<Word extends string>(number: number, words: readonly Word[]): Field<Word> {
   const write = (out: Writer, value: Word): void => out.uint(number, words.indexOf(value) + 1)
   return needed(field<Word>(number, 'uint32', undefined, write, reader => words[reader.uint(words.length) - 1] as Word))
 }
 
-/** A message within the message, in the form of a codec of its own. */
+/** A nested message with its own encoder and decoder. */
 export function nested<Value>(
   number: number,
   proto: string,
@@ -132,12 +129,12 @@ export function nested<Value>(
   )
 }
 
-/** A message within the message, with a table of fields. */
+/** A nested message that is defined by a table of fields. */
 export function part<Value>(number: number, proto: string, { write, read }: Codec<Value>): Field<Value | undefined> {
   return nested(number, proto, write, read)
 }
 
-/** Any number of the same kind, up to `most`. */
+/** A repeated field of up to `most` items. */
 export function list<Value>(one: Field<Value>, most: number = messageEntriesMax): Field<readonly Exclude<Value, undefined>[]> {
   type Item = Exclude<Value, undefined>
   return field<readonly Item[]>(
@@ -150,7 +147,7 @@ export function list<Value>(one: Field<Value>, most: number = messageEntriesMax)
     (reader, before) => {
       need(before.length < most, `a list of at most ${most}`)
       const item = one.read(reader, undefined as Value) as Item
-      // The list that was begun by the first of them.
+      // The empty default is shared, so the first item starts a new array.
       if (before.length === 0) return [item]
       ;(before as Item[]).push(item)
       return before
@@ -190,7 +187,7 @@ export function partitionSet(number: number): Field<ReadonlySet<number>> {
   return field(number, 'bytes', new Set(), write, reader => unpackPartitions(reader.bytes(partitionSetBytesMax)))
 }
 
-/** A list in bytes of its own form. */
+/** A list with a custom encoding in one bytes field. */
 export function packed<Item>(
   number: number,
   bytesMax: number,
@@ -210,7 +207,6 @@ export function packed<Item>(
   )
 }
 
-/** Writes and reads messages with these fields. */
 export interface Codec<Value> {
   write(out: Writer, value: Value): void
   /** Reads to the end of the message. */
@@ -222,10 +218,7 @@ interface NamedField {
   readonly field: Field<unknown>
 }
 
-/**
- * The codec of a table of fields. `what` names the message in errors; `isSound` refuses what the fields alone do not; `also` is part of every message that is
- * read.
- */
+/** `what` names the message in errors. `isSound` checks rules across fields. `also` is added to every decoded message. */
 export function codecOf<Table extends Fields>(
   what: string,
   table: Table,

@@ -1,7 +1,7 @@
 /**
- * The messages between peers: one table, from which their types, their bytes and `wire.proto` follow (`npm run tables` writes it).
+ * The messages between peers. Their types, their encoding and `wire.proto` all come from this table.
  *
- * A message has a number, which tells its type on the wire, the peers that may send it, and fields. The comments here are those of `wire.proto`.
+ * Each has a type number, its allowed senders, and fields. `npm run tables` copies the comments into `wire.proto`.
  */
 import { Reader, type Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
@@ -54,9 +54,7 @@ import { digestBytes, entryBytes, packPrefixes, prefixBytes, unpackPrefixes } fr
 const replicaStatuses = ['ok', 'overloaded', 'full', 'failed', 'hints-full', 'max-keys', 'not-owner'] as const
 const putStatuses = [...replicaStatuses, 'quorum', 'too-many-siblings'] as const
 
-/** How a replica answered a write. */
 export type ReplicaStatus = (typeof replicaStatuses)[number]
-/** How a coordinator's put ended. */
 export type PutStatus = (typeof putStatuses)[number]
 
 const key = (number: number): Field<Uint8Array> => needed(bytes(number, keyBytesMax))
@@ -67,16 +65,16 @@ const dot = (number: number): Field<Dot | undefined> => nested(number, 'Dot', wr
 const seen = (number: number): Field<Seen> => needed(nested(number, 'Seen', writeSeen, readSeen))
 const record = (number: number): Field<StoredRecord | undefined> => nested(number, 'Record', writeRecord, readRecord)
 
-/** Messages within messages. */
+/** Nested messages. */
 export const parts = {
-  /** A copy of which not all values need be there. */
+  /** A copy. Some of its values may be left out. */
   KeyCopy: { key: key(1), record: needed(record(2)) },
   ViewEntry: { peerId: peer(1), incarnation: uint(2), sequence: uint(3) },
-  /** What the sender holds below a prefix: either the digests of its children or, where it has few entries, these; neither where it has none. */
+  /** The sender's node at a prefix: the digests of its children, or its entries if they are few. An empty node has neither. */
   TrieNode: {
-    /** Number of the prefix in the question. */
+    /** Index of the prefix in the request. */
     number: uint(1, comparedPrefixesMax - 1),
-    /** 8 bytes for each child, of 4 more bits, or up to the partitions: the sum of its entries, 0 for none. */
+    /** 8 bytes for each child: the sum of its entries, 0 for none. */
     digests: bytes(2, 16 * digestBytes, digestBytes),
     /** 16 bytes each: the first 8 of the position, and the hash of the record. */
     entries: bytes(3, listedEntriesMax * entryBytes, entryBytes)
@@ -91,19 +89,19 @@ const trieNode = part(4, 'TrieNode', codecOf('a trie node', parts.TrieNode))
 const reapEntry = part(3, 'ReapEntry', codecOf('a tombstone', parts.ReapEntry))
 const member = nested<MemberRecord>(1, 'Member', (out, said) => out.raw(encodeMember(said)), readMember)
 
-/** About tombstones that are older than the grace. */
+/** Tombstones that are older than the grace period. */
 const tombstones = {
   id: id(),
   ring: digest(2),
   entries: list(reapEntry, reapBatchMax),
-  /** They are to be dropped, or were. */
+  /** True for the order to drop them, and for its reply. */
   isOrder: bool(4)
 }
 const isAboutSome = ({ entries }: { readonly entries: readonly unknown[] }): boolean => entries.length > 0
 
 /**
- * Who may send a message; from any other peer it has no effect. A `member` is a peer whose hello was accepted. A reply counts only from the
- * peer that was `asked` (`membership/rpc.ts`). The `first owner` is that of each key in the message.
+ * The allowed senders of a message; from any other peer it has no effect. A `member` is a peer whose hello was accepted. A reply counts
+ * only from the peer that was `asked` (`membership/rpc.ts`). The `first owner` is that of each key in the message.
  */
 type Senders = 'member' | 'asked' | 'first owner'
 
@@ -124,11 +122,11 @@ function message<Table extends Fields, From extends Senders>(
 }
 
 export const messages = {
-  /** A put handed to a peer that stores the key; that peer mints the dot. */
+  /** Asks the receiver to coordinate a put and mint its dot. */
   'forward-put': message(1, 'member', {
     id: id(),
     key: key(2),
-    /** What its writer has read. */
+    /** What the caller has read. */
     seen: seen(3),
     /** Absent: a delete. */
     value: optionalBytes(4, valueBytesMax),
@@ -136,7 +134,7 @@ export const messages = {
     w: needed(uint(6, replicasMax)),
     sloppy: bool(7),
     timeoutMs: uint(8, timeoutMsMax),
-    /** An update with an id of the caller: it counts once, though a repetition makes another value. */
+    /** An update with the caller's request id. It counts once, even if a retry has another value. */
     isUpdate: bool(9)
   }),
   'put-result': message(2, 'asked', {
@@ -147,33 +145,33 @@ export const messages = {
     hinted: peers(5),
     /** Siblings that the coordinator holds after the write. */
     siblings: uint(6),
-    /** Owners that the key had for the coordinator. */
+    /** Number of the key's owners in the coordinator's ring. */
     n: uint(7, replicasMax),
-    /** That of the dot's actor in the coordinator's record: how late the write is among those of the key. */
+    /** Stamp of the dot's actor in the coordinator's record. It ranks the write among those of the key by recency. */
     stamp: uint(8),
-    /** Hybrid time of the write; 0 where the request had been carried out before. */
+    /** Hybrid time of the write; 0 for a retry of a write that was already made. */
     wallTime: uint(9)
   }),
-  /** A record to be merged into the receiver's copy, and acknowledged when durable. A large value that the receiver forwarded itself is not sent back. */
+  /** A record to merge, and to acknowledge once durable. A large value that the receiver forwarded itself is left out. */
   replicate: message(3, 'member', {
     id: id(),
     key: key(2),
     record: needed(record(3)),
-    /** Owners that the receiver keeps the record for; empty when it is an owner itself. */
+    /** Owners that the receiver keeps hints for; empty when it is an owner itself. */
     hintFor: peers(4)
   }),
   replicated: message(4, 'asked', { id: id(), status: word(2, replicaStatuses) }),
   fetch: message(5, 'member', {
     id: id(),
     key: key(2),
-    /** Of a large record the answer has the values from this event on, as far as they fit. Absent: the values of a small record only. */
+    /** Asks for the values from this dot on, as many as fit. Absent: only a small record comes with its values. */
     from: dot(3),
-    /** Hash of the record that the reader has, empty for none. Who has the same one answers without its values. */
+    /** Hash of the reader's record, empty for none. A replica with the same record replies without values. */
     known: optionalBytes(4, 8),
-    /** From whoever watches the key: the answer, without values, is to come when the record is another one than the known. It is asked again within this time. */
+    /** Duration of a watch lease. The replica replies, without values, once its record differs from the known one. */
     waitMs: uint(5, watchMsMax)
   }),
-  /** A replica's copy. Status not-owner tells that the replica owns the key no more, or not yet, in the rings that it knows. */
+  /** A replica's copy. The status is not-owner if the replica owns the key in neither of its rings. */
   fetched: message(6, 'asked', {
     id: id(),
     status: word(2, replicaStatuses),
@@ -182,18 +180,18 @@ export const messages = {
     /** The replica has not been given all copies of the key's partition yet. */
     hasGaps: bool(4)
   }),
-  /** "What do you hold of this list?" */
+  /** Asks for one page of a list. */
   'fetch-range': message(7, 'member', {
     id: id(),
-    /** What the keys of the list begin with. */
+    /** The common prefix of the list's keys. */
     list: needed(bytes(2, rangeBoundBytesMax)),
     /** The first key; absent: from the beginning. */
     from: optionalBytes(3, rangeBoundBytesMax),
-    /** The first key that is not wanted any more; absent: to the end. */
+    /** The exclusive upper bound; absent: to the end. */
     before: optionalBytes(4, rangeBoundBytesMax),
-    /** Most records. */
+    /** Most records in the reply. */
     limit: needed(uint(5, rangeRowsMax)),
-    /** The last ones, the last first. */
+    /** Reads from the end, in descending order. */
     isBackwards: bool(6)
   }),
   'fetched-range': message(8, 'asked', {
@@ -208,15 +206,14 @@ export const messages = {
   }),
   /** Copies for an owner, or parts of them, for whatever reason they move. */
   handoff: message(9, 'member', { id: id(), entries: list(keyCopy(2)) }, isAboutSome),
-  /** Answer to a handoff. */
   'handed-off': message(10, 'asked', {
     id: id(),
-    /** The entries that are durable, by number from 0: one bit each. */
+    /** Indexes of the entries that are durable, one bit each. */
     stored: numbers(2, messageEntriesMax),
-    /** What the sender holds of large records of which it was sent a part, or lacks values, without values. */
+    /** The sender's own copies, without values, for entries that left out values which it lacks. */
     copies: list(keyCopy(3))
   }),
-  /** "This is what I hold below some prefixes of positions: what do you hold there?" Asked before copies are handed over. */
+  /** The sender's Merkle sums at some prefixes. It asks where the receiver differs, before it hands off copies. */
   compare: message(
     11,
     'member',
@@ -224,68 +221,67 @@ export const messages = {
       id: id(),
       ring: digest(2),
       /**
-       * Packed big-endian, 19 bytes each: bits of the prefix, the prefix in 6 bytes, and the sum of the sender's entries below it: upper and lower half, and their
-       * number. Above the partitions those count that both own.
+       * Packed big-endian, 19 bytes each: the depth (1), the prefix (6), the sum of the sender's entries below it (8), and their count (4).
+       * Above the partition level, only partitions that both peers own count.
        */
       prefixes: packed(3, comparedPrefixesMax * prefixBytes, packPrefixes, unpackPrefixes)
     },
     ({ prefixes }) => prefixes.length > 0
   ),
-  /** Where the sender holds something else. About all other prefixes it holds the same, durably. */
+  /** The nodes that differ. At every other prefix that is not deferred, the sender durably holds the same copies. */
   compared: message(12, 'asked', {
     id: id(),
-    /** False for a peer that sees another ring, or does not own what it was asked about: then it says nothing. */
+    /** False when the sender has another ring, does not own the partitions, or is not serving. The reply is then empty. */
     isOwner: bool(2),
-    /** Prefixes to be asked about later, by number from 0: one bit each. */
+    /** Indexes of the prefixes to ask about later, one bit each. */
     later: numbers(3, comparedPrefixesMax),
     nodes: list(trieNode, comparedPrefixesMax)
   }),
-  /** "Have you given me all that I am to own in the next ring?" A joining peer asks every member. */
+  /** Asks for all copies that the sender owns in the next ring. Sent by a peer that joins, leaves or has gaps. */
   'transfer-query': message(13, 'member', {
     rings: bothRings(1),
-    /** Names the discard after which the sender holds nothing of what it owns; 0 for a sender that discarded nothing. */
+    /** Identifies the discard after which the sender needs a refill; 0 for none. */
     refill: uint(2)
   }),
-  /** "I have, for these rings." Sent when it is so, perhaps long after the query. */
+  /** The sender has handed over everything for these rings. This may come long after the query. */
   'transfer-done': message(14, 'member', {
     rings: bothRings(1),
-    /** Peers that have not given the sender their copies of what the other owns: it could not pass them on. */
+    /** Peers whose copies of the receiver's partitions the sender never got, and so could not pass on. */
     lacking: peers(2)
   }),
-  /** The first owner of keys asks the others whether they hold these very tombstones, and, when all do, has them dropped. */
+  /** The first owner asks the other owners whether they hold exactly these tombstones. If all do, it orders them dropped. */
   reap: message(15, 'first owner', tombstones, isAboutSome),
-  /** Those that the sender holds, or has dropped. */
+  /** The tombstones that the sender holds, or has dropped. */
   reaped: message(16, 'asked', tombstones),
-  /** "Are you there?" */
   ping: message(17, 'member', {
     id: id(),
     /** The latest cluster time that the sender has heard of; 0 where that does not matter. */
     timeMs: uint(2),
-    /** Members that the sender has not been connected to for long, and is about to evict. */
+    /** Members that the sender is about to evict after a long time without a connection. */
     missed: peers(3)
   }),
   pong: message(18, 'member', {
     id: id(),
     /** The sender's cluster time. */
     timeMs: uint(2),
-    /** Set by a full member with all that it owns: it can vouch for what others held with it. */
+    /** The sender is up and holds all that it owns, so it can vouch for its co-owners' copies. */
     isWhole: bool(3),
     /** Of the missed members, those that the sender is connected to. */
     seen: peers(4)
   }),
-  /** What a peer knows of members, by version only; or of a large view no more than the digests of its branches. */
+  /** The versions of the sender's member records, or only the digests of the view's branches. */
   'view-summary': message(
     19,
     'member',
     {
       entries: list(viewEntry),
       /**
-       * Digests of 1 to 256 branches, a power of two; then there are no entries, and a summary of those that differ is the answer. The branch of a member is the
-       * low bits of the first byte of SHA-256(peer id), and its digest the sum, modulo 2^64, of the first 8 bytes of SHA-256 of its members' records without
-       * issuer, signature and ticket. One branch is the whole view: with its digest comparisons begin.
+       * Digests of 1 to 256 branches, a power of two, in place of entries. The reply summarizes the branches that differ. A member's branch
+       * is the low bits of the first byte of SHA-256(peer id). A branch's digest is the sum, modulo 2^64, of the first 8 bytes of SHA-256
+       * of each record without issuer, signature and ticket. An exchange begins with a single branch: the whole view.
        */
       branches: bytes(2, viewBranchesMax * branchDigestBytes, branchDigestBytes),
-      /** Which branches the entries are all of: the binary logarithm of the number of branches, then a bit for each. Empty for all. */
+      /** The branches that the entries list in full: log2 of the number of branches, then a bit for each. Empty for all. */
       covers: bytes(3, 1 + viewBranchesMax / 8)
     },
     ({ entries, branches, covers }) =>
@@ -293,16 +289,14 @@ export const messages = {
         ? covers.length === 0 || isCover(covers)
         : entries.length + covers.length === 0 && isBranchCount(branches.length / branchDigestBytes)
   ),
-  /** Records that the other lacks, and members of which the sender wants the record. */
+  /** Records that the receiver lacks, and members whose records the sender wants. */
   'view-records': message(20, 'member', { records: list(member), wanted: peers(2) })
 }
 
 type Table = typeof messages
 type Of<Type extends keyof Table> = ValuesOf<Table[Type]['fields']>
 
-/** Any message, as plain data. */
 export type Message = { readonly [Type in keyof Table]: { readonly type: Type } & Of<Type> }[keyof Table]
-/** The message of one type, or of several. */
 export type MessageOf<Type extends Message['type']> = Extract<Message, { readonly type: Type }>
 
 /** What a caller asks for when it writes. */

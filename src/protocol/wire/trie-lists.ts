@@ -1,4 +1,4 @@
-/** Lists of what Merkle tries hold, packed big-endian. */
+/** Lists of Merkle prefixes, digests and entries, packed big-endian. */
 import { comparedPrefixesMax } from '../../core/limits.ts'
 import type { TrieSum } from '../../core/merkle/trie-sum.ts'
 import { need } from './fields.ts'
@@ -10,7 +10,6 @@ export interface Prefix {
   readonly prefix: number
 }
 
-/** What a peer holds below a prefix. */
 export interface SummedPrefix extends Prefix {
   readonly sum: TrieSum
 }
@@ -42,7 +41,7 @@ export function packPrefixes(prefixes: readonly SummedPrefix[]): Uint8Array {
   return bytes
 }
 
-/** Refuses prefixes that no position has. */
+/** Refuses a prefix that is too deep, or too large for its depth. */
 export function unpackPrefixes(bytes: Uint8Array): readonly SummedPrefix[] {
   need(bytes.length % prefixBytes === 0 && bytes.length <= comparedPrefixesMax * prefixBytes, 'a list of whole prefixes')
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
