@@ -19,6 +19,7 @@ export type {
   PeerStatus,
   PutOptions,
   PutResult,
+  RangeChange,
   RangeEntry,
   RangeOptions,
   RangeResult,
@@ -28,7 +29,8 @@ export type {
   UpdateChange,
   UpdateOptions,
   ValueInput,
-  WatchChange
+  WatchChange,
+  WatchRangeOptions
 } from '../store/api.ts'
 export type {
   ChangePlan,

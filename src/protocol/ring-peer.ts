@@ -10,7 +10,6 @@ import type { MemberStatus } from '../core/members/member-record.ts'
 import type { MembershipView } from '../core/members/membership-view.ts'
 import type { Prng } from '../core/prng.ts'
 import type { Ring } from '../core/ring/ring.ts'
-import type { StoredRecord } from '../core/versions/record.ts'
 import { Absence } from './absence/absence.ts'
 import { Departure } from './absence/departure.ts'
 import { Discard } from './absence/discard.ts'
@@ -314,8 +313,8 @@ export class RingPeer implements Routing {
     this.transfer.unsettle()
   }
 
-  copyChanged(key: Uint8Array, copy: StoredRecord | undefined): void {
-    this.#watchServer.changed(key, copy)
+  copyChanged(key: Uint8Array): void {
+    this.#watchServer.changed(key)
     this.watches.changed(key)
   }
 

@@ -212,6 +212,12 @@ export interface RangeResult extends Pick<GetResult, 'from' | 'r' | 'n'> {
   readonly replied: readonly string[]
 }
 
+/** Which items of a list are watched. The `signal` ends the watch. */
+export type WatchRangeOptions = Pick<RangeOptions, 'from' | 'to' | 'limit' | 'reverse' | 'signal'>
+
+/** A watched range as it is now: all its entries, not only those that changed. */
+export type RangeChange = Pick<RangeResult, 'entries' | 'next' | 'from'>
+
 export interface PutResult {
   /** Covers what the caller had read and this write; never more. */
   readonly context: Uint8Array
@@ -431,6 +437,13 @@ export interface Peer {
    * starts with this peer's local copy, or yields nothing until the key is known.
    */
   watch(key: KeyInput, options?: { readonly signal?: AbortSignal }): AsyncIterable<WatchChange>
+  /**
+   * A range of a list now, and again whenever an item in it is added, changed or deleted, or `from` changes. Like {@link watch}, it starts
+   * with what this device keeps if the owners do not answer. Each change of the list reads the range again, up to `limit` items.
+   *
+   * @throws `ERR_OPTIONS`, `ERR_KEY_*` for the list and the bounds, `ERR_CLOSED`
+   */
+  watchRange(list: KeyPart, options?: WatchRangeOptions): AsyncIterable<RangeChange>
   collection<Value>(name: string, options: CollectionOptions<Value>): Collection<Value>
   /** Keys that this peer stores, in byte order. */
   keys(options?: { readonly prefix?: KeyInput; readonly limit?: number; readonly after?: KeyInput }): AsyncIterable<KeyInfo>

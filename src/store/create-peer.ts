@@ -1,5 +1,5 @@
 /** Puts a peer together: storage, identity, network, protocol, driver; and starts it. */
-import { toHex, toMapKey } from '../core/bytes.ts'
+import { toHex } from '../core/bytes.ts'
 import { contextSeal, type ContextSeal } from '../core/versions/context-token.ts'
 import type { StoreError } from '../core/errors.ts'
 import type { PeerId, ReplicaId } from '../core/identifiers.ts'
@@ -13,6 +13,7 @@ import type { ProtocolEvent } from '../protocol/machine/effect.ts'
 import type { ClusterConfiguration } from '../protocol/membership/hello.ts'
 import { mintingIdOf } from '../protocol/membership/minting-id.ts'
 import type { MoveProgress } from '../protocol/machine/move-progress.ts'
+import { watchNamesOf } from '../protocol/requests/watch-server.ts'
 import { RingPeer, type RingPeerOptions } from '../protocol/ring-peer.ts'
 import type { Peer } from './api.ts'
 import { Calls } from './calls.ts'
@@ -336,11 +337,11 @@ function reporter({
     options.logger.warn(message)
     events.emit('error', { code: 'ERR_STORE_ROLLED_BACK', message, outcome: 'none' })
   }
-  const tellWatchers = (key: Uint8Array): void => {
-    if (watchers.size > 0) for (const changed of watchers.get(toMapKey(key)) ?? []) changed()
+  const tellWatchers = (name: string): void => {
+    for (const changed of watchers.get(name) ?? []) changed()
   }
   const keyChanged = (key: Uint8Array): void => {
-    tellWatchers(key)
+    if (watchers.size > 0) watchNamesOf(key).forEach(tellWatchers)
     if (events.hears('key:changed')) events.emit('key:changed', { key: key.slice() })
   }
   return event => {
@@ -352,8 +353,8 @@ function reporter({
         reclaimer.dropped()
         reads.dropped(event.key, event.record)
         return keyChanged(event.key)
-      case 'key-news':
-        return tellWatchers(event.key)
+      case 'watched-changed':
+        return tellWatchers(event.name)
       case 'members-changed':
         return event.peers.forEach(memberChanged)
       case 'members-known':

@@ -1,12 +1,13 @@
 /** The public peer object: a facade over requests, membership, events and the lifecycle of its parts. */
 import { StoreError } from '../core/errors.ts'
-import { toMapKey } from '../core/bytes.ts'
 import { isGone } from '../core/members/member-record.ts'
+import { listPrefix } from '../core/ring/two-part-key.ts'
 import { isDeleted, maximalSiblings, recordHash, valueBytes } from '../core/versions/record.ts'
 import { leaveMintingId } from '../protocol/membership/minting-id.ts'
 import { partitionOfKey } from '../protocol/partition/routing.ts'
 import { decodeRow, keyOfRow, rowKey } from '../protocol/machine/storage-layout.ts'
 import type { PeerId } from '../core/identifiers.ts'
+import { watchName, type Watched } from '../protocol/requests/watch-server.ts'
 import type {
   Collection,
   CollectionOptions,
@@ -23,13 +24,15 @@ import type {
   PeerStatus,
   PutOptions,
   PutResult,
+  RangeChange,
   RangeOptions,
   RangeResult,
   RingInfo,
   UpdateChange,
   UpdateOptions,
   ValueInput,
-  WatchChange
+  WatchChange,
+  WatchRangeOptions
 } from './api.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from './member-api.ts'
 import { planChange } from './change-plan.ts'
@@ -40,14 +43,16 @@ import { checkEviction } from './eviction.ts'
 import { intactRows } from './intact-rows.ts'
 import { keyBytes } from './key-input.ts'
 import { OptionReader } from './option-reader.ts'
-import { checkJoin } from './options.ts'
+import { checkJoin, checkRange } from './options.ts'
 import type { PeerEventEmitter } from './peer-events.ts'
 import { memberInfo, peerState, placement, ringInfo } from './peer-view.ts'
 import type { JoiningNetwork, Platform } from './platform.ts'
+import type { RangeReading } from './ranges.ts'
+import type { Reading } from './reads.ts'
 import { Requests, type RequestParts } from './requests.ts'
 import type { RememberedPeer } from './storage-state.ts'
 import { kindOf, reasonOf, textOf } from './text.ts'
-import { watchKey } from './watch.ts'
+import { mergedReading, versionOfReading, watchChanges, type WatchSubject } from './watch.ts'
 
 /** Grace period for requests in flight when the peer stops or loses its storage. */
 const drainTimeoutMs = 2000
@@ -129,17 +134,43 @@ export class LocalPeer implements Peer {
   watch(key: KeyInput, options?: { readonly signal?: AbortSignal }): AsyncIterable<WatchChange> {
     this.#mustRun()
     const bytes = keyBytes(key)
-    return watchKey({
-      clock: this.#parts.clock,
-      signal: signalOf('watch', options),
-      read: (shown, timeoutMs) => this.#requests.peek(bytes, shown, timeoutMs),
+    return this.#watch({ key: bytes, isList: false }, signalOf('watch', options), {
+      read: (shown, timeoutMs) => this.#requests.peek(bytes, shown?.record, timeoutMs),
       kept: () => this.#requests.kept(bytes),
-      change: reading => this.#requests.change(bytes, reading),
+      merged: mergedReading,
+      version: versionOfReading,
+      change: reading => this.#requests.change(bytes, reading)
+    })
+  }
+
+  watchRange(list: KeyPart, options?: WatchRangeOptions): AsyncIterable<RangeChange> {
+    this.#mustRun()
+    const signal = signalOf('watchRange', options, ['from', 'to', 'limit', 'reverse'])
+    const range = checkRange(list, options)
+    return this.#watch<RangeReading, RangeChange>({ key: listPrefix(range.list), isList: true }, signal, {
+      read: (shown, timeoutMs) => this.#requests.peekRange(range, shown, timeoutMs),
+      kept: () => this.#requests.keptRange(range),
+      // The read has merged what was shown, item by item.
+      merged: (_shown, read) => read,
+      version: ({ items, next }) => JSON.stringify([next === undefined, items.map(({ reading }) => versionOfReading(reading))]),
+      change: reading => this.#requests.rangeChange(reading)
+    })
+  }
+
+  #watch<State extends Pick<Reading, 'from'>, Change>(
+    watched: Watched,
+    signal: AbortSignal | undefined,
+    subject: WatchSubject<State, Change>
+  ): AsyncIterable<Change> {
+    return watchChanges({
+      ...subject,
+      signal,
+      clock: this.#parts.clock,
       isCutOff: () => this.#parts.isolation.isThere,
       absences: () => this.#parts.ringPeer.absence.count,
-      subscribe: changed => this.#subscribe(bytes, changed),
-      follow: () => this.#parts.driver.step(() => this.#parts.ringPeer.watches.follow(bytes)),
-      isFollowed: () => this.#parts.ringPeer.watches.isFollowed(bytes),
+      subscribe: changed => this.#subscribe(watched, changed),
+      follow: () => this.#parts.driver.step(() => this.#parts.ringPeer.watches.follow(watched)),
+      isFollowed: () => this.#parts.ringPeer.watches.isFollowed(watched),
       isStopped: () => this.#phase === 'stopped'
     })
   }
@@ -374,9 +405,9 @@ export class LocalPeer implements Peer {
     }
   }
 
-  #subscribe(key: Uint8Array, changed: () => void): () => void {
+  #subscribe(watched: Watched, changed: () => void): () => void {
     const { watchers } = this.#parts
-    const mapKey = toMapKey(key)
+    const mapKey = watchName(watched)
     const set = watchers.get(mapKey) ?? new Set()
     watchers.set(mapKey, set)
     set.add(changed)
@@ -384,7 +415,7 @@ export class LocalPeer implements Peer {
       set.delete(changed)
       if (set.size > 0) return
       watchers.delete(mapKey)
-      this.#parts.ringPeer.watches.unfollow(key)
+      this.#parts.ringPeer.watches.unfollow(watched)
     }
   }
 
@@ -399,8 +430,8 @@ function storageLostError(location: string): StoreError {
   return new StoreError('ERR_STORE_EVICTED', message, { details: { location } })
 }
 
-function signalOf(what: string, options: unknown): AbortSignal | undefined {
-  const reader = new OptionReader(`${what} options`, options, ['signal'])
+function signalOf(what: string, options: unknown, others: readonly string[] = []): AbortSignal | undefined {
+  const reader = new OptionReader(`${what} options`, options, ['signal', ...others])
   const signal = reader.signal('signal')
   reader.finish()
   return signal

@@ -2,8 +2,8 @@
 import { concatBytes, toMapKey } from '../core/bytes.ts'
 import { itemKey, listPrefix, partsOf } from '../core/ring/two-part-key.ts'
 import { rangeRowsMax } from '../core/limits.ts'
-import { emptyRecord, isDeleted, type StoredRecord } from '../core/versions/record.ts'
-import { isWhole, toldWhole } from '../core/versions/record-values.ts'
+import { emptyRecord, isDeleted, mergeRecords, type StoredRecord, type WholeRecord } from '../core/versions/record.ts'
+import { isWhole, toldWhole, withValues } from '../core/versions/record-values.ts'
 import type { RangeOutcome } from '../protocol/machine/effect.ts'
 import { ownersOf } from '../protocol/partition/routing.ts'
 import { keyOfRow, rowKey } from '../protocol/machine/storage-layout.ts'
@@ -18,11 +18,14 @@ export interface RangeReading {
   readonly from: Reading['from']
   readonly items: readonly { readonly key: Uint8Array; readonly item: Uint8Array; readonly reading: Reading }[]
   readonly next: Uint8Array | undefined
+  /** The records behind the items, deletes included. A watch merges them into its next read, so that a stale replica reverts nothing. */
+  readonly met?: MetItems
   readonly replied: readonly string[]
   readonly r: number
   readonly n: number
 }
 
+type MetItems = Map<string, { readonly key: Uint8Array; readonly record: WholeRecord }>
 type Bounds = Pick<RangeCall, 'from' | 'before'>
 
 type Item = RangeOutcome['entries'][number] & Partial<OwnItem>
@@ -41,10 +44,18 @@ export class Ranges {
     this.#reads = reads
   }
 
-  async read(range: CheckedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
+  /** What this device knows of a range; `undefined` if that is nothing. */
+  async kept(range: CheckedRange): Promise<RangeReading | undefined> {
+    await this.#parts.kept.load()
+    const unknown: RangeReading = { status: 'quorum', from: 'kept', items: [], next: undefined, replied: [], r: 0, n: 0 }
+    const reading = await this.#kept(range, unknown, this.#parts.clock.monotonicMs() + keptMs)
+    return reading === unknown ? undefined : reading
+  }
+
+  async read(range: CheckedRange, asked: CheckedRequestOptions, shown?: RangeReading): Promise<RangeReading> {
     const { kept } = this.#parts
     const { itemsLost } = kept
-    const reading = await this.#read(range, asked)
+    const reading = await this.#read(range, asked, shown)
     // A large item is read by itself, and may have come from this device.
     const from = reading.items.some(item => item.reading.from === 'kept') ? 'kept' : reading.from
     if (reading.status === 'ok' && from === 'owners' && reading.next === undefined && kept.itemsLost === itemsLost)
@@ -53,7 +64,7 @@ export class Ranges {
   }
 
   /** Skips deleted items. Pages grow with the number skipped, because a list used as a queue starts with a long run of tombstones. */
-  async #read(range: CheckedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
+  async #read(range: CheckedRange, asked: CheckedRequestOptions, before: RangeReading | undefined): Promise<RangeReading> {
     const isFirm = mustBeMet(asked, 'r')
     const anyItem = itemKey(range.list, ZERO)
     const request = isFirm ? asked : { ...asked, r: this.#reads.quorum(anyItem, asked.r) }
@@ -63,13 +74,16 @@ export class Ranges {
     const leftMs = (): number => Math.max(Math.ceil(endsAtMs - this.#parts.clock.monotonicMs()), 1)
     const first = boundsOf(range)
     let bounds = first
-    const own = await this.#reads.ownItems(range.list)
+    const met: MetItems = new Map()
+    // The owners' answer replaces what was shown from kept copies.
+    const shown = before?.from === 'owners' || this.#reads.sourceOf(anyItem) === 'kept' ? before?.met : undefined
+    const own = new Map([...(await this.#reads.ownItems(range.list)), ...[...(shown ?? [])].map(([name, { key }]) => [name, key] as const)])
     const ownNames = inOrder(own.keys(), range)
     /** If the owners stop answering, return the items so far as a page. The next page resumes there. */
     const unmet = async ({ replied: some, r, n }: Pick<Reading, 'replied' | 'r' | 'n'>): Promise<RangeReading> => {
       if (bounds !== first) return { status: 'ok', from: 'owners', items, next: startOf(range, bounds), replied: replied ?? [], r, n }
       const unknown: RangeReading = { status: 'quorum', from: 'kept', items, next: undefined, replied: some, r, n }
-      return isFirm ? unknown : this.#kept(range, unknown, Math.max(endsAtMs, this.#parts.clock.monotonicMs() + keptMs))
+      return isFirm ? unknown : this.#kept(range, unknown, Math.max(endsAtMs, this.#parts.clock.monotonicMs() + keptMs), before?.met)
     }
     for (let passed = 0; ;) {
       // One extra item shows whether there is another page.
@@ -83,12 +97,14 @@ export class Ranges {
       const { r, n } = outcome
       const { entries, isEnd } = joined(range, outcome, { entries: ownItems, isEnd: ownLeft.length <= limit })
       replied = inBoth(replied, outcome.replied)
-      const answer = { status: 'ok', from: this.#reads.sourceOf(anyItem), items, r, n } as const
+      const answer = { status: 'ok', from: this.#reads.sourceOf(anyItem), items, met, r, n } as const
       for (const [index, entry] of entries.entries()) {
         const { key } = entry
-        const reading = await this.#reading(entry, outcome, { ...request, timeoutMs: leftMs() })
+        const reading = await this.#reading(entry, shown?.get(toMapKey(key))?.record, outcome, { ...request, timeoutMs: leftMs() })
         if (isUnknown(reading)) return unmet(reading)
         bounds = beyond(range, bounds, key)
+        // A delete that the owners have reaped is forgotten here too.
+        if (entry.record.siblings.length > 0 || isThere(reading.record)) met.set(toMapKey(key), { key, record: reading.record })
         replied = inBoth(replied, reading.replied)
         if (isThere(reading.record)) items.push({ key, item: itemOf(key), reading })
         if (items.length < range.limit) continue
@@ -119,20 +135,30 @@ export class Ranges {
   }
 
   /** Values that did not fit into the page are read by themselves. */
-  async #reading({ key, record, owed, isHere }: Item, { replied, r, n }: RangeOutcome, request: CheckedRequestOptions): Promise<Reading> {
-    if (!isWhole(record)) return this.#reads.read(key, request)
-    return { kind: 'get', status: 'ok', record: this.#reads.met(key, record, owed, isHere), replied, r, n, from: 'owners' }
+  async #reading(
+    { key, record, owed, isHere }: Item,
+    shown: WholeRecord | undefined,
+    { replied, r, n }: RangeOutcome,
+    request: CheckedRequestOptions
+  ): Promise<Reading> {
+    const filled = withValues(record, shown?.siblings ?? [])
+    const reading: Reading = isWhole(filled)
+      ? { kind: 'get', status: 'ok', record: this.#reads.met(key, filled, owed, isHere), replied, r, n, from: 'owners' }
+      : await this.#reads.read(key, request)
+    return shown === undefined ? reading : { ...reading, record: mergeRecords(shown, reading.record) }
   }
 
   /**
    * Reads a range locally when the owners do not answer. The result can be empty only if the range was once read to its end. At `untilMs`
    * it returns the items found so far.
    */
-  async #kept(range: CheckedRange, unknown: RangeReading, untilMs: number): Promise<RangeReading> {
+  async #kept(range: CheckedRange, unknown: RangeReading, untilMs: number, shown?: MetItems): Promise<RangeReading> {
     const isLate = (): boolean => this.#parts.clock.monotonicMs() > untilMs
     const { kept } = this.#parts
     const prefix = listPrefix(range.list)
     const keys = new Map([...kept.items(range.list)].map(key => [toMapKey(key), key]))
+    const met = new Map(shown)
+    for (const [name, { key }] of met) keys.set(name, key)
     for await (const { key } of this.#parts.storage.scan({ prefix: rowKey(prefix) })) {
       keys.set(toMapKey(key.subarray(1)), keyOfRow(key).slice())
       if (isLate()) return unknown
@@ -142,7 +168,9 @@ export class Ranges {
     let next: Uint8Array | undefined
     for (const name of inside) {
       const key = keys.get(name) as Uint8Array
-      const reading = await this.#reads.kept(key)
+      const record = met.get(name)?.record ?? emptyRecord
+      const reading = await this.#reads.kept(key, { kind: 'get', status: 'quorum', record, replied: [], r: 0, n: unknown.n })
+      if (reading !== undefined) met.set(name, { key, record: reading.record })
       if (reading === undefined || !isThere(reading.record)) continue
       if (items.length === range.limit || (items.length > 0 && isLate())) {
         next = nextOf(range, items.at(-1)?.key ?? key)
@@ -151,7 +179,7 @@ export class Ranges {
       items.push({ key, item: itemOf(key), reading })
     }
     const wasRead = [range, { list: range.list }].some(read => kept.has(markOf(read)))
-    return items.length > 0 || wasRead ? { ...unknown, status: 'ok', items, next } : unknown
+    return items.length > 0 || wasRead ? { ...unknown, status: 'ok', items, next, met } : unknown
   }
 }
 

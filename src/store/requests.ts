@@ -11,29 +11,30 @@ import { nothingSeen, seenAfterPut, seenOf, writeOf, writeOfAnyValue, type Seen,
 import type { Random } from '../ports/random.ts'
 import type { PutOutcome } from '../protocol/machine/effect.ts'
 import type { PutCall } from '../protocol/wire/messages.ts'
-import type {
-  ContextInput,
-  DeleteOptions,
-  DeleteResult,
-  GetOptions,
-  GetResult,
-  KeyInput,
-  KeyPart,
-  PutOptions,
-  PutResult,
-  RangeEntry,
-  RangeOptions,
-  RangeResult,
-  UpdateChange,
-  UpdateOptions,
-  ValueInput,
-  WatchChange
+import {
+  type ContextInput,
+  type DeleteOptions,
+  type DeleteResult,
+  type GetOptions,
+  type GetResult,
+  type KeyInput,
+  type KeyPart,
+  type PutOptions,
+  type PutResult,
+  type RangeChange,
+  type RangeEntry,
+  type RangeOptions,
+  type RangeResult,
+  type UpdateChange,
+  type UpdateOptions,
+  type ValueInput,
+  type WatchChange
 } from './api.ts'
 import type { BeginCall } from './calls.ts'
 import { contextInput, keyBytes, valueBytes } from './key-input.ts'
-import { checkRange, checkRequestOptions, mustBeMet, type CheckedRequestOptions } from './options.ts'
+import { checkRange, checkRequestOptions, mustBeMet, type CheckedRange, type CheckedRequestOptions } from './options.ts'
 import type { Platform } from './platform.ts'
-import { Ranges } from './ranges.ts'
+import { Ranges, type RangeReading } from './ranges.ts'
 import type { Reading, ReadParts, Reads } from './reads.ts'
 import { writeQuorum } from './counted-peers.ts'
 import { getError, getResult, putError, putResult, rangeError, sealedOnce, watchChange } from './results.ts'
@@ -87,13 +88,10 @@ export class Requests {
     const request = this.#check('range', options)
     this.#parts.calls.began()
     try {
-      const { status, items, from, next, replied, r, n } = await this.#ranges.read(range, request)
+      const reading = await this.#ranges.read(range, request)
+      const { status, replied, r, n } = reading
       if (status !== 'ok') throw rangeError(replied, r, n, mustBeMet(request, 'r'))
-      const entries = items.map(({ key, item, reading }): RangeEntry => {
-        const { values, texts, siblings, context } = this.#result(key, reading)
-        return { key: key.slice(), item: item.slice(), itemText: textOf(item), values, texts, siblings, context }
-      })
-      return { entries, next, from, replied, r, n }
+      return { ...this.rangeChange(reading), replied, r, n }
     } finally {
       this.#parts.calls.ended()
     }
@@ -159,6 +157,27 @@ export class Requests {
       this.#parts.ringPeer.view,
       sealedOnce(() => this.#seal(key, seenOf(reading.record)))
     )
+  }
+
+  /** Reads a range and merges what was `shown` into it; `undefined` if it is unknown, or was read only in part. */
+  async peekRange(range: CheckedRange, shown: RangeReading | undefined, timeoutMs: number): Promise<RangeReading | undefined> {
+    const { absence } = this.#parts.ringPeer
+    const absences = absence.count
+    const reading = await this.#ranges.read(range, this.#check('range', { timeoutMs }), shown)
+    const isCutShort = reading.from === 'owners' && reading.next !== undefined && reading.items.length < range.limit
+    return reading.status === 'ok' && !isCutShort && absences === absence.count ? reading : undefined
+  }
+
+  keptRange(range: CheckedRange): Promise<RangeReading | undefined> {
+    return this.#ranges.kept(range)
+  }
+
+  rangeChange({ items, next, from }: RangeReading): RangeChange {
+    const entries = items.map(({ key, item, reading }): RangeEntry => {
+      const { values, texts, siblings, context } = this.#result(key, reading)
+      return { key: key.slice(), item: item.slice(), itemText: textOf(item), values, texts, siblings, context }
+    })
+    return { entries, next, from }
   }
 
   #inTurn<Result>(key: Uint8Array, { named, signal, timeoutMs }: CheckedRequestOptions, action: () => Promise<Result>): Promise<Result> {

@@ -6,9 +6,8 @@
  * a stale replica cannot roll it back. Only a kept copy, or state from before a long absence, is replaced by the owners' answer.
  */
 import { equalContexts } from '../core/versions/causal-context.ts'
-import { emptyRecord, isDeleted, mergeRecords, type WholeRecord } from '../core/versions/record.ts'
+import { emptyRecord, isDeleted, mergeRecords } from '../core/versions/record.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { WatchChange } from './api.ts'
 import type { Reading } from './reads.ts'
 
 /** How often to check whether the key must be polled, and how often it is polled even though an owner sends notifications. */
@@ -21,15 +20,24 @@ const firstWaitMs = 100
 /** A read may take three times as long as the one before, within these bounds: a watch has no timeout option, and a link may be slow. */
 const readTimeoutMs = { least: 4000, most: 300_000 } as const
 
-export interface WatchParts {
+/** A key or a range, as a watch reads it. */
+export interface WatchSubject<State, Change> {
+  /** Reads it; `undefined` if its state is unknown. `shown` is the state that the reader has. */
+  read(shown: State | undefined, timeoutMs: number): Promise<State | undefined>
+  /** Reads only the local copies. */
+  kept(): Promise<State | undefined>
+  /** The state to show next. It must take back nothing that was shown. */
+  merged(shown: State, read: State): State
+  /** Differs between states that the reader can tell apart. */
+  version(state: State): string
+  change(state: State): Change
+}
+
+type Sourced = Pick<Reading, 'from'>
+
+export interface WatchParts<State, Change> extends WatchSubject<State, Change> {
   readonly clock: Clock
   readonly signal: AbortSignal | undefined
-  /** Reads the key; `undefined` if its state is unknown. Values in `shown` are not transferred again. */
-  read(shown: WholeRecord | undefined, timeoutMs: number): Promise<Reading | undefined>
-  /** Reads only the local copy. */
-  kept(): Promise<Reading | undefined>
-  /** Converts a reading into a change for the reader. */
-  change(reading: Reading): WatchChange
   /** True while there is nobody to ask. */
   isCutOff(): boolean
   /** Number of absences long enough for tombstones to have been reaped. */
@@ -45,7 +53,7 @@ export interface WatchParts {
 }
 
 /** The key's state now and after every change. Ends when the signal aborts, the peer stops, or the reader returns. */
-export function watchKey(parts: WatchParts): AsyncIterableIterator<WatchChange> {
+export function watchChanges<State extends Sourced, Change>(parts: WatchParts<State, Change>): AsyncIterableIterator<Change> {
   const news = new News()
   let hasReturned = false
   const changes = follow(parts, news, () => hasReturned || parts.signal?.aborted === true || parts.isStopped())
@@ -62,22 +70,27 @@ export function watchKey(parts: WatchParts): AsyncIterableIterator<WatchChange> 
   }
 }
 
-async function* follow(parts: WatchParts, news: News, hasEnded: () => boolean): AsyncGenerator<WatchChange, undefined, undefined> {
+async function* follow<State extends Sourced, Change>(
+  parts: WatchParts<State, Change>,
+  news: News,
+  hasEnded: () => boolean
+): AsyncGenerator<Change, undefined, undefined> {
   const tell = (): void => news.tell()
   const unsubscribe = parts.subscribe(tell)
   parts.signal?.addEventListener('abort', tell, { once: true })
-  let shown: Reading | undefined
+  let shown: State | undefined
   let absences = parts.absences()
   try {
-    for await (const reading of readings(parts, news, () => shown, hasEnded)) {
+    for await (const reading of readings(parts, news, () => (absences === parts.absences() ? shown : undefined), hasEnded)) {
       if (hasEnded()) return undefined
-      const isOutdated = absences !== parts.absences()
-      const next = shown === undefined || reading === undefined || isOutdated ? reading : withNews(shown, reading)
+      // The owners' answer replaces a kept copy.
+      const isOutdated = absences !== parts.absences() || (shown?.from === 'kept' && reading?.from === 'owners')
+      const next = shown === undefined || reading === undefined || isOutdated ? reading : parts.merged(shown, reading)
       if (next === undefined) continue
       absences = parts.absences()
-      if (shown !== undefined && !isNews(shown, next)) continue
+      const isNews = shown?.from !== next.from || parts.version(shown) !== parts.version(next)
       shown = next
-      yield parts.change(next)
+      if (isNews) yield parts.change(next)
     }
     return undefined
   } finally {
@@ -87,16 +100,16 @@ async function* follow(parts: WatchParts, news: News, hasEnded: () => boolean): 
 }
 
 /** What is known of the key now, and after each change. */
-async function* readings(
-  parts: WatchParts,
+async function* readings<State extends Sourced>(
+  parts: WatchParts<State, unknown>,
   news: News,
-  shown: () => Reading | undefined,
+  shown: () => State | undefined,
   hasEnded: () => boolean
-): AsyncGenerator<Reading | undefined, void, undefined> {
+): AsyncGenerator<State | undefined, void, undefined> {
   let timeoutMs: number = readTimeoutMs.least
-  const read = async (): Promise<Reading | undefined> => {
+  const read = async (): Promise<State | undefined> => {
     const startMs = parts.clock.monotonicMs()
-    const found = await readOnce(() => parts.read(shown()?.record, timeoutMs))
+    const found = await readOnce(() => parts.read(shown(), timeoutMs))
     timeoutMs = Math.ceil(Math.min(Math.max(3 * (parts.clock.monotonicMs() - startMs), readTimeoutMs.least), readTimeoutMs.most))
     return found
   }
@@ -104,14 +117,15 @@ async function* readings(
   let pausesMs: number[] = [...confirmMs]
   if (await isLate(reading, parts.clock)) yield await readOnce(() => parts.kept())
   while (!hasEnded()) {
-    yield await reading
+    const found = await reading
+    yield found
     parts.follow()
     const readMs = parts.clock.monotonicMs()
     const pauseMs = pausesMs.shift()
     // While this peer is cut off, its kept copy changes only locally and needs no polling.
     const isToAsk = (): boolean => {
       if (parts.isCutOff()) return shown()?.from !== 'kept'
-      return shown()?.from === 'kept' || pauseMs !== undefined || !parts.isFollowed() || parts.clock.monotonicMs() - readMs >= watchCheckMs
+      return found?.from !== 'owners' || pauseMs !== undefined || !parts.isFollowed() || parts.clock.monotonicMs() - readMs >= watchCheckMs
     }
     await news.within(pauseMs ?? watchPollMs, parts.clock)
     while (!news.isThere && !isToAsk()) await news.within(watchPollMs, parts.clock)
@@ -131,25 +145,19 @@ async function isLate(reading: Promise<unknown>, clock: Clock): Promise<boolean>
   })
 }
 
-/** The state to show after `reading`. The owners' answer replaces a kept copy; everything else is merged. */
-function withNews(shown: Reading, reading: Reading): Reading {
-  if (shown.from === 'kept' && reading.from === 'owners') return reading
+/** Merges a reading of a key into what was shown. */
+export function mergedReading(shown: Reading, reading: Reading): Reading {
   // A deleted key whose tombstone was reaped starts with a fresh history.
   const isAnew = isDeleted(shown.record) && equalContexts(reading.record.context, emptyRecord.context)
   return { ...reading, record: isAnew ? emptyRecord : mergeRecords(shown.record, reading.record) }
 }
 
-/** A change of source counts too, so a reader that displays it need not poll. */
-function isNews(shown: Reading, next: Reading): boolean {
-  return shown.from !== next.from || dots(shown.record) !== dots(next.record)
-}
-
-function dots({ siblings }: WholeRecord): string {
+export function versionOfReading({ record: { siblings } }: Reading): string {
   return siblings.map(({ dot }) => `${dot.actor}:${dot.counter}`).join()
 }
 
 /** A failed read counts as no change; the next may succeed. */
-async function readOnce(read: () => Promise<Reading | undefined>): Promise<Reading | undefined> {
+async function readOnce<State>(read: () => Promise<State | undefined>): Promise<State | undefined> {
   try {
     return await read()
   } catch {

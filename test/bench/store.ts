@@ -9,6 +9,8 @@
  *     engine     synced writes of the embedded storage engine (classic-level), one process, all rows in flight in one batch: the disk's limit
  *     network    requests and replies over our network between two processes, 100 bytes each: the wire's limit
  *
+ *     etcd       three members, if etcd is installed: the rival
+ *
  * Read the ratios: absolute figures are those of this machine at this moment. All processes share its cores.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -18,7 +20,8 @@ import { parseArgs } from 'node:util'
 import { openClient } from './rpc/client.ts'
 import { engineLimit } from './store/engine-limit.ts'
 import { startPeers, startRpcServer } from './store/processes.ts'
-import type { Sample } from './store/sample.ts'
+import { startEtcd } from './store/etcd.ts'
+import { sample as sampleOf, type Sample } from './store/sample.ts'
 
 const { values: options } = parseArgs({
   options: {
@@ -26,7 +29,7 @@ const { values: options } = parseArgs({
     rounds: { type: 'string', default: '3' },
     values: { type: 'string', default: '100' },
     'in-flight': { type: 'string', default: '1,16,128' },
-    only: { type: 'string', default: 'put,get,engine,network' },
+    only: { type: 'string', default: 'put,get,engine,network,etcd-put,etcd-get' },
     profile: { type: 'string' }
   }
 })
@@ -60,8 +63,12 @@ async function compare(durationMs: number, rounds: number, valueBytes: number): 
       run: async (concurrency, ms) => ({ rate: await client.run(concurrency, ms), p50Ms: undefined, p99Ms: undefined, cpuUs: undefined })
     }
   ]
+  const etcd = await startEtcd(folder, valueBytes)
+  if (etcd !== undefined)
+    for (const call of ['put', 'get'] as const)
+      contenders.push({ name: `etcd-${call}`, run: (concurrency, ms) => sampleOf(concurrency, ms, etcd[call]) })
   const wanted = contenders.filter(({ name }) => options.only.split(',').includes(name))
-  print(await measure(wanted, durationMs, rounds), valueBytes)
+  print(await measure(wanted, durationMs, rounds).finally(etcd?.stop), valueBytes)
   await engine.close()
   await client.close()
   await server.stop()
@@ -91,7 +98,9 @@ function print(samples: ReadonlyMap<string, Sample>, valueBytes: number): void {
   const time = (name: string, field: 'p50Ms' | 'p99Ms' | 'cpuUs') => (concurrency: number) =>
     (sample(name, concurrency)?.[field] ?? 0).toFixed(2)
   const ratio = (of: string, to: string) => (concurrency: number) =>
-    `${(((sample(of, concurrency)?.rate ?? 0) / (sample(to, concurrency)?.rate ?? 1)) * 100).toFixed(1)} %`
+    sample(to, concurrency) === undefined
+      ? '-'
+      : `${(((sample(of, concurrency)?.rate ?? 0) / (sample(to, concurrency)?.rate ?? 1)) * 100).toFixed(1)} %`
   console.log(`Three peers in three processes, N = 3, R = W = 2, durable, values of ${valueBytes} bytes\n`)
   row('in flight', String)
   row('puts/s', rate('put'))
@@ -107,4 +116,8 @@ function print(samples: ReadonlyMap<string, Sample>, valueBytes: number): void {
   row('puts / engine', ratio('put', 'engine'))
   row('puts / network', ratio('put', 'network'))
   row('gets / network', ratio('get', 'network'))
+  for (const call of ['put', 'get'].filter(each => samples.has(`etcd-${each} ${inFlight[0]}`))) {
+    row(`etcd: ${call}s/s`, rate(`etcd-${call}`))
+    row(`${call}s / etcd`, ratio(call, `etcd-${call}`))
+  }
 }

@@ -433,7 +433,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     foundBy: 'scenarios/last-copies.test.ts'
   },
   {
-    name: 'kept-by-stranger',
+    name: 'kept-by-non-owner',
     breaks: 'a non-owner accepts a handoff and keeps the copy for ever',
     file: 'protocol/handoff/receiver.ts',
     find: "if (!ownersOf(routing, key).includes(routing.self)) return 'refused'",
@@ -449,7 +449,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     foundBy: 'scenarios/hints.test.ts'
   },
   {
-    name: 'replica-kept-by-stranger',
+    name: 'replica-kept-by-non-owner',
     breaks: 'a peer that is neither owner nor fallback keeps a copy',
     file: 'protocol/requests/replica-server.ts',
     find: "return isInCharge(routing, key) ? undefined : 'not-owner'",
@@ -688,6 +688,22 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
 
   // Lists.
+  {
+    name: 'watched-range-takes-back',
+    breaks: 'a stale replica reverts a watched range',
+    file: 'store/ranges.ts',
+    find: 'mergeRecords(shown, reading.record)',
+    replace: 'reading.record',
+    foundBy: 'scenarios/watching.test.ts'
+  },
+  {
+    name: 'late-digest-repairs-nothing',
+    breaks: 'a read does not fetch the value of a newer digest that comes late',
+    file: 'protocol/requests/quorum-read.ts',
+    find: 'this.fetchesValues() ? undefined : this.finish()',
+    replace: 'this.finish()',
+    foundBy: 'scenarios/digest-reads.test.ts'
+  },
   {
     name: 'page-has-one-copy',
     breaks: 'a page shows one copy of an item instead of the merge of all copies',

@@ -143,10 +143,14 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     key,
     from: fc.option(dot, { nil: undefined }),
     known: fc.option(fc.uint8Array({ maxLength: 8 }), { nil: undefined }),
-    waitMs: fc.nat({ max: 60_000 })
+    waitMs: fc.nat({ max: 60_000 }),
+    isDigest: fc.boolean(),
+    version: fc.nat(),
+    isList: fc.boolean()
   }),
   fetched: fc.record({
     type: fc.constant('fetched'),
+    version: fc.nat(),
     id,
     status,
     record: fc.option(fc.oneof(record, record.map(sizesOnly)), { nil: undefined }),

@@ -5,7 +5,7 @@ import protobuf from 'protobufjs'
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8, Writer } from '../../src/core/codec.ts'
 import { isStoreError } from '../../src/core/errors.ts'
-import { type Message, readMessage } from '../../src/protocol/wire/messages.ts'
+import { fetchOf, readMessage, type Message } from '../../src/protocol/wire/messages.ts'
 import { anyMessage, bytesOf, messagesByType } from './message-arbitraries.ts'
 
 const described = protobuf
@@ -185,12 +185,7 @@ describe('bad input from the wire', () => {
 
   test('B056: __proto__ is a key, a peer and a value like any other, and changes no prototype', () => {
     const key = encodeUtf8('__proto__')
-    expect(readMessage(bytesOf({ type: 'fetch', id: 1, key, from: undefined, known: undefined, waitMs: 0 }))).toEqual({
-      type: 'fetch',
-      id: 1,
-      key,
-      waitMs: 0
-    })
+    expect(readMessage(bytesOf(fetchOf(1, key)))).toEqual(fetchOf(1, key))
     const peers = wrapped(20, out => [out.string(2, '__proto__'), out.string(2, 'constructor')])
     expect(readMessage(peers)).toEqual({ type: 'view-records', records: [], wanted: ['__proto__', 'constructor'] })
     expect(Object.getPrototypeOf({})).toBe(Object.prototype)

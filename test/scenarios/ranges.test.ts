@@ -195,6 +195,7 @@ describe('a range', () => {
 describe('the quorum of a range', () => {
   test('that is strict does not count an owner that lacks copies, and neither does that of a get', async () => {
     const cluster = await clusterOf(3)
+    await cluster.put(ada, 'list/a', 'x', { quorum: 3 })
     cluster.withholds = ({ to, message: { type } }) => type === 'handoff' || type === 'compare' || (to === ada && type === 'replicate')
     expect((await cluster.put(ben, 'list/b', 'y', { sloppy: false })).status).toBe('ok')
     await cluster.run(100)

@@ -1,9 +1,10 @@
 /** An owner notifies the watchers of a key of changes. Watchers do not poll while nothing changes. */
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { decodeUtf8 } from '../../src/core/codec.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
-import { ada, addTab, ben, clusterOf, cyd, dee, eve } from './cast.ts'
+import type { WatchRangeOptions } from '../../src/store/api.ts'
+import { ada, addTab, ben, clusterOf, cutOff, cyd, dee, eve } from './cast.ts'
 
 interface Seen {
   readonly values: string[]
@@ -113,4 +114,95 @@ test('a stale replica does not revert a value already shown', async () => {
   cluster.crash(ada)
   await cluster.run(90_000)
   expect(shown).toEqual(['new'])
+})
+
+describe('a watched range', () => {
+  function watchListAt(cluster: Cluster, peer: PeerId, options?: WatchRangeOptions): readonly string[] {
+    const shown: string[] = []
+    void cluster.peer(peer).call(async asked => {
+      for await (const { entries, from } of asked.watchRange('list', options))
+        shown.push(`${from}: ${entries.flatMap(({ texts }) => texts).join()}`)
+    })
+    return shown
+  }
+
+  const remove = async (cluster: Cluster, key: string): Promise<unknown> =>
+    cluster.ask(ada, peer => peer.delete(['list', key], null, { force: true, w: 1 }))
+
+  test.each([0, 1])('shows added, changed and deleted items within a few messages, at a peer of weight %i', async weight => {
+    const cluster = await clusterOf(2)
+    const shown = watchListAt(cluster, await addTab(cluster, weight))
+    const changes = [
+      [() => write(cluster, ada, 'list/b', 'bread'), 'bread'],
+      [() => write(cluster, ben, 'list/a', 'milk'), 'milk,bread'],
+      [() => write(cluster, ada, 'list/b', 'rolls'), 'milk,rolls'],
+      [() => remove(cluster, 'a'), 'rolls']
+    ] as const
+    for (const [change, expected] of changes) {
+      await cluster.run(5000)
+      await change()
+      await cluster.run(100)
+      expect(shown.at(-1)).toBe(`owners: ${expected}`)
+    }
+    expect(shown).toHaveLength(changes.length + 1)
+  })
+
+  test('keeps to its bounds, and fills its limit again after a delete', async () => {
+    const cluster = await clusterOf(3)
+    for (const item of 'abc') await write(cluster, ada, `list/${item}`, item)
+    const shown = watchListAt(cluster, await addTab(cluster, 0), { to: 'x', reverse: true, limit: 2 })
+    await cluster.run(2000)
+    await write(cluster, ada, 'list/z', 'z')
+    await cluster.run(2000)
+    await remove(cluster, 'c')
+    await cluster.run(2000)
+    expect(shown).toEqual(['owners: c,b', 'owners: b,a'])
+  })
+
+  test('costs less than one request every ten seconds while only other keys change', async () => {
+    const cluster = await clusterOf(3)
+    const tab = await addTab(cluster, 0)
+    watchListAt(cluster, tab)
+    await cluster.run(5000)
+    let asked = 0
+    cluster.observer = { sent: (from, _to, { type }) => from === tab && type.startsWith('fetch') && (asked += 1) }
+    for (let round = 0; round < 100; round++) {
+      await write(cluster, ada, 'list', `${round}`)
+      await cluster.run(3000)
+    }
+    expect(asked).toBeLessThan(30)
+  })
+
+  test('goes on after restarts of all owners, a ring change and a time offline', async () => {
+    const cluster = await clusterOf(3)
+    const tab = await addTab(cluster, 0)
+    const shown = watchListAt(cluster, tab)
+    await cluster.run(2000)
+    for (const peer of [ada, ben, cyd]) await cluster.restart(peer)
+    for (let newcomer = 0; newcomer < 3; newcomer++) cluster.add()
+    await cluster.run(20_000)
+    await write(cluster, ada, 'list/a', 'a')
+    await cluster.run(100)
+    expect(shown.at(-1)).toBe('owners: a')
+    await cutOff(cluster, tab)
+    await write(cluster, ada, 'list/b', 'b')
+    cluster.heal()
+    await cluster.run(20_000)
+    expect(shown.at(-1)).toBe('owners: a,b')
+  })
+
+  test('is not reverted by stale replicas', async () => {
+    const cluster = await clusterOf(3)
+    const tab = await addTab(cluster, 0)
+    await cluster.put(ada, 'list/a', 'deleted', { quorum: 3 })
+    cluster.withholds = ({ to, message }) => to !== ada && (message.type === 'replicate' || message.type === 'handoff')
+    await remove(cluster, 'a')
+    await cluster.put(ada, 'list/b', 'added', { quorum: 1 })
+    cluster.peer(ben).pause(1000)
+    const shown = watchListAt(cluster, tab)
+    await cluster.run(2000)
+    cluster.crash(ada)
+    await cluster.run(90_000)
+    expect(shown).toEqual(['owners: added'])
+  })
 })

@@ -78,8 +78,8 @@ export type ProtocolEvent =
   | { readonly type: 'key-changed'; readonly key: Uint8Array; readonly record: StoredRecord }
   /** This peer's copy is gone; `record` is what it held. */
   | { readonly type: 'key-dropped'; readonly key: Uint8Array; readonly record: StoredRecord }
-  /** A watched key may have changed at its owners. */
-  | { readonly type: 'key-news'; readonly key: Uint8Array }
+  /** A followed key or list may have changed. `name` is its `watchName`. */
+  | { readonly type: 'watched-changed'; readonly name: string }
   | { readonly type: 'members-changed'; readonly peers: readonly PeerId[] }
   /** Views were exchanged with another member for the first time since the start. */
   | { readonly type: 'members-known' }

@@ -9,7 +9,7 @@ import { isStoreError } from '../../core/errors.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { keyQueueMax, partBytesMaxDefault, replicaWorkMax, rowCacheBytesMax, rowCacheMax } from '../../core/limits.ts'
-import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
+import { valueBytes } from '../../core/versions/record.ts'
 import type { BatchOperation, Effect, StorageFailure } from '../machine/effect.ts'
 import { Machine, type Io } from '../machine/io.ts'
 import { wait, type Task } from '../machine/task.ts'
@@ -55,7 +55,7 @@ export interface ReplicaParts {
   readonly index: KeyIndex
   /** Learns that a write has ended before the operations do. */
   readonly hints: { written(key: Uint8Array, isDurable: boolean): void }
-  copyChanged(key: Uint8Array, copy: StoredRecord | undefined): void
+  copyChanged(key: Uint8Array): void
 }
 
 export class Replica extends Machine<ReplicaParts> {
@@ -170,7 +170,7 @@ export class Replica extends Machine<ReplicaParts> {
   #failed(slot: Slot, failure: StorageFailure): void {
     if (slot.writing !== undefined) this.parts.hints.written(slot.key, false)
     // The other owners may have what cannot be stored here.
-    if (slot.writing !== undefined) this.parts.copyChanged(slot.key, slot.row?.record)
+    if (slot.writing !== undefined) this.parts.copyChanged(slot.key)
     slot.writing?.change?.settle(false)
     const operations = slot.writing?.operations ?? slot.waiting.splice(0)
     slot.writing = undefined
@@ -296,7 +296,7 @@ export class Replica extends Machine<ReplicaParts> {
 
   #announce(slot: Slot, row: LocalRow | undefined): void {
     if (row === slot.row) return
-    this.parts.copyChanged(slot.key, row?.record)
+    this.parts.copyChanged(slot.key)
     if (row !== undefined) this.io.report({ type: 'key-changed', key: slot.key, record: row.record })
     else if (slot.row !== undefined) this.io.report({ type: 'key-dropped', key: slot.key, record: slot.row.record })
   }

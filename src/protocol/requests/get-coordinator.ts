@@ -1,8 +1,8 @@
 /**
  * A get: merges the copies of a read quorum, answers, waits for the other replies, and repairs stale owners.
  *
- * A reply about a large record has the dots of all siblings, but not their values. Those are fetched afterwards, one message at a time
- * and each from one peer, so a large record travels once.
+ * One owner is asked for the values: this peer, or the fastest. The others send digests: the context and the dots. Values that are still
+ * missing then, as all of a large record are, are fetched one message at a time and each from one peer.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { readBytesMax } from '../../core/limits.ts'
@@ -18,9 +18,9 @@ import {
   withoutEvent,
   withValues
 } from '../../core/versions/record-values.ts'
-import { emptyRecord, isDeleted, recordHashBytes, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { emptyRecord, isDeleted, recordHashBytes, valueBytes, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
 import type { GetOutcome, QuorumOutcome } from '../machine/effect.ts'
-import type { Message, MessageOf } from '../wire/messages.ts'
+import { fetchOf, type Message, type MessageOf } from '../wire/messages.ts'
 import { hasAll, QuorumRead, type ReadCall } from './quorum-read.ts'
 import { readRepairs } from './read-repair.ts'
 
@@ -33,9 +33,15 @@ export interface GetCall extends ReadCall {
 /** Time for a peer to read the values of a full message, and the pause after all holders failed to. */
 const valuesMs = { reading: 2000, pause: 200 } as const
 
+/** Values that a first reply may have: 32 KiB, so that no quorum waits for a slow link. A digest has 256 bytes, which cost next to nothing. */
+export function firstReplyBytesMax(partBytesMax: number, isDigest: boolean): number {
+  return partBytesMax / (isDigest ? 4096 : 32)
+}
+
 export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
   readonly replyType = 'fetched'
   readonly #copies = new Map<PeerId, StoredRecord | undefined>()
+  readonly #valuesFrom = this.#nearestOwner()
   #merged: StoredRecord = emptyRecord
   /** The peer that was asked for values last, until it replies. */
   #source: { readonly peer: PeerId; readonly askedAtMs: number } | undefined
@@ -55,9 +61,13 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     }
   }
 
-  protected request(id: number): Message {
+  protected request(id: number, peer: PeerId): Message {
     const { key, known } = this.asked
-    return { type: 'fetch', id, key, from: undefined, known: known && recordHashBytes(known), waitMs: 0 }
+    return {
+      ...fetchOf(id, key),
+      known: known && recordHashBytes(known),
+      isDigest: peer !== this.#valuesFrom && this.owners.includes(peer)
+    }
   }
 
   protected take(from: PeerId, { record }: Pick<MessageOf<'fetched'>, 'record'>): void {
@@ -81,11 +91,20 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
   }
 
   protected fetchesValues(): boolean {
+    // After the answer, values are needed only for a repair. A large one is left to anti-entropy.
+    if (this.isSettled && valueBytes(this.#merged) > firstReplyBytesMax(this.parts.replica.partBytesMax, false)) return false
     const from = this.#firstMissing()
     if (from === undefined) return false
     if (this.nowMs >= this.#nextFetchMs()) this.#fetchValues(from)
     this.reviewBy(this.#nextFetchMs())
     return true
+  }
+
+  #nearestOwner(): PeerId | undefined {
+    const { routing } = this.parts
+    if (this.owners.includes(routing.self) && !routing.isJoining(routing.self)) return routing.self
+    const dueMs = (peer: PeerId): number => this.overdueAtMs(peer, this.nowMs)
+    return this.owners.filter(owner => routing.isReachable(owner) && !routing.isJoining(owner)).sort((a, b) => dueMs(a) - dueMs(b))[0]
   }
 
   #nextFetchMs(): number {
@@ -112,7 +131,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
       this.judge()
     }
     const id = this.expect({ replyType: 'fetched', replied: (by, { record }) => by === peer && ended(record), unsent: () => ended() })
-    this.io.send(peer, { type: 'fetch', id, key: this.asked.key, from, known: undefined, waitMs: 0 })
+    this.io.send(peer, { ...fetchOf(id, this.asked.key), from })
   }
 
   /** The first sibling of the answer whose value has not come. A sibling that no peer holds any more is left out. */

@@ -111,7 +111,7 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
       this.#settle('ok')
     }
     if (this.tally.pending.length > 0) return
-    if (this.isSettled) return this.finish()
+    if (this.isSettled) return this.fetchesValues() ? undefined : this.finish()
     // Empty fallbacks did not count. The next one may hold the key.
     if (this.#isRetrying() || this.#askNext(1)) return
     if (this.#isOverloaded) return this.expire()

@@ -15,11 +15,9 @@ import type { ReplicaFailure } from '../replica/row-operation.ts'
 import type { ValueReader } from '../replica/value-rows.ts'
 import type { MessageOf, ReplicaStatus } from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
+import { firstReplyBytesMax } from './get-coordinator.ts'
 import { acknowledgement, type PutCoordinatorParts } from './put-coordinator.ts'
 import type { PutRequestParts } from './put-request.ts'
-
-/** The first reply to a get has the values only up to this fraction of a part: 32 KiB. */
-const firstRepliesInPart = 32
 
 export interface ReplicaServerParts extends PutCoordinatorParts, PutRequestParts {
   readonly replica: Replica
@@ -43,13 +41,20 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
       if (this.io.now !== asked) admission.served(this.nowMs - asked.ms)
       // The ring may have changed during the read, or the copy may have turned out to be lost.
       const hasGaps = hadGaps || (record === undefined && gaps.isIn(partition))
-      this.io.send(from, { type: 'fetched', id, status: wasOwner && gaps.isOwner(partition) ? 'ok' : 'not-owner', record, hasGaps })
+      this.io.send(from, {
+        type: 'fetched',
+        id,
+        status: wasOwner && gaps.isOwner(partition) ? 'ok' : 'not-owner',
+        record,
+        hasGaps,
+        version: 0
+      })
     }
     const done = (row: LocalRow | undefined): void => {
       if (row === undefined) return reply(undefined)
       const [copy, { partBytesMax }] = [row.record, replica]
-      // All owners are asked at once, and a slow link must not carry a large value three times.
-      const isLarge = fetch.from === undefined && from !== routing.self && valueBytes(copy) > partBytesMax / firstRepliesInPart
+      const isLarge =
+        fetch.from === undefined && from !== routing.self && valueBytes(copy) > firstReplyBytesMax(partBytesMax, fetch.isDigest)
       if (isLarge || (known !== undefined && equalBytes(recordHashBytes(copy), known))) return reply(sizesOnly(copy))
       if (isWhole(copy)) return reply(excerpt(copy, fetch.from, partBytesMax))
       spawn(values.read(key, siblingsFrom(copy, fetch.from, partBytesMax)), siblings => {

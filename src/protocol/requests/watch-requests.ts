@@ -2,14 +2,13 @@
  * The watcher's side of a watch: it holds a lease at one owner, which replies when its copy changes. An idle key costs one renewal every
  * 40 seconds. An owner that goes away or loses the key is replaced by the next. An owner needs no lease, because it gets the writes.
  */
-import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { watchMsMax } from '../../core/limits.ts'
 import { Machine, Timer } from '../machine/io.ts'
-import { firstReachable, partitionOfKey } from '../partition/routing.ts'
-import type { MessageOf } from '../wire/messages.ts'
+import { firstReachable } from '../partition/routing.ts'
+import { fetchOf, type MessageOf } from '../wire/messages.ts'
 import type { RequestParts } from './quorum-request.ts'
-import { hashOfCopy } from './watch-server.ts'
+import { watchedPartition, watchName, watchNamesOf, type Watched } from './watch-server.ts'
 
 /** Time until the lease is renewed. After a change it is short, and limits a hot key to ten reads a second. */
 const renewMs = { idle: watchMsMax / 3, unanswered: 5000, refused: 10_000, failed: 1000, changed: 100 } as const
@@ -17,62 +16,63 @@ const renewMs = { idle: watchMsMax / 3, unanswered: 5000, refused: 10_000, faile
 export class WatchRequests extends Machine<RequestParts> {
   readonly leases: Map<string, Lease> = new Map()
 
-  /** From now on, the event `key-news` reports changes of the key. */
-  follow(key: Uint8Array): void {
-    if (!this.leases.has(toMapKey(key))) this.leases.set(toMapKey(key), new Lease(this.parts, key))
+  /** From now on, the event `watched-changed` reports its changes. */
+  follow(watched: Watched): void {
+    if (!this.leases.has(watchName(watched))) this.leases.set(watchName(watched), new Lease(this.parts, watched))
   }
 
-  unfollow(key: Uint8Array): void {
-    this.leases.get(toMapKey(key))?.end()
-    this.leases.delete(toMapKey(key))
+  unfollow(watched: Watched): void {
+    this.leases.get(watchName(watched))?.end()
+    this.leases.delete(watchName(watched))
   }
 
   /** False while changes of the key may go unreported, so that the watcher has to poll. */
-  isFollowed(key: Uint8Array): boolean {
-    return this.leases.get(toMapKey(key))?.isLive === true
+  isFollowed(watched: Watched): boolean {
+    return this.leases.get(watchName(watched))?.isLive === true
   }
 
   /** The copy here changed, or a write of it failed. Either way the owners have news. */
   changed(key: Uint8Array): void {
-    if (this.leases.size > 0 && this.leases.has(toMapKey(key))) this.io.report({ type: 'key-news', key })
+    if (this.leases.size > 0)
+      for (const name of watchNamesOf(key)) if (this.leases.has(name)) this.io.report({ type: 'watched-changed', name })
   }
 }
 
 class Lease extends Machine<RequestParts> {
   readonly replyType = 'fetched'
-  readonly #key: Uint8Array
+  readonly #watched: Watched
   readonly #partition: number
   readonly #renewal = new Timer(this.io, () => this.#renew())
   #owner: PeerId | undefined
   #id = 0
-  /** Hash of the owner's copy, as it said last. */
-  #known: Uint8Array | undefined
+  /** The version that the owner told last; 0 for none. */
+  #version = 0
   #isRefused = false
 
-  constructor(parts: RequestParts, key: Uint8Array) {
+  constructor(parts: RequestParts, watched: Watched) {
     super(parts)
-    this.#key = key
-    this.#partition = partitionOfKey(parts.routing.ring(), key)
+    this.#watched = watched
+    this.#partition = watchedPartition(parts.routing.ring(), watched)
     this.#renew()
   }
 
   get isLive(): boolean {
-    return (this.#known !== undefined && !this.#isRefused) || this.#isOwner
+    return (this.#version !== 0 && !this.#isRefused) || this.#isOwner
   }
 
-  replied(from: PeerId, { status, record }: MessageOf<'fetched'>): void {
+  replied(from: PeerId, { status, version }: MessageOf<'fetched'>): void {
     if (from !== this.#owner) return
     this.#isRefused = status !== 'ok'
     this.#renewal.after(this.#isRefused ? renewMs.refused : renewMs.changed)
     if (this.#isRefused) return
-    this.#known = hashOfCopy(record)
-    this.io.report({ type: 'key-news', key: this.#key })
+    this.#version = version
+    this.io.report({ type: 'watched-changed', name: watchName(this.#watched) })
   }
 
   /** Also called when a connection closes: the owner may have lost the lease. */
   unsent(to: PeerId): void {
     if (to !== this.#owner) return
-    this.#known = undefined
+    this.#version = 0
     this.#renewal.after(renewMs.failed)
   }
 
@@ -106,11 +106,11 @@ class Lease extends Machine<RequestParts> {
       rpc.forget(this.#id)
       this.#id = rpc.expect<'fetched'>(this)
       this.#owner = owner
-      this.#known = undefined
+      this.#version = 0
     }
     this.#isRefused = false
     if (owner === undefined) return this.#renewal.after(this.#isOwner ? renewMs.idle : renewMs.failed)
-    this.#renewal.after(this.#known === undefined ? renewMs.unanswered : renewMs.idle)
-    this.io.send(owner, { type: 'fetch', id: this.#id, key: this.#key, from: undefined, known: this.#known, waitMs: watchMsMax })
+    this.#renewal.after(this.#version === 0 ? renewMs.unanswered : renewMs.idle)
+    this.io.send(owner, { ...fetchOf(this.#id, this.#watched.key), ...this.#watched, version: this.#version, waitMs: watchMsMax })
   }
 }

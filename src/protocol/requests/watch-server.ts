@@ -1,74 +1,93 @@
-/** The owner's side of a watch: notifies a watcher when the copy here differs from the one it knows. A lease that is not renewed expires. */
-import { equalBytes, toMapKey } from '../../core/bytes.ts'
+/**
+ * The owner's side of a watch. Each lease has a version, which changes with the watched key or list. The watcher is notified while it
+ * knows another version. A new lease has a new version, so a watcher whose lease was lost reads again.
+ */
+import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { watchersMax } from '../../core/limits.ts'
-import { sizesOnly } from '../../core/versions/record-values.ts'
-import { recordHashBytes, type StoredRecord } from '../../core/versions/record.ts'
+import type { Ring } from '../../core/ring/ring.ts'
+import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import { Machine, Timer } from '../machine/io.ts'
-import type { LocalRow } from '../machine/storage-layout.ts'
-import { ownersOf } from '../partition/routing.ts'
-import type { Message, MessageOf, ReplicaStatus } from '../wire/messages.ts'
+import { partitionOfKey, partitionOfList, type Routing } from '../partition/routing.ts'
+import type { MessageOf } from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
-import type { ReplicaServerParts } from './replica-server.ts'
 
 /** First pause before a notification is repeated. It doubles, until the watcher renews its lease. */
 const repeatMs = 1000
 
+/** A key, or the prefix of a list's keys. */
+export type Watched = Pick<MessageOf<'fetch'>, 'key' | 'isList'>
+
 interface Watcher {
   readonly from: PeerId
-  readonly id: number
-  readonly untilMs: number
   readonly timer: Timer
-  /** The notification that the watcher has not answered by a renewal yet. */
-  notice: Message | undefined
-  pauseMs: number
+  id: number
+  untilMs: number
+  version: number
+  /** Notifications since the last renewal. */
+  notices: number
 }
 
-export class WatchServer extends Machine<Pick<ReplicaServerParts, 'routing' | 'replica'>> {
+export class WatchServer extends Machine<{ readonly routing: Routing }> {
   readonly #watchers = new Map<string, Map<PeerId, Watcher>>()
   #count = 0
 
   renew(from: PeerId, fetch: MessageOf<'fetch'>): void {
-    const { routing, replica } = this.parts
-    const { id, key, known, waitMs } = fetch
-    const fail = (status: ReplicaStatus): void => this.io.send(from, refusalOf(fetch, status))
-    const done = (row: LocalRow | undefined): void => {
-      const name = toMapKey(key)
-      this.#forget(name, from)
-      if (this.#count >= watchersMax) return fail('overloaded')
-      const timer = new Timer(this.io, () => (this.nowMs < watcher.untilMs ? this.#notify(watcher) : this.#forget(name, from)))
-      const watcher: Watcher = { from, id, untilMs: this.nowMs + waitMs, timer, notice: undefined, pauseMs: repeatMs }
-      this.#watchers.set(name, (this.#watchers.get(name) ?? new Map<PeerId, Watcher>()).set(from, watcher))
-      this.#count += 1
-      if (known !== undefined && equalBytes(known, hashOfCopy(row?.record))) timer.at(watcher.untilMs)
-      else this.#notify(watcher, row?.record)
-    }
-    if (ownersOf(routing, key).includes(routing.self)) replica.read(key, { from, done, fail })
-    else fail('not-owner')
+    const { routing } = this.parts
+    if (!routing.ring().isOwner(routing.self, watchedPartition(routing.ring(), fetch)))
+      return this.io.send(from, refusalOf(fetch, 'not-owner'))
+    const watcher = this.#watchers.get(watchName(fetch))?.get(from) ?? this.#add(watchName(fetch), from)
+    if (watcher === undefined) return this.io.send(from, refusalOf(fetch, 'overloaded'))
+    watcher.id = fetch.id
+    watcher.untilMs = this.nowMs + fetch.waitMs
+    watcher.notices = 0
+    if (fetch.version === watcher.version) watcher.timer.at(watcher.untilMs)
+    else this.#notify(watcher)
   }
 
   /** A watcher that was notified already learns of this change when it renews. */
-  changed(key: Uint8Array, copy: StoredRecord | undefined): void {
+  changed(key: Uint8Array): void {
     if (this.#count === 0) return
-    for (const watcher of this.#watchers.get(toMapKey(key))?.values() ?? []) if (watcher.notice === undefined) this.#notify(watcher, copy)
+    for (const name of watchNamesOf(key))
+      for (const watcher of this.#watchers.get(name)?.values() ?? []) {
+        watcher.version = this.io.nextId()
+        if (watcher.notices === 0) this.#notify(watcher)
+      }
   }
 
-  #notify(watcher: Watcher, copy?: StoredRecord): void {
-    watcher.notice ??= { type: 'fetched', id: watcher.id, status: 'ok', record: copy && sizesOnly(copy), hasGaps: false }
-    this.io.send(watcher.from, watcher.notice)
-    watcher.timer.at(Math.min(this.nowMs + watcher.pauseMs, watcher.untilMs))
-    watcher.pauseMs *= 2
+  #add(name: string, from: PeerId): Watcher | undefined {
+    if (this.#count >= watchersMax) return undefined
+    const watchers = this.#watchers.get(name) ?? new Map<PeerId, Watcher>()
+    const timer = new Timer(this.io, () => {
+      if (this.nowMs < watcher.untilMs) return this.#notify(watcher)
+      this.#count -= 1
+      watchers.delete(from)
+      if (watchers.size === 0) this.#watchers.delete(name)
+    })
+    const watcher: Watcher = { from, timer, id: 0, untilMs: 0, version: this.io.nextId(), notices: 0 }
+    this.#watchers.set(name, watchers.set(from, watcher))
+    this.#count += 1
+    return watcher
   }
 
-  #forget(name: string, from: PeerId): void {
-    const watchers = this.#watchers.get(name)
-    watchers?.get(from)?.timer.stop()
-    if (watchers?.delete(from) === true) this.#count -= 1
-    if (watchers?.size === 0) this.#watchers.delete(name)
+  #notify(watcher: Watcher): void {
+    const { from, id, version, untilMs } = watcher
+    this.io.send(from, { type: 'fetched', id, status: 'ok', record: undefined, hasGaps: false, version })
+    watcher.timer.at(Math.min(this.nowMs + repeatMs * 2 ** watcher.notices++, untilMs))
   }
 }
 
-/** Empty for a copy that is not there. */
-export function hashOfCopy(copy: StoredRecord | undefined): Uint8Array {
-  return copy === undefined ? new Uint8Array(0) : recordHashBytes(copy)
+export function watchName({ key, isList }: Watched): string {
+  return (isList ? 'l' : 'k') + toMapKey(key)
+}
+
+/** The watches that a change of this key concerns: its own, and its list's. */
+export function watchNamesOf(key: Uint8Array): readonly string[] {
+  const [list] = partsOf(key) ?? []
+  const own = watchName({ key, isList: false })
+  return list === undefined ? [own] : [own, watchName({ key: listPrefix(list), isList: true })]
+}
+
+export function watchedPartition(ring: Ring, { key, isList }: Watched): number {
+  return isList ? partitionOfList(ring, key) : partitionOfKey(ring, key)
 }

@@ -168,8 +168,13 @@ export const messages = {
     from: dot(3),
     /** Hash of the reader's record, empty for none. A replica with the same record replies without values. */
     known: optionalBytes(4, 8),
-    /** Duration of a watch lease. The replica replies, without values, once its record differs from the known one. */
-    waitMs: uint(5, watchMsMax)
+    /** A digest read: another peer is asked for the values. The reply has only context and dots, unless the values are tiny. */
+    isDigest: bool(5),
+    /** Above 0, this is no read but the lease of a watch for so long. Replies come while the lease has another version than this one. */
+    waitMs: uint(6, watchMsMax),
+    version: uint(7),
+    /** The watch is of the list whose keys begin with the key. */
+    isList: bool(8)
   }),
   /** A replica's copy. The status is not-owner if the replica owns the key in neither of its rings. */
   fetched: message(6, 'asked', {
@@ -178,7 +183,9 @@ export const messages = {
     /** Absent: the replica holds nothing. Values that did not fit are given by their sizes. */
     record: record(3),
     /** The replica has not been given all copies of the key's partition yet. */
-    hasGaps: bool(4)
+    hasGaps: bool(4),
+    /** In a reply to a watcher, which has no record: the version of its lease. */
+    version: uint(5)
   }),
   /** Asks for one page of a list. */
   'fetch-range': message(7, 'member', {
@@ -312,6 +319,11 @@ for (const [type, { number, fields, isSound }] of Object.entries(messages as unk
   const codec = codecOf(`the message ${type}`, fields, isSound, { type }) as unknown as Codec<Message>
   codecs.set(type, codec)
   byNumber[number] = codec
+}
+
+/** A plain read of a key. */
+export function fetchOf(id: number, key: Uint8Array): MessageOf<'fetch'> {
+  return { type: 'fetch', id, key, from: undefined, known: undefined, isDigest: false, waitMs: 0, version: 0, isList: false }
 }
 
 export function isReply(message: Message): message is Reply {

@@ -10,7 +10,7 @@ export function refusalOf(
 ): Message {
   switch (type) {
     case 'fetch':
-      return { type: 'fetched', id, status, record: undefined, hasGaps: false }
+      return { type: 'fetched', id, status, record: undefined, hasGaps: false, version: 0 }
     case 'fetch-range':
       return { type: 'fetched-range', id, status, entries: [], isEnd: false, hasGaps: false }
     case 'replicate':

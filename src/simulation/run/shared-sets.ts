@@ -1,7 +1,7 @@
 /**
  * A set that callers add to by `collection.update`, several of them at once through one peer, and that others watch: the calls that most
  * applications are made of. Whatever happens, the set ends with every element whose update was acknowledged and with none whose update was
- * refused, and no watcher sees an element disappear.
+ * refused, and no watcher sees an element disappear. Some elements are also items of a list, which is watched in the same way.
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -13,11 +13,15 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { valuesOf } from './client-call.ts'
 
 type Elements = readonly string[]
+type Shown = Pick<Item<Elements>, 'value' | 'from'>
+type Watch = (peer: Peer) => AsyncIterable<Shown>
 
 /** Most updates that begin at the same time. */
 const atOnceMax = 6
 const name = 'sets'
 const id = 'all'
+/** Every so many elements, one is also an item of the list. */
+const listedEvery = 4
 
 export interface SharedSetProfile {
   readonly updates: number
@@ -33,6 +37,7 @@ export class SharedSet {
   readonly #found: (problem: string) => void
   readonly #added = new Set<string>()
   readonly #refused = new Set<string>()
+  readonly #listed: string[] = []
   #begun = 0
   #open = 0
 
@@ -47,11 +52,12 @@ export class SharedSet {
   start(): void {
     if (this.#profile.updates === 0) return
     this.#think()
-    this.#watchSoon()
+    this.#watchSoon(peer => setOf(peer).watch(id))
+    this.#watchSoon(watchList)
   }
 
   get keys(): readonly string[] {
-    return this.#profile.updates === 0 ? [] : [`${name}:${id}`]
+    return this.#profile.updates === 0 ? [] : [`${name}:${id}`, ...this.#listed]
   }
 
   get isDone(): boolean {
@@ -65,7 +71,7 @@ export class SharedSet {
 
   /** Checks what all owners hold in the end. */
   finalState(): void {
-    for (const key of this.keys) {
+    for (const key of this.keys.slice(0, 1)) {
       const record = agreedRecord(this.#cluster, key)
       const elements = new Set(record === undefined ? [] : valuesOf(record).flatMap(text => JSON.parse(text) as Elements))
       for (const element of this.#added)
@@ -88,6 +94,7 @@ export class SharedSet {
     this.#begun += 1
     this.#open += 1
     const element = `e${this.#begun}`
+    if (this.#begun % listedEvery === 0) void this.#list(peer, element)
     try {
       const result = await this.#cluster.peer(peer).call(asked => setOf(asked).update(id, set => [...(set ?? []), element]))
       if (result !== undefined && result.acknowledged.length >= this.#profile.copiesMin) this.#added.add(element)
@@ -98,20 +105,31 @@ export class SharedSet {
     this.#open -= 1
   }
 
+  async #list(peer: PeerId, element: string): Promise<void> {
+    this.#open += 1
+    this.#listed.push(`${name}/${element}`)
+    try {
+      await this.#cluster.peer(peer).call(asked => asked.put([name, element], null, '[]'))
+    } catch (error) {
+      if (!isStoreError(error)) throw error
+    }
+    this.#open -= 1
+  }
+
   /** Somebody watches the set all the time, through one peer after the other. */
-  #watchSoon(): void {
+  #watchSoon(watch: Watch): void {
     this.#cluster.time.after(1000, () => {
       const peer = this.#anyPeer()
-      if (peer !== undefined) void this.#watch(peer)
-      else if (!this.isDone) this.#watchSoon()
+      if (peer !== undefined) void this.#watch(peer, watch)
+      else if (!this.isDone) this.#watchSoon(watch)
     })
   }
 
-  async #watch(peer: PeerId): Promise<void> {
+  async #watch(peer: PeerId, watch: Watch): Promise<void> {
     try {
       await this.#cluster.peer(peer).call(async asked => {
-        let shown: Pick<Item<Elements>, 'value' | 'from'> = { value: [], from: 'owners' }
-        for await (const { value = [], from } of setOf(asked).watch(id)) {
+        let shown: Shown = { value: [], from: 'owners' }
+        for await (const { value = [], from } of watch(asked)) {
           // The owners' answer replaces a kept copy.
           const before = shown.from === 'kept' && from === 'owners' ? [] : shown.value
           const missing = before?.filter(element => !value.includes(element)) ?? []
@@ -124,13 +142,18 @@ export class SharedSet {
       // A peer that is about to stop is watched no more.
       if (!isStoreError(error)) throw error
     }
-    if (!this.isDone) this.#watchSoon()
+    if (!this.isDone) this.#watchSoon(watch)
   }
 
   #anyPeer(): PeerId | undefined {
     const running = this.#cluster.running()
     return running[this.#random.below(Math.max(running.length, 1))]?.peer
   }
+}
+
+async function* watchList(peer: Peer): AsyncIterable<Shown> {
+  for await (const { entries, from } of peer.watchRange(name, { limit: 10_000 }))
+    yield { value: entries.map(({ itemText }) => `the item ${itemText}`), from }
 }
 
 function setOf(peer: Peer): Collection<Elements> {

@@ -1,0 +1,42 @@
+/** One owner sends the value of a read, the others only a digest. */
+import { expect, test } from 'vitest'
+import { Counts } from '../../src/core/counts.ts'
+import type { PeerId } from '../../src/core/identifiers.ts'
+import { isWhole } from '../../src/core/versions/record-values.ts'
+import { ada, addTab, ben, clusterOf, cyd } from './cast.ts'
+
+const value = 'v'.repeat(10_000)
+
+test('a value does not travel to a reader that owns it, and usually travels once to any other', async () => {
+  const cluster = await clusterOf(3)
+  const tab = await addTab(cluster, 0)
+  await cluster.put(ada, 'key', value, { quorum: 3 })
+  const copies = new Counts<PeerId>()
+  cluster.observer = {
+    sent: (from, to, message) => {
+      if (from !== to && message.type === 'fetched' && message.record !== undefined && isWhole(message.record)) copies.add(to, 1)
+    }
+  }
+  for (let round = 0; round < 50; round++)
+    for (const reader of [ada, tab]) expect((await cluster.ask(reader, peer => peer.get('key'))).texts).toEqual([value])
+  expect(copies.get(ada)).toBeUndefined()
+  expect(copies.get(tab)).toBeLessThan(75)
+})
+
+test.each([ada, ben, cyd])('a read does not wait for the value from %s when that owner hangs', async owner => {
+  const cluster = await clusterOf(3)
+  const tab = await addTab(cluster, 0)
+  await cluster.put(ada, 'key', value, { quorum: 3 })
+  cluster.peer(owner).pause(10_000)
+  expect(await cluster.ask(tab, peer => peer.get('key', { timeoutMs: 200 }))).toMatchObject({ texts: [value], from: 'owners' })
+})
+
+test('a newer version whose digest comes after the answer still repairs the stale owners', async () => {
+  const cluster = await clusterOf(3)
+  cluster.withholds = ({ lane, message }) => lane === 'bulk' || message.type === 'replicate'
+  await cluster.put(cyd, 'key', value, { quorum: 1 })
+  cluster.peer(cyd).pause(200)
+  expect((await cluster.ask(ada, peer => peer.get('key'))).texts).toEqual([])
+  await cluster.run(1000)
+  expect(cluster.copy(ben, 'key')?.siblings).toHaveLength(1)
+})
