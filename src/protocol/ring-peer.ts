@@ -6,6 +6,7 @@
  */
 import { isStoreError } from '../core/errors.ts'
 import type { PeerId, ReplicaId } from '../core/identifiers.ts'
+import { InFlightMap } from '../core/in-flight-map.ts'
 import type { MemberStatus } from '../core/members/member-record.ts'
 import type { MembershipView } from '../core/members/membership-view.ts'
 import type { Prng } from '../core/prng.ts'
@@ -112,7 +113,7 @@ export class RingPeer implements Routing {
   readonly transfer: Transfer
   readonly completion: Completion
   readonly coordinator: PutCoordinator
-  readonly puts: Map<number, PutRequest> = new Map()
+  readonly puts: InFlightMap<number, PutRequest> = new InFlightMap()
   readonly reads: OpenReads
   readonly watches: WatchRequests
   readonly discard: Discard

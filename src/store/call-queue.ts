@@ -6,6 +6,7 @@
  * recent minimum. The queue alternates between its oldest and newest call, so a single call stays fast during a flood and none starves. A
  * full queue refuses its oldest call.
  */
+import { InFlightMap } from '../core/in-flight-map.ts'
 import { callsAtOnceMax, callsAtOnceMin, requestBytesInFlightMax } from '../core/limits.ts'
 import type { Clock } from '../ports/clock.ts'
 
@@ -23,6 +24,7 @@ export interface QueuedCall {
 
 /** A call's place in the queue. */
 export interface Place {
+  readonly number: number
   readonly call: QueuedCall
   state: 'waiting' | 'begun' | 'over'
   sinceMs: number
@@ -48,7 +50,8 @@ export class CallQueue {
   #first = 0
   #waitingCount = 0
   /** Running calls, oldest first. */
-  readonly #begun = new Set<Place>()
+  readonly #begun = new InFlightMap<number, Place>()
+  #places = 0
   #work = 0
   #bytes = 0
   #atOnce = atFirst
@@ -87,7 +90,7 @@ export class CallQueue {
   }
 
   place(call: QueuedCall): Place {
-    return { call, state: 'waiting', sinceMs: this.#clock.monotonicMs() }
+    return { number: ++this.#places, call, state: 'waiting', sinceMs: this.#clock.monotonicMs() }
   }
 
   /** Begins a call now or later, or refuses it when it times out. {@link leave} must follow. */
@@ -115,7 +118,7 @@ export class CallQueue {
   /** Begins calls while there is room. */
   #next(): void {
     const nowMs = this.#clock.monotonicMs()
-    for (const place of this.#begun) {
+    for (let place = this.#begun.oldest; place !== undefined; place = this.#begun.oldest) {
       if (nowMs - place.sinceMs < busyMs) break
       this.#makeWay(place)
     }
@@ -137,13 +140,13 @@ export class CallQueue {
     place.state = 'begun'
     place.sinceMs = nowMs
     this.#waitingCount -= 1
-    this.#begun.add(place)
+    this.#begun.set(place.number, place)
     this.#work += workOf(place)
     place.call.begin(waitedMs)
   }
 
   #makeWay(place: Place): void {
-    if (this.#begun.delete(place)) this.#work -= workOf(place)
+    if (this.#begun.delete(place.number)) this.#work -= workOf(place)
   }
 
   /** True for a call that has too little time left to be likely to finish. */

@@ -1,6 +1,7 @@
 /** Callers that wait for an answer, by number. Each is answered exactly once, or refused before its call began. */
 import { StoreError, type WriteOutcome } from '../core/errors.ts'
 import type { RequestId } from '../core/identifiers.ts'
+import { InFlightMap } from '../core/in-flight-map.ts'
 import { requestBytesInFlightMax, requestsInFlightMax } from '../core/limits.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Metrics } from '../ports/metrics.ts'
@@ -37,7 +38,7 @@ export interface CallsParts {
 }
 
 export class Calls {
-  readonly #waiting = new Map<number, Waiting>()
+  readonly #waiting = new InFlightMap<number, Waiting>()
   readonly #idle: (() => void)[] = []
   readonly #parts: CallsParts
   readonly #queue: CallQueue

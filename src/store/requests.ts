@@ -37,7 +37,7 @@ import type { Platform } from './platform.ts'
 import { Ranges, type RangeReading } from './ranges.ts'
 import type { Reading, ReadParts, Reads } from './reads.ts'
 import { writeQuorum } from './counted-peers.ts'
-import { getError, getResult, putError, putResult, rangeError, sealedOnce, watchChange } from './results.ts'
+import { getError, getResult, putError, putResult, rangeError, watchChange } from './results.ts'
 import { kindOf, textOf } from './text.ts'
 import { Turns } from './turns.ts'
 
@@ -151,12 +151,7 @@ export class Requests {
 
   /** Converts a reading into a change for watchers. */
   change(key: Uint8Array, reading: Reading): WatchChange {
-    return watchChange(
-      key,
-      reading,
-      this.#parts.ringPeer.view,
-      sealedOnce(() => this.#seal(key, seenOf(reading.record)))
-    )
+    return watchChange(key, reading, this.#parts.ringPeer.view, () => this.#seal(key, seenOf(reading.record)))
   }
 
   /** Reads a range and merges what was `shown` into it; `undefined` if it is unknown, or was read only in part. */
@@ -329,20 +324,13 @@ export class Requests {
   }
 
   #result(key: Uint8Array, outcome: Reading): GetResult {
-    return getResult(
-      outcome,
-      this.#parts.ringPeer.view,
-      sealedOnce(() => this.#seal(key, seenOf(outcome.record)))
-    )
+    return getResult(outcome, this.#parts.ringPeer.view, () => this.#seal(key, seenOf(outcome.record)))
   }
 
   #written(key: Uint8Array, seen: Seen, outcome: PutOutcome): PutResult {
     const { dot, stamp, request } = outcome
     if (dot === undefined) throw putError(outcome)
-    return putResult(
-      outcome,
-      sealedOnce(() => this.#seal(key, seenAfterPut(seen, { request, dot }, stamp)))
-    )
+    return putResult(outcome, () => this.#seal(key, seenAfterPut(seen, { request, dot }, stamp)))
   }
 
   #open(key: Uint8Array, context: unknown): Seen {

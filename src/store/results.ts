@@ -35,31 +35,29 @@ function siblingInfo({ dot, request, value, wallTime }: Sibling<Uint8Array>, vie
 /** Seals a context once, when it is asked for: most reads are never written back, and a seal costs more than the rest of the result. */
 export type SealedContext = () => Uint8Array
 
-export function sealedOnce(seal: SealedContext): SealedContext {
+const seal = Symbol('seal')
+/** One getter for all results. A getter of its own would keep each result alive until the next full garbage collection. */
+const contextProperty = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [seal]: SealedContext }): Uint8Array {
+    return this[seal]()
+  }
+}
+
+function withContext<Result>(result: Result, context: SealedContext): Result & { readonly context: Uint8Array } {
   let sealed: Uint8Array | undefined
-  return () => (sealed ??= seal())
+  Object.defineProperty(result, seal, { value: () => (sealed ??= context()) })
+  return Object.defineProperty(result, 'context', contextProperty) as Result & { readonly context: Uint8Array }
 }
 
 export function getResult(outcome: Reading, view: MembershipView, context: SealedContext): GetResult {
-  return {
-    ...contents(outcome, view),
-    get context() {
-      return context()
-    },
-    replied: outcome.replied,
-    r: outcome.r,
-    n: outcome.n
-  }
+  const { values, texts, siblings, from } = contents(outcome, view)
+  return withContext({ values, texts, siblings, from, replied: outcome.replied, r: outcome.r, n: outcome.n }, context)
 }
 
 export function watchChange(key: Uint8Array, reading: Reading, view: MembershipView, context: SealedContext): WatchChange {
-  return {
-    key: key.slice(),
-    ...contents(reading, view),
-    get context() {
-      return context()
-    }
-  }
+  return withContext({ key: key.slice(), ...contents(reading, view) }, context)
 }
 
 function contents({ record, from }: Reading, view: MembershipView): Pick<GetResult, 'values' | 'texts' | 'siblings' | 'from'> {
@@ -73,20 +71,10 @@ export function putResult(outcome: PutOutcome, context: SealedContext): PutResul
   const { dot, acknowledged, hinted, durable, coordinator, request, siblings, w, n } = outcome
   if (dot === undefined || coordinator === undefined) throw putError(outcome)
   // Copy the arrays: the coordinator keeps the originals for retries of the request.
-  return {
-    get context() {
-      return context()
-    },
-    acknowledged: [...acknowledged],
-    hinted: [...hinted],
-    durable,
-    coordinator,
-    requestId: request,
-    dot: formatDot(dot),
-    siblings,
-    w,
-    n
-  }
+  return withContext(
+    { acknowledged: [...acknowledged], hinted: [...hinted], durable, coordinator, requestId: request, dot: formatDot(dot), siblings, w, n },
+    context
+  )
 }
 
 /**

@@ -8,7 +8,7 @@
  */
 import { covers } from './causal-context.ts'
 import { mergeRecords, type Sibling, type StoredRecord } from './record.ts'
-import { isAtHand, siblingsAlone, sizesOnly, withValues } from './record-values.ts'
+import { isAtHand, isWhole, siblingsAlone, sizesOnly, withValues } from './record-values.ts'
 
 /** Upper bound on a sibling's encoded overhead, charged again for each superseded write that it lists. */
 const siblingBytes = 64
@@ -45,7 +45,7 @@ export function missingParts(
 /** Merges `record` into `copy`; `undefined` if the result has a sibling whose value neither holds. */
 export function mergeHeld(copy: StoredRecord, record: StoredRecord): StoredRecord | undefined {
   const merged = mergeRecords(copy, record)
-  if (merged === copy) return copy
+  if (merged === copy || isWhole(merged)) return merged
   const filled = withValues(merged, copy.siblings)
   const held = new Set(copy.siblings.filter(other => !isAtHand(other)).map(nameOf))
   return filled.siblings.every(other => isAtHand(other) || held.has(nameOf(other))) ? filled : undefined

@@ -43,8 +43,8 @@ export class Gaps extends Machine<GapsParts> {
   /** True for an owner in either ring. Not for a joining peer that knows of others but has compared no view: its ring may be wrong. */
   isOwner(partition: number): boolean {
     const { routing, neighbourhood, detector } = this.parts
-    const hasMet = !neighbourhood.isAlone || detector.connectedPeers().length > 0
-    return !(this.#isNew && hasMet) && ownersInBoth(routing.rings(), partition).includes(routing.self)
+    if (this.#isNew && (!neighbourhood.isAlone || detector.connectedPeers().length > 0)) return false
+    return ownersInBoth(routing.rings(), partition).includes(routing.self)
   }
 
   /** True while this peer lacks copies that it needs to answer for a partition. */

@@ -120,16 +120,13 @@ export class Timer {
 
   constructor(io: Io, run: () => void) {
     this.#io = io
-    this.#run = () => {
-      this.stop()
-      run()
-    }
+    this.#run = run
   }
 
   at(atMs: number): void {
     if (this.#scheduled !== undefined) this.#scheduled.run = undefined
     this.#atMs = atMs
-    this.#scheduled = atMs === Number.POSITIVE_INFINITY ? undefined : this.#io.at(atMs, this.#run)
+    this.#scheduled = atMs === Number.POSITIVE_INFINITY ? undefined : this.#io.at(atMs, () => this.#fire())
   }
 
   after(ms: number): void {
@@ -139,6 +136,11 @@ export class Timer {
   /** Fires at this time, unless it is set to an earlier one. */
   by(atMs: number): void {
     if (atMs < this.#atMs) this.at(atMs)
+  }
+
+  #fire(): void {
+    this.stop()
+    this.#run()
   }
 
   stop(): void {

@@ -1,5 +1,6 @@
 /** Matches replies to the requests that wait for them. */
 import type { PeerId } from '../../core/identifiers.ts'
+import { InFlightMap } from '../../core/in-flight-map.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { wait, type Task } from '../machine/task.ts'
 import { isReply, type Message, type MessageOf, type Reply } from '../wire/messages.ts'
@@ -17,7 +18,7 @@ export interface Waiter<Type extends Reply['type'] = Reply['type']> {
 type NoReply = 'silent' | 'unsent'
 
 export class Rpc extends Machine<{ readonly detector: Pick<FailureDetector, 'times'> }> {
-  readonly #waiters = new Map<number, Waiter>()
+  readonly #waiters = new InFlightMap<number, Waiter>()
   readonly #calls = new Map<number, { readonly to: PeerId; end(result: NoReply): void }>()
 
   /** Returns the id for the request. The waiter gets its replies until {@link forget}. */

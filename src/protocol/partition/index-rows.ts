@@ -1,10 +1,9 @@
 /** Index rows: `t`, the position and the key, with the hash of the record as the value. The keys below a trie node lie side by side. */
 import { concatBytes } from '../../core/bytes.ts'
-import { positionBytes } from '../../core/ring/position.ts'
+import { position, positionBytes, type Position } from '../../core/ring/position.ts'
 import { hashOnce } from '../../core/versions/record.ts'
 import type { BatchOperation, Page, ScannedRow } from '../machine/effect.ts'
 import { decodeRow, keyOfRow, prefixes } from '../machine/storage-layout.ts'
-import { positionOf } from './routing.ts'
 
 const hashBytes = 8
 /** Bytes before the key. */
@@ -13,8 +12,8 @@ export const indexHeaderBytes: number = 1 + positionBytes
 export type IndexRange = Pick<Page, 'prefix' | 'before'> & { readonly after: Uint8Array }
 
 /** Writes a key's index row, or deletes it without a hash. */
-export function indexOperation(key: Uint8Array, hash: Uint8Array | undefined): BatchOperation {
-  const storageKey = concatBytes(prefixes.index, positionOf(key), key)
+export function indexOperation(key: Uint8Array, hash: Uint8Array | undefined, place: Position = position(key)): BatchOperation {
+  const storageKey = concatBytes(prefixes.index, place, key)
   return hash === undefined ? { type: 'delete', key: storageKey } : { type: 'put', key: storageKey, value: hash }
 }
 

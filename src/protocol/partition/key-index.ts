@@ -12,7 +12,8 @@ import { Counts } from '../../core/counts.ts'
 import { indexPageRows, partitionLoadsMax, trieEntriesMax, triePinnedEntriesMax } from '../../core/limits.ts'
 import { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
 import { equalSums, noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
-import { hashOnce, recordHashBytes } from '../../core/versions/record.ts'
+import type { Position } from '../../core/ring/position.ts'
+import { hashOnce } from '../../core/versions/record.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { Machine, storageRetryMs, type Io } from '../machine/io.ts'
 import { metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
@@ -113,8 +114,13 @@ export class KeyIndex extends Machine {
   }
 
   /** The key's row is about to change. `isDoubtful` says that its index row on disk did not match `before`, so the sum may be wrong. */
-  change(key: Uint8Array, before: LocalRow | undefined, after: LocalRow | undefined, isDoubtful = false): IndexChange {
-    const place = positionOf(key)
+  change(
+    key: Uint8Array,
+    before: LocalRow | undefined,
+    after: LocalRow | undefined,
+    isDoubtful = false,
+    place: Position = positionOf(key)
+  ): IndexChange {
     const partition = this.trie.partitionOf(place)
     const mark = this.sums.begin(partition)
     const hash = after && hashOnce(after.record)
@@ -126,18 +132,17 @@ export class KeyIndex extends Machine {
       if (isDoubtful) this.sums.doubt(partition)
       if (!isDurable) return
       this.#loads.get(partition)?.changed?.add(toMapKey(place))
-      this.trie.replace(place, before && recordHashBytes(before.record), hash)
+      this.trie.replace(place, before && hashOnce(before.record), hash)
       this.#trim(trimStepMax)
     }
-    const operation = indexOperation(key, hash)
+    const operation = indexOperation(key, hash, place)
     return { operations: mark === undefined ? [operation] : [operation, mark], settle }
   }
 
   /** The key's row was read. False when the trie disagreed. The trie is corrected now, the disk with the next write of the key. */
-  matches(key: Uint8Array, row: LocalRow | undefined): boolean {
-    const place = positionOf(key)
+  matches(key: Uint8Array, row: LocalRow | undefined, place: Position = positionOf(key)): boolean {
     if (!this.trie.isHeld(this.trie.partitionOf(place))) return true
-    const hash = row && recordHashBytes(row.record)
+    const hash = row && hashOnce(row.record)
     if (this.trie.has(place, hash)) return true
     this.trie.replace(place, undefined, hash)
     return false

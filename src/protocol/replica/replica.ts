@@ -9,12 +9,14 @@ import { isStoreError } from '../../core/errors.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { keyQueueMax, partBytesMaxDefault, replicaWorkMax, rowCacheBytesMax, rowCacheMax } from '../../core/limits.ts'
+import type { Position } from '../../core/ring/position.ts'
 import { valueBytes } from '../../core/versions/record.ts'
 import type { BatchOperation, Effect, StorageFailure } from '../machine/effect.ts'
 import { Machine, type Io } from '../machine/io.ts'
 import { wait, type Task } from '../machine/task.ts'
 import type { IndexChange, KeyIndex } from '../partition/key-index.ts'
 import { decodeRow, encodeRow, rowKey, type LocalRow } from '../machine/storage-layout.ts'
+import { positionOf } from '../partition/routing.ts'
 import { tombstoneOperations } from './tombstone-index.ts'
 import type { RowChange, RowOperation, RowReading } from './row-operation.ts'
 import { withValueRows } from './value-rows.ts'
@@ -29,6 +31,7 @@ interface Writing {
 interface Slot {
   readonly key: Uint8Array
   readonly mapKey: string
+  readonly place: Position
   row: LocalRow | undefined
   loaded: boolean
   loading: boolean
@@ -70,6 +73,7 @@ export class Replica extends Machine<ReplicaParts> {
   readonly #work = new FairShare<PeerId>()
   readonly #stalled = new Set<Slot>()
   #cachedBytes = 0
+  #reads = 0
 
   constructor(parts: ReplicaParts, partBytesMax: number = partBytesMaxDefault) {
     super(parts)
@@ -145,10 +149,13 @@ export class Replica extends Machine<ReplicaParts> {
     const isLost = value !== undefined && slot.row === undefined
     if (isLost) this.io.report({ type: 'row-damaged', storageKey: rowKey(slot.key) })
     // The row is the truth: an index row that disagrees is written again.
-    if (!this.parts.index.matches(slot.key, slot.row) || isLost) slot.waiting.push(rewriteIndex)
+    if (!this.parts.index.matches(slot.key, slot.row, slot.place) || isLost) slot.waiting.push(rewriteIndex)
+    // Keys that are read once must not push out the rows in use. One in eight is cached, so a hot key soon is.
+    const isPassing = slot.readings[0]?.from !== undefined && ++this.#reads % 8 > 0
     this.#leave(slot.readings)
     for (const reading of slot.readings.splice(0)) reading.done(slot.row)
     this.#advance(slot)
+    if (isPassing) this.#forgetIfCrowded(slot)
     this.#trim()
   }
 
@@ -163,7 +170,7 @@ export class Replica extends Machine<ReplicaParts> {
     this.#settled(writing.operations)
     this.#advance(slot)
     // A stream of new keys must not push out the rows that are in use.
-    if (isNew && this.#slots.size > rowCacheMax / 2 && this.#resting.has(slot)) this.#forget(slot)
+    if (isNew) this.#forgetIfCrowded(slot)
     this.#trim()
   }
 
@@ -186,6 +193,7 @@ export class Replica extends Machine<ReplicaParts> {
     const slot: Slot = {
       key,
       mapKey,
+      place: positionOf(key),
       row: undefined,
       loaded: false,
       loading: false,
@@ -225,8 +233,7 @@ export class Replica extends Machine<ReplicaParts> {
     const batch: BatchOperation[] = []
     const then: Effect[] = []
     const applied: RowOperation[] = []
-    const waiting = slot.waiting
-    slot.waiting = []
+    const waiting = slot.waiting.splice(0)
     for (const [index, operation] of waiting.entries()) {
       const change = this.#apply(operation, row)
       if (change === undefined) continue
@@ -254,7 +261,8 @@ export class Replica extends Machine<ReplicaParts> {
       if (value === undefined) return this.#refuse(slot, applied)
       batch.push({ type: 'put', key: rowKey(slot.key), value })
     }
-    const change = row === slot.row && !slot.isMisindexed ? undefined : this.parts.index.change(slot.key, slot.row, row, slot.isMisindexed)
+    const change =
+      row === slot.row && !slot.isMisindexed ? undefined : this.parts.index.change(slot.key, slot.row, row, slot.isMisindexed, slot.place)
     if (change !== undefined) batch.push(...change.operations, ...tombstoneOperations(slot.key, slot.row, row))
     if (batch.length === 0) {
       for (const effect of then) this.io.emit(effect)
@@ -327,10 +335,14 @@ export class Replica extends Machine<ReplicaParts> {
     }
   }
 
+  #forgetIfCrowded(slot: Slot): void {
+    if (this.#slots.size > rowCacheMax / 2 && this.#resting.has(slot)) this.#forget(slot)
+  }
+
   #forget(slot: Slot): void {
     this.#resting.delete(slot)
     this.#slots.delete(slot.mapKey)
-    this.#cachedBytes -= slot.valueBytes
+    this.#hold(slot, undefined)
   }
 
   #admit(operation: Asked, queued: number): boolean {

@@ -1,4 +1,5 @@
 /** The gets and ranges of this peer's callers that have not ended. */
+import { InFlightMap } from '../../core/in-flight-map.ts'
 import { listeningGetsMax } from '../../core/limits.ts'
 import { Machine } from '../machine/io.ts'
 import { partitionOfKey, partitionOfList } from '../partition/routing.ts'
@@ -7,7 +8,7 @@ import type { ReadParts } from './quorum-read.ts'
 import { RangeCoordinator, type RangeCall } from './range-coordinator.ts'
 
 export class OpenReads extends Machine<ReadParts> {
-  readonly byCall: Map<number, GetCoordinator | RangeCoordinator> = new Map()
+  readonly byCall: InFlightMap<number, GetCoordinator | RangeCoordinator> = new InFlightMap()
   /** Calls that were answered and wait for the remaining replies, oldest first. */
   readonly #listening = new Set<number>()
 

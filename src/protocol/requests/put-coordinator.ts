@@ -7,6 +7,7 @@
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
+import { InFlightMap } from '../../core/in-flight-map.ts'
 import { rememberedRequestsMax } from '../../core/limits.ts'
 import { ask, wasAsked } from '../../core/quorum-tally.ts'
 import { RecentMap } from '../../core/recent-map.ts'
@@ -41,24 +42,24 @@ export interface PutCoordinatorParts extends RequestParts {
 
 /** All puts that are coordinated here. */
 export class PutCoordinator extends Machine<PutCoordinatorParts> {
-  /** Oldest first. */
-  readonly open: Set<Coordination> = new Set()
+  /** By message id. */
+  readonly open: InFlightMap<number, Coordination> = new InFlightMap()
   /** Answers of acknowledged puts, by request and key. */
   readonly remembered: RecentMap<string, PutAnswer> = new RecentMap(rememberedRequestsMax)
   /** Cluster time of the latest put. */
   lastMs = 0
   /** After a failed write the disk here goes first. A write that it refuses is then unknown elsewhere, and another peer can coordinate. */
   hasDiskFailed = false
-  readonly #byName = new Map<string, Coordination>()
+  readonly #byName = new InFlightMap<string, Coordination>()
 
   /** All puts that began before this cluster time have their copies or their hints. */
   get openSinceMs(): number {
-    return this.open.values().next().value?.startedClusterMs ?? this.parts.time.at(this.io.now)
+    return this.open.oldest?.startedClusterMs ?? this.parts.time.at(this.io.now)
   }
 
   /** True when the oldest put has spent half of its time waiting for the disk here. */
   get isStalled(): boolean {
-    const oldest = this.open.values().next().value
+    const oldest = this.open.oldest
     return oldest?.isBeingWritten === true && this.nowMs > (oldest.startedMs + oldest.deadlineMs) / 2
   }
 
@@ -80,13 +81,13 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
     const coordination = new Coordination(this.parts, from, put, name, partition)
     coordination.callers.push(done)
     this.lastMs = coordination.startedClusterMs
-    this.open.add(coordination)
+    this.open.set(coordination.id, coordination)
     this.#byName.set(name, coordination)
     coordination.start()
   }
 
   ended(coordination: Coordination, name: string): void {
-    this.open.delete(coordination)
+    this.open.delete(coordination.id)
     if (this.#byName.get(name) === coordination) this.#byName.delete(name)
   }
 }
@@ -98,7 +99,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   readonly startedClusterMs: number = this.parts.time.at(this.io.now)
   /** Owners in the next ring when the put began. */
   readonly firstOwners: readonly PeerId[] = this.parts.routing.ring().owners(this.partition)
-  readonly #id = this.expect<'replicated'>(this)
+  readonly id: number = this.expect<'replicated'>(this)
   readonly #from: PeerId
   readonly #put: PutCall
   readonly #name: string
@@ -139,7 +140,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
       minted: write => {
         this.#write = write
         if (!coordinator.hasDiskFailed) this.#replicate()
-        return acknowledgement(routing.self, this.#id, key, ownHints)
+        return acknowledgement(routing.self, this.id, key, ownHints)
       },
       refused: reason => this.#refuse(reason),
       fail: failure => {
@@ -262,7 +263,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     const hintFor = (this.#plan.recipients.get(peer) ?? []).filter(owner => owner !== peer)
     const record = peer === this.#from && this.#hasOwnValue ? sizesOnly(delta) : delta
     this.tally = ask(this.tally, peer)
-    this.send(peer, { type: 'replicate', id: this.#id, key: this.#put.key, record, hintFor })
+    this.send(peer, { type: 'replicate', id: this.id, key: this.#put.key, record, hintFor })
   }
 
   /** If this fails, the peers that acknowledged still have the write. Read repair and anti-entropy do the rest. */
@@ -279,7 +280,8 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     if (this.isSettled) return
     this.isSettled = true
     const { dot, stamp, wallTime, siblings } = this.#write ?? nothingWritten
-    const { acknowledged } = this.tally
+    // A copy without spare room, because the answer is remembered.
+    const acknowledged = this.tally.acknowledged.slice()
     const hinted = acknowledged.filter(peer => !this.#everOwners.includes(peer))
     const answer = { status, dot, stamp, wallTime, acknowledged, hinted, siblings, n: this.firstOwners.length }
     if (status === 'ok') this.parts.coordinator.remembered.set(this.#name, answer)

@@ -5,6 +5,7 @@
  * A silent coordinator may or may not have written. The next one gets the same request id, so the write counts and is shown once.
  */
 import type { PeerId } from '../../core/identifiers.ts'
+import type { InFlightMap } from '../../core/in-flight-map.ts'
 import type { PutOutcome } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { nextCoordinator, ownersOf, partitionOfKey, waits } from '../partition/routing.ts'
@@ -16,7 +17,7 @@ import type { RequestParts } from './quorum-request.ts'
 export interface PutRequestParts extends RequestParts {
   readonly coordinator: PutCoordinator
   /** The open puts of this peer's callers, by the number of the call. */
-  readonly puts: Map<number, PutRequest>
+  readonly puts: InFlightMap<number, PutRequest>
 }
 
 interface Forward {

@@ -1,0 +1,40 @@
+/**
+ * A map for values that live for milliseconds, such as open requests. It iterates in the order of insertion.
+ *
+ * A `Map` replaces its table after many deletions, and the old tables keep their values alive until the next full garbage collection. So
+ * every request would be copied into the old generation, with all that it refers to. Here an old table holds only empty cells.
+ */
+export class InFlightMap<Key, Value extends object> {
+  readonly #cells = new Map<Key, { value: Value | undefined }>()
+
+  get size(): number {
+    return this.#cells.size
+  }
+
+  get oldest(): Value | undefined {
+    return this.#cells.values().next().value?.value
+  }
+
+  get(key: Key): Value | undefined {
+    return this.#cells.get(key)?.value
+  }
+
+  set(key: Key, value: Value): void {
+    this.#cells.set(key, { value })
+  }
+
+  delete(key: Key): boolean {
+    const cell = this.#cells.get(key)
+    if (cell === undefined) return false
+    cell.value = undefined
+    return this.#cells.delete(key)
+  }
+
+  *values(): IterableIterator<Value> {
+    for (const { value } of this.#cells.values()) yield value as Value
+  }
+
+  *[Symbol.iterator](): IterableIterator<readonly [Key, Value]> {
+    for (const [key, { value }] of this.#cells) yield [key, value as Value]
+  }
+}
