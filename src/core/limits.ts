@@ -162,7 +162,7 @@ export const rowCacheMax = 4096
 /** Bytes of values of the rows kept decoded in memory. */
 export const rowCacheBytesMax: number = 32 * 1024 * 1024
 /** Member records that are checked in one step; the others follow in the next. */
-export const checksMax = 4
+export const checksMax = 2
 /** Messages with member records that wait to be checked; further ones are ignored, and sent again later. */
 export const arrivalsMax = 64
 /** Gossip messages a second that are processed; further ones are ignored (the direct exchange makes up for them). */

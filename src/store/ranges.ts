@@ -75,9 +75,8 @@ export class Ranges {
     const first = boundsOf(range)
     let bounds = first
     const met: MetItems = new Map()
-    // The owners' answer replaces what was shown from kept copies.
-    const shown = before?.from === 'owners' || this.#reads.sourceOf(anyItem) === 'kept' ? before?.met : undefined
-    const own = new Map([...(await this.#reads.ownItems(range.list)), ...[...(shown ?? [])].map(([name, { key }]) => [name, key] as const)])
+    const shown = this.#stillShown(before, anyItem)
+    const own = new Map([...(await this.#reads.ownItems(range.list)), ...[...shown].map(([name, { key }]) => [name, key] as const)])
     const ownNames = inOrder(own.keys(), range)
     /** If the owners stop answering, return the items so far as a page. The next page resumes there. */
     const unmet = async ({ replied: some, r, n }: Pick<Reading, 'replied' | 'r' | 'n'>): Promise<RangeReading> => {
@@ -100,7 +99,7 @@ export class Ranges {
       const answer = { status: 'ok', from: this.#reads.sourceOf(anyItem), items, met, r, n } as const
       for (const [index, entry] of entries.entries()) {
         const { key } = entry
-        const reading = await this.#reading(entry, shown?.get(toMapKey(key))?.record, outcome, { ...request, timeoutMs: leftMs() })
+        const reading = await this.#reading(entry, shown.get(toMapKey(key))?.record, outcome, { ...request, timeoutMs: leftMs() })
         if (isUnknown(reading)) return unmet(reading)
         bounds = beyond(range, bounds, key)
         // A delete that the owners have reaped is forgotten here too.
@@ -118,6 +117,12 @@ export class Ranges {
       if (isEnd) return { ...answer, replied, next: undefined }
       passed += entries.length
     }
+  }
+
+  /** The owners' answer replaces what was shown from kept copies. */
+  #stillShown(before: RangeReading | undefined, anyItem: Uint8Array): MetItems {
+    const isReplaced = before?.from === 'kept' && this.#reads.sourceOf(anyItem) === 'owners'
+    return new Map(isReplaced ? [] : before?.met)
   }
 
   async #page(

@@ -11,24 +11,24 @@ import { nothingSeen, seenAfterPut, seenOf, writeOf, writeOfAnyValue, type Seen,
 import type { Random } from '../ports/random.ts'
 import type { PutOutcome } from '../protocol/machine/effect.ts'
 import type { PutCall } from '../protocol/wire/messages.ts'
-import {
-  type ContextInput,
-  type DeleteOptions,
-  type DeleteResult,
-  type GetOptions,
-  type GetResult,
-  type KeyInput,
-  type KeyPart,
-  type PutOptions,
-  type PutResult,
-  type RangeChange,
-  type RangeEntry,
-  type RangeOptions,
-  type RangeResult,
-  type UpdateChange,
-  type UpdateOptions,
-  type ValueInput,
-  type WatchChange
+import type {
+  ContextInput,
+  DeleteOptions,
+  DeleteResult,
+  GetOptions,
+  GetResult,
+  KeyInput,
+  KeyPart,
+  PutOptions,
+  PutResult,
+  RangeChange,
+  RangeEntry,
+  RangeOptions,
+  RangeResult,
+  UpdateChange,
+  UpdateOptions,
+  ValueInput,
+  WatchChange
 } from './api.ts'
 import type { BeginCall } from './calls.ts'
 import { contextInput, keyBytes, valueBytes } from './key-input.ts'

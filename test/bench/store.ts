@@ -68,7 +68,11 @@ async function compare(durationMs: number, rounds: number, valueBytes: number): 
     for (const call of ['put', 'get'] as const)
       contenders.push({ name: `etcd-${call}`, run: (concurrency, ms) => sampleOf(concurrency, ms, etcd[call]) })
   const wanted = contenders.filter(({ name }) => options.only.split(',').includes(name))
-  print(await measure(wanted, durationMs, rounds).finally(etcd?.stop), valueBytes)
+  try {
+    print(await measure(wanted, durationMs, rounds), valueBytes)
+  } finally {
+    await etcd?.stop()
+  }
   await engine.close()
   await client.close()
   await server.stop()
