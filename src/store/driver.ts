@@ -45,7 +45,7 @@ export type Step<Answer> = () => Answer
 export class Driver {
   readonly #parts: DriverParts
   /** Steps that follow from the last one, in order. */
-  #following: Step<unknown>[] = []
+  #queued: Step<unknown>[] = []
   readonly #idle: (() => void)[] = []
   #storageCalls = 0
   #stepping = false
@@ -62,14 +62,14 @@ export class Driver {
   step<Answer>(step: Step<Answer>): Answer | undefined {
     if (this.#stopped) return undefined
     if (this.#stepping) {
-      this.#following.push(step)
+      this.#queued.push(step)
       return undefined
     }
     this.#stepping = true
     const answer = this.#take(step)
-    while (this.#following.length > 0) {
-      const following = this.#following
-      this.#following = []
+    while (this.#queued.length > 0) {
+      const following = this.#queued
+      this.#queued = []
       for (const next of following) this.#take(next)
     }
     this.#stepping = false
@@ -152,7 +152,7 @@ export class Driver {
   #send({ to, lane, message }: Extract<Effect, { kind: 'send' }>): void {
     const { peer, network, metrics } = this.#parts
     if (to === peer.self) {
-      this.#following.push(() => peer.receive(to, message))
+      this.#queued.push(() => peer.receive(to, message))
       return
     }
     let sent = false
@@ -163,7 +163,7 @@ export class Driver {
     }
     if (sent) return
     metrics.count('network.unsent')
-    this.#following.push(() => peer.rpc.unsent(to, message))
+    this.#queued.push(() => peer.rpc.unsent(to, message))
   }
 
   async #read({ keys, done, fail }: Extract<Effect, { kind: 'read' }>): Promise<void> {

@@ -135,7 +135,7 @@ export class LocalPeer implements Peer {
     this.#mustRun()
     const bytes = keyBytes(key)
     return this.#watch({ key: bytes, isList: false }, signalOf('watch', options), {
-      read: (shown, timeoutMs) => this.#requests.peek(bytes, shown?.record, timeoutMs),
+      read: (shown, asked) => this.#requests.peek(bytes, shown?.record, asked),
       kept: () => this.#requests.kept(bytes),
       merged: mergedReading,
       version: versionOfReading,
@@ -147,8 +147,10 @@ export class LocalPeer implements Peer {
     this.#mustRun()
     const signal = signalOf('watchRange', options, ['from', 'to', 'limit', 'reverse'])
     const range = checkRange(list, options)
+    // Throws for a name that leaves no room for an item.
+    keyBytes([range.list, Uint8Array.of(0)])
     return this.#watch<RangeReading, RangeChange>({ key: listPrefix(range.list), isList: true }, signal, {
-      read: (shown, timeoutMs) => this.#requests.peekRange(range, shown, timeoutMs),
+      read: (shown, asked) => this.#requests.peekRange(range, shown, asked),
       kept: () => this.#requests.keptRange(range),
       // The read has merged what was shown, item by item.
       merged: (_shown, read) => read,
@@ -167,6 +169,7 @@ export class LocalPeer implements Peer {
       signal,
       clock: this.#parts.clock,
       isCutOff: () => this.#parts.isolation.isThere,
+      tombstoneGraceMs: this.#parts.ringPeer.time.graceMs,
       absences: () => this.#parts.ringPeer.absence.count,
       subscribe: changed => this.#subscribe(watched, changed),
       follow: () => this.#parts.driver.step(() => this.#parts.ringPeer.watches.follow(watched)),
@@ -412,8 +415,7 @@ export class LocalPeer implements Peer {
     watchers.set(mapKey, set)
     set.add(changed)
     return () => {
-      set.delete(changed)
-      if (set.size > 0) return
+      if (!set.delete(changed) || set.size > 0) return
       watchers.delete(mapKey)
       this.#parts.ringPeer.watches.unfollow(watched)
     }

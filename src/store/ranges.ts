@@ -79,10 +79,17 @@ export class Ranges {
     const own = new Map([...(await this.#reads.ownItems(range.list)), ...[...shown].map(([name, { key }]) => [name, key] as const)])
     const ownNames = inOrder(own.keys(), range)
     /** If the owners stop answering, return the items so far as a page. The next page resumes there. */
-    const unmet = async ({ replied: some, r, n }: Pick<Reading, 'replied' | 'r' | 'n'>): Promise<RangeReading> => {
+    const unmet = async ({
+      replied: some,
+      r,
+      n,
+      entries
+    }: Pick<Reading, 'replied' | 'r' | 'n'> & Partial<Page<Item>>): Promise<RangeReading> => {
       if (bounds !== first) return { status: 'ok', from: 'owners', items, next: startOf(range, bounds), replied: replied ?? [], r, n }
       const unknown: RangeReading = { status: 'quorum', from: 'kept', items, next: undefined, replied: some, r, n }
-      return isFirm ? unknown : this.#kept(range, unknown, Math.max(endsAtMs, this.#parts.clock.monotonicMs() + keptMs), before?.met)
+      return isFirm
+        ? unknown
+        : this.#kept(range, unknown, Math.max(endsAtMs, this.#parts.clock.monotonicMs() + keptMs), withItems(before?.met, entries))
     }
     for (let passed = 0; ;) {
       // One extra item shows whether there is another page.
@@ -90,7 +97,9 @@ export class Ranges {
       const canAsk = await this.#reads.canAsk(anyItem, request.r, isFirm)
       const ownLeft = canAsk ? ownNames.filter(isWithin(bounds)) : []
       const ownItems = await Promise.all(ownLeft.slice(0, limit).map(name => this.#reads.withOwed(own.get(name) as Uint8Array)))
-      const outcome = canAsk ? await this.#page(range, bounds, limit, { ...request, timeoutMs: leftMs() }) : undefined
+      const outcome = canAsk
+        ? await this.#page(range, { ...bounds, limit, isDigest: shown.size > 0 }, { ...request, timeoutMs: leftMs() })
+        : undefined
       if (outcome?.status !== 'ok')
         return unmet(outcome ?? { replied: [], r: request.r, n: ownersOf(this.#parts.ringPeer, anyItem).length })
       const { r, n } = outcome
@@ -127,12 +136,11 @@ export class Ranges {
 
   async #page(
     range: CheckedRange,
-    bounds: Bounds,
-    limit: number,
+    page: Bounds & Pick<RangeCall, 'limit' | 'isDigest'>,
     { r, sloppy, timeoutMs, signal }: CheckedRequestOptions
   ): Promise<RangeOutcome> {
     const { calls, driver, ringPeer } = this.#parts
-    const call: RangeCall = { list: listPrefix(range.list), ...bounds, limit, isBackwards: range.reverse, r, sloppy, timeoutMs }
+    const call: RangeCall = { list: listPrefix(range.list), ...page, isBackwards: range.reverse, r, sloppy, timeoutMs }
     const outcome = await calls.run({ kind: 'range', signal, bytes: 0, timeoutMs }, (id, failed, leftMs) =>
       driver.begin(() => ringPeer.reads.start(id, { ...call, timeoutMs: leftMs }), failed)
     )
@@ -191,6 +199,14 @@ export class Ranges {
 const ZERO = Uint8Array.of(0)
 /** Extra time for the local read when waiting for the owners used up the caller's timeout. */
 const keptMs = 500
+
+/** Without a quorum, the replies that did come still add to what the device knows. */
+function withItems(shown: MetItems | undefined, entries: readonly Item[] = []): MetItems {
+  const met = new Map(shown)
+  for (const { key, record } of entries)
+    if (isWhole(record)) met.set(toMapKey(key), { key, record: mergeRecords(met.get(toMapKey(key))?.record ?? emptyRecord, record) })
+  return met
+}
 
 function inOrder(names: Iterable<string>, { reverse }: CheckedRange): readonly string[] {
   return reverse ? [...names].sort().reverse() : [...names].sort()

@@ -138,8 +138,8 @@ export class Requests {
   }
 
   /** Reads a key; `undefined` if its state is unknown. Values in `shown` are not transferred again. */
-  async peek(key: Uint8Array, shown: WholeRecord | undefined, timeoutMs: number): Promise<Reading | undefined> {
-    const request = this.#check('get', { timeoutMs })
+  async peek(key: Uint8Array, shown: WholeRecord | undefined, options: GetOptions): Promise<Reading | undefined> {
+    const request = this.#check('get', options)
     const reading = await this.#reads.read(key, request, shown)
     return reading.status === 'ok' || reading.status === 'too-large' ? reading : undefined
   }
@@ -155,11 +155,11 @@ export class Requests {
   }
 
   /** Reads a range and merges what was `shown` into it; `undefined` if it is unknown, or was read only in part. */
-  async peekRange(range: CheckedRange, shown: RangeReading | undefined, timeoutMs: number): Promise<RangeReading | undefined> {
+  async peekRange(range: CheckedRange, shown: RangeReading | undefined, options: GetOptions): Promise<RangeReading | undefined> {
     const { absence } = this.#parts.ringPeer
     const absences = absence.count
-    const reading = await this.#ranges.read(range, this.#check('range', { timeoutMs }), shown)
-    const isCutShort = reading.from === 'owners' && reading.next !== undefined && reading.items.length < range.limit
+    const reading = await this.#ranges.read(range, this.#check('range', options), shown)
+    const isCutShort = reading.next !== undefined && reading.items.length < range.limit
     return reading.status === 'ok' && !isCutShort && absences === absence.count ? reading : undefined
   }
 

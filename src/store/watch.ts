@@ -17,13 +17,15 @@ const watchCheckMs = 60_000
 const confirmMs = [100, 1000] as const
 /** How long to wait for the first read before showing the local copy. */
 const firstWaitMs = 100
+/** Least time between two reads that changes cause. */
+const changeEveryMs = 100
 /** A read may take three times as long as the one before, within these bounds: a watch has no timeout option, and a link may be slow. */
 const readTimeoutMs = { least: 4000, most: 300_000 } as const
 
 /** A key or a range, as a watch reads it. */
 export interface WatchSubject<State, Change> {
   /** Reads it; `undefined` if its state is unknown. `shown` is the state that the reader has. */
-  read(shown: State | undefined, timeoutMs: number): Promise<State | undefined>
+  read(shown: State | undefined, options: { readonly timeoutMs: number; readonly signal?: AbortSignal }): Promise<State | undefined>
   /** Reads only the local copies. */
   kept(): Promise<State | undefined>
   /** The state to show next. It must take back nothing that was shown. */
@@ -42,6 +44,7 @@ export interface WatchParts<State, Change> extends WatchSubject<State, Change> {
   isCutOff(): boolean
   /** Number of absences long enough for tombstones to have been reaped. */
   absences(): number
+  readonly tombstoneGraceMs: number
   /** Calls `changed` when this peer stored something new for the key; returns a function that unsubscribes. */
   subscribe(changed: () => void): () => void
   /** Subscribes to changes at an owner, unless already subscribed. */
@@ -77,9 +80,14 @@ async function* follow<State extends Sourced, Change>(
 ): AsyncGenerator<Change, undefined, undefined> {
   const tell = (): void => news.tell()
   const unsubscribe = parts.subscribe(tell)
-  parts.signal?.addEventListener('abort', tell, { once: true })
+  const aborted = (): void => {
+    unsubscribe()
+    tell()
+  }
+  parts.signal?.addEventListener('abort', aborted, { once: true })
   let shown: State | undefined
-  let absences = parts.absences()
+  /** The count of absences when `shown` was read; `undefined` once it is too old to be merged. */
+  let absences: number | undefined = parts.absences()
   try {
     for await (const reading of readings(parts, news, () => (absences === parts.absences() ? shown : undefined), hasEnded)) {
       if (hasEnded()) return undefined
@@ -90,12 +98,15 @@ async function* follow<State extends Sourced, Change>(
       absences = parts.absences()
       const isNews = shown?.from !== next.from || parts.version(shown) !== parts.version(next)
       shown = next
+      const shownMs = parts.clock.monotonicMs()
       if (isNews) yield parts.change(next)
+      // A reader that was busy for long may have missed a tombstone.
+      if (parts.clock.monotonicMs() - shownMs > parts.tombstoneGraceMs / 2) absences = undefined
     }
     return undefined
   } finally {
     unsubscribe()
-    parts.signal?.removeEventListener('abort', tell)
+    parts.signal?.removeEventListener('abort', aborted)
   }
 }
 
@@ -109,27 +120,37 @@ async function* readings<State extends Sourced>(
   let timeoutMs: number = readTimeoutMs.least
   const read = async (): Promise<State | undefined> => {
     const startMs = parts.clock.monotonicMs()
-    const found = await readOnce(() => parts.read(shown(), timeoutMs))
+    const found = await readOnce(() => parts.read(shown(), { timeoutMs, ...(parts.signal && { signal: parts.signal }) }))
     timeoutMs = Math.ceil(Math.min(Math.max(3 * (parts.clock.monotonicMs() - startMs), readTimeoutMs.least), readTimeoutMs.most))
     return found
   }
+  let nextChangeMs = Number.NEGATIVE_INFINITY
   let reading = read()
   let pausesMs: number[] = [...confirmMs]
   if (await isLate(reading, parts.clock)) yield await readOnce(() => parts.kept())
   while (!hasEnded()) {
     const found = await reading
     yield found
+    if (hasEnded()) return
     parts.follow()
     const readMs = parts.clock.monotonicMs()
     const pauseMs = pausesMs.shift()
+    const absences = parts.absences()
     // While this peer is cut off, its kept copy changes only locally and needs no polling.
     const isToAsk = (): boolean => {
       if (parts.isCutOff()) return shown()?.from !== 'kept'
+      if (absences !== parts.absences()) return true
       return found?.from !== 'owners' || pauseMs !== undefined || !parts.isFollowed() || parts.clock.monotonicMs() - readMs >= watchCheckMs
     }
     await news.within(pauseMs ?? watchPollMs, parts.clock)
     while (!news.isThere && !isToAsk()) await news.within(watchPollMs, parts.clock)
-    if (news.isThere) pausesMs = [...confirmMs]
+    if (news.isThere && !hasEnded()) {
+      const earlyMs = nextChangeMs - parts.clock.monotonicMs()
+      if (earlyMs > 0) await new Promise<void>(resolve => parts.clock.schedule(earlyMs, resolve))
+      nextChangeMs = parts.clock.monotonicMs() + changeEveryMs
+      pausesMs = [...confirmMs]
+    }
+    if (hasEnded()) return
     news.forget()
     reading = read()
   }

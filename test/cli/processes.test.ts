@@ -1,4 +1,4 @@
-/** The command line as its users meet it: processes that talk to processes. */
+/** The command line as users run it: processes that talk to processes. */
 import { fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises'

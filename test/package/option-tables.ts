@@ -29,8 +29,8 @@ const tables: Readonly<Record<string, () => string>> = {
       (
         [
           ['RequestOptions', 'all'],
-          ['GetOptions', '`get`, `update`'],
-          ['RangeOptions', '`range`'],
+          ['GetOptions', '`get`, `range`, `update`'],
+          ['RangeOptions', '`range`, `watchRange`'],
           ['PutOptions', '`put`, `update`, `delete`'],
           ['DeleteOptions', '`delete`']
         ] as const

@@ -206,6 +206,7 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
   'transfer-done': fc.record({ type: fc.constant('transfer-done'), rings: bothRings, lacking: peers }),
   'fetch-range': fc.record({
     type: fc.constant('fetch-range'),
+    isDigest: fc.boolean(),
     id,
     list: key,
     from: fc.option(key, { nil: undefined }),

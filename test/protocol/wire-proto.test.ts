@@ -113,7 +113,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
   'view-records': { type: 'view-records', records: [member], wanted: [ada, ben] },
   'transfer-query': { type: 'transfer-query', rings: ring + ring, refill: 1025 },
   'transfer-done': { type: 'transfer-done', rings: ring + ring, lacking: [ada] },
-  'fetch-range': { type: 'fetch-range', id: 9, list: key, from: key, before: key, limit: 100, isBackwards: true },
+  'fetch-range': { type: 'fetch-range', id: 9, list: key, from: key, before: key, limit: 100, isBackwards: true, isDigest: true },
   'fetched-range': { type: 'fetched-range', id: 9, status: 'ok', entries: [{ key, record }], isEnd: true, hasGaps: true },
   reap: { type: 'reap', id: 7, ring, entries: [{ key, hash: ring }], isOrder: true },
   reaped: { type: 'reaped', id: 7, ring, entries: [{ key, hash: ring }], isOrder: true }

@@ -40,3 +40,18 @@ test('a newer version whose digest comes after the answer still repairs the stal
   await cluster.run(1000)
   expect(cluster.copy(ben, 'key')?.siblings).toHaveLength(1)
 })
+
+test('a read is answered by the other owners when the only holder of a value dies after its digest', async () => {
+  const cluster = await clusterOf(3)
+  cluster.withholds = ({ message: { type } }) => type === 'replicate' || type === 'handoff'
+  await cluster.put(cyd, 'key', value, { quorum: 1 })
+  cluster.peer(ben).pause(100)
+  cluster.observer = {
+    sent: (_from, _to, message) => {
+      if (message.type === 'fetch' && message.from !== undefined && cluster.peer(cyd).isRunning)
+        cluster.time.after(0, () => cluster.crash(cyd))
+    }
+  }
+  expect(await cluster.ask(ada, peer => peer.get('key', { r: 2 }))).toMatchObject({ values: [], replied: [ada, ben] })
+  expect(cluster.peer(cyd).isRunning).toBe(false)
+})

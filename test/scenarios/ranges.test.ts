@@ -6,7 +6,7 @@ import { rowKey } from '../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import { bytesOfKey } from '../../src/simulation/run/client-keys.ts'
 import type { RangeOptions, RangeResult } from '../../src/store/api.ts'
-import { ada, ben, clusterOf, cyd, dee } from './cast.ts'
+import { ada, addTab, ben, clusterOf, cyd, dee } from './cast.ts'
 
 const numbered = (count: number): readonly string[] => Array.from({ length: count }, (_, index) => String(index).padStart(4, '0'))
 
@@ -207,6 +207,17 @@ describe('the quorum of a range', () => {
     await cluster.run(3000)
     await expect(range(cluster, ada, { sloppy: false })).rejects.toMatchObject({ code: 'ERR_READ_QUORUM' })
     expect((await cluster.get(ada, 'list/b', { sloppy: false })).status).toBe('quorum')
+  })
+
+  test('may be missed, and what one owner replied still adds to what the device keeps', async () => {
+    const cluster = await clusterOf(2)
+    const tab = await addTab(cluster, 0)
+    await fill(cluster, ['a'])
+    await range(cluster, tab)
+    cluster.crash(ben)
+    await cluster.put(ada, 'list/b', 'b', { quorum: 1 })
+    await cluster.ask(ada, peer => peer.delete(['list', 'a'], null, { force: true, w: 1 }))
+    expect(await range(cluster, tab)).toMatchObject({ from: 'kept', entries: [{ itemText: 'b' }] })
   })
 
   test('waits for a slow disk of its own peer', async () => {

@@ -191,6 +191,74 @@ describe('a watched range', () => {
     expect(shown.at(-1)).toBe('owners: a,b')
   })
 
+  test('does not carry unchanged values again', async () => {
+    const cluster = await clusterOf(3)
+    for (const item of 'abcde') await write(cluster, ada, `list/${item}`, 'v'.repeat(20_000))
+    const shown = watchListAt(cluster, await addTab(cluster, 0))
+    await cluster.run(5000)
+    let bytes = 0
+    cluster.observer = { framed: (_from, { type }, length) => void (bytes += type.startsWith('fetched') ? length : 0) }
+    await write(cluster, ada, 'list/f', 'new')
+    await cluster.run(5000)
+    expect(shown).toHaveLength(2)
+    expect(bytes).toBeLessThan(20_000)
+  })
+
+  test('that changes all the time is shown ten times a second, at an owner too', async () => {
+    const cluster = await clusterOf(3)
+    const [shown, startMs] = [watchListAt(cluster, ben), cluster.time.nowMs]
+    for (let number = 0; number < 100; number++) await write(cluster, ada, 'list/a', `${number}`)
+    expect(shown.length).toBeLessThan((cluster.time.nowMs - startMs) / 100 + 3)
+  })
+
+  test('is never shown in part because a slow link ran out of time', async () => {
+    const cluster = await clusterOf(3)
+    const tab = await addTab(cluster, 0)
+    for (const item of 'abcd') await write(cluster, ada, `list/${item}`, 'x'.repeat(1_000_000))
+    cluster.network.lines.set(tab, { bytesPerMs: 125, distanceMs: 25 })
+    const shown = watchListAt(cluster, tab)
+    await cluster.run(300_000)
+    const before = shown.length
+    await write(cluster, ada, 'list/a', 'y'.repeat(1_000_000))
+    await cluster.run(300_000)
+    expect(new Set(shown.slice(before).map(state => state.split(',').length))).toEqual(new Set([4]))
+  })
+
+  test.each(['was busy', 'slept'])('drops an item whose tombstone was reaped while its reader %s', async how => {
+    const cluster = await clusterOf(3, { tombstoneGraceMs: 60_000 })
+    const tab = await addTab(cluster, 0)
+    await write(cluster, ada, 'list/a', 'a')
+    const counts: number[] = []
+    void cluster.peer(tab).call(async peer => {
+      for await (const { entries } of peer.watchRange('list'))
+        if (counts.push(entries.length) === 1 && how === 'was busy')
+          await new Promise<void>(resolve => cluster.time.after(200_000, resolve))
+    })
+    await cluster.run(3000)
+    if (how === 'slept') cluster.peer(tab).pause(200_000, 'asleep')
+    await remove(cluster, 'a')
+    await cluster.run(215_000)
+    expect([counts[0], counts.at(-1)]).toEqual([1, 0])
+  })
+
+  test('gives up its lease when the signal aborts, also while nobody waits for a change', async () => {
+    const cluster = await clusterOf(3)
+    const [tab, ending] = [await addTab(cluster, 0), new AbortController()]
+    const changes = await cluster.ask(tab, async peer => peer.watchRange('list', { signal: ending.signal })[Symbol.asyncIterator]())
+    void changes.next().then(() => changes.next())
+    await cluster.run(3000)
+    await write(cluster, ada, 'list/a', 'a')
+    await cluster.run(3000)
+    expect(cluster.peer(tab).ringPeer?.watches.leases.size).toBe(1)
+    ending.abort()
+    expect(cluster.peer(tab).ringPeer?.watches.leases.size).toBe(0)
+  })
+
+  test('is refused for a list whose name leaves no room for an item', async () => {
+    const cluster = await clusterOf(1)
+    await expect(cluster.ask(ada, async peer => peer.watchRange('x'.repeat(1022)))).rejects.toMatchObject({ code: 'ERR_KEY_TOO_LARGE' })
+  })
+
   test('is not reverted by stale replicas', async () => {
     const cluster = await clusterOf(3)
     const tab = await addTab(cluster, 0)

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
-import { ada, ben, cyd, dee, eve } from './cast.ts'
+import { ada, ben, clusterOf, cyd, dee, eve, keyOwnedBy } from './cast.ts'
 import { filledCluster } from './movement.ts'
 
 const keys = Array.from({ length: 120 }, (_, index) => `key-${index}`)
@@ -96,4 +96,16 @@ test('a newcomer accepts writes even if it cannot announce itself to the owners 
   for (const key of keys.slice(0, 20))
     expect((await cluster.put(newcomer, key, 'taken', { quorum: 1, timeoutMs: 1500 })).status, key).toBe('ok')
   expect(eve).toBe(newcomer)
+})
+
+test('a put succeeds when a joining peer and an owner die, and the other owner has not heard of the join', async () => {
+  const cluster = await clusterOf(3)
+  cluster.partition([dee], [cyd])
+  cluster.withholds = ({ to, message }) => to === cyd && message.type.startsWith('view')
+  cluster.add()
+  await cluster.runUntil(() => cluster.peer(ada).ringPeer?.view.size === 4)
+  for (const peer of [dee, ben]) cluster.crash(peer)
+  const key = keyOwnedBy(cluster, ada, ben, dee)
+  expect((await cluster.put(ada, key, 'value')).acknowledged.toSorted()).toEqual([ada, cyd])
+  expect(cluster.peer(cyd).ringPeer?.view.size).toBe(3)
 })

@@ -8,7 +8,7 @@ import { Reader, type Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { helloBytesMax, refusalBytesMax } from '../../core/limits.ts'
 
-/** Bytes of a session id, which identifies one run of a network. */
+/** Bytes of a session id, which identifies one run of a peer. */
 export const sessionBytes = 8
 
 /** The first frame in both directions. */

@@ -1,5 +1,5 @@
 /**
- * Open, closed and in between: the part that every storage shares.
+ * The open and close states that all storages share.
  *
  * Guarantees that a storage object is opened by one caller at a time, that closing waits for what is under way, and that closing
  * twice is fine.
@@ -58,11 +58,11 @@ export class Lifecycle {
   }
 }
 
-/** The error of a second opener. */
+/** The error for a storage that is already open. */
 export function lockedError(location: string, reason: string, cause?: unknown): StoreError {
   return new StoreError(
     'ERR_STORE_LOCKED',
-    `The storage ${location} is in use: ${reason}. Close the other user first, or choose another storage.`,
+    `The storage ${location} is in use: ${reason}. Stop the peer that uses it, or choose another storage.`,
     {
       details: { location },
       cause

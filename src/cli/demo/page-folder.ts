@@ -1,4 +1,4 @@
-/** Where the built page lies: beside the compiled program, or in `dist` when the sources are run. */
+/** The folder of the built page: beside the compiled program, or in `dist` when the sources are run. */
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

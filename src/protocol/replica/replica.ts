@@ -151,11 +151,11 @@ export class Replica extends Machine<ReplicaParts> {
     // The row is the truth: an index row that disagrees is written again.
     if (!this.parts.index.matches(slot.key, slot.row, slot.place) || isLost) slot.waiting.push(rewriteIndex)
     // Keys that are read once must not push out the rows in use. One in eight is cached, so a hot key soon is.
-    const isPassing = slot.readings[0]?.from !== undefined && ++this.#reads % 8 > 0
+    const isUncached = slot.readings[0]?.from !== undefined && ++this.#reads % 8 > 0
     this.#leave(slot.readings)
     for (const reading of slot.readings.splice(0)) reading.done(slot.row)
     this.#advance(slot)
-    if (isPassing) this.#forgetIfCrowded(slot)
+    if (isUncached) this.#forgetIfCrowded(slot)
     this.#trim()
   }
 

@@ -119,6 +119,8 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     const source = peer && { peer, askedAtMs: this.nowMs }
     this.#source = source
     if (peer === undefined) {
+      // The reply that named this value no longer counts. The other peers may make a quorum without it.
+      if (!this.isSettled && !this.#holdersOf(from).some(holder => routing.isReachable(holder))) return this.startAgain()
       this.#failedSources = []
       this.#pausedUntilMs = this.nowMs + valuesMs.pause
       return

@@ -25,10 +25,13 @@ export class OpenReads extends Machine<ReadParts> {
 
   /** This peer doubts its copies. No read may count one, or repair others with it. */
   restart(): void {
-    for (const [call, read] of [...this.byCall]) {
-      read.end()
-      if (!read.isSettled) this.start(call, { ...read.asked, timeoutMs: Math.max(read.deadlineMs - this.nowMs, 1) })
-    }
+    for (const [call] of [...this.byCall]) this.again(call)
+  }
+
+  again(call: number): void {
+    const read = this.byCall.get(call)
+    read?.end()
+    if (read?.isSettled === false) this.start(call, { ...read.asked, timeoutMs: Math.max(read.deadlineMs - this.nowMs, 1) })
   }
 
   answered(call: number): void {

@@ -27,7 +27,7 @@ export interface ReadCall {
 export interface ReadParts extends RequestParts {
   readonly membership: Pick<Membership, 'compare'>
   readonly replica: Replica
-  readonly reads: { answered(call: number): void; ended(call: number): void }
+  readonly reads: { again(call: number): void; answered(call: number): void; ended(call: number): void }
 }
 
 /** How a peer replied: as an owner with all copies or with gaps, as an owner that denies being one, or as a fallback. */
@@ -95,6 +95,10 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
   override end(): void {
     super.end()
     this.parts.reads.ended(this.#call)
+  }
+
+  protected startAgain(): void {
+    this.parts.reads.again(this.#call)
   }
 
   protected abstract request(id: number, peer: PeerId): Message

@@ -48,7 +48,7 @@ export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<
   }
 
   unreachable(peer: PeerId): void {
-    if (!this.tally.pending.includes(peer)) return
+    if (this.#hasEnded || !this.tally.pending.includes(peer)) return
     this.#late = (this.#late ?? new Set()).add(peer)
     this.giveUp(peer)
   }

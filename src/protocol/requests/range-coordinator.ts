@@ -20,8 +20,8 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
   }
 
   protected request(id: number): Message {
-    const { list, from, before, limit, isBackwards } = this.asked
-    return { type: 'fetch-range', id, list, from, before, limit, isBackwards }
+    const { list, from, before, limit, isBackwards, isDigest } = this.asked
+    return { type: 'fetch-range', id, list, from, before, limit, isBackwards, isDigest }
   }
 
   protected take(from: PeerId, page: MessageOf<'fetched-range'>): void {
@@ -40,7 +40,7 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
 
   protected outcome(quorum: QuorumOutcome): RangeOutcome {
     const own = this.#pages.get(this.parts.routing.self)?.entries ?? []
-    const page = quorum.status === 'ok' ? pageOf([...this.#pages.values()], own, this.asked) : { entries: [], isEnd: false }
+    const page = pageOf([...this.#pages.values()], own, this.asked)
     this.#pages.clear()
     return { kind: 'range', ...quorum, ...page }
   }

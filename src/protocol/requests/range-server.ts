@@ -6,6 +6,7 @@ import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rangeBytesMax, rangesAskedMax, rangeScansMax } from '../../core/limits.ts'
 import { bytesAtHand, sizesOnly } from '../../core/versions/record-values.ts'
+import { valueBytes } from '../../core/versions/record.ts'
 import type { ScannedRow } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
 import { decodeRow, keyOfRow, rowKey } from '../machine/storage-layout.ts'
@@ -13,6 +14,7 @@ import { Semaphore, spawn, type Task } from '../machine/task.ts'
 import { partitionOfList } from '../partition/routing.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
+import { firstReplyBytesMax } from './get-coordinator.ts'
 import type { ReplicaServerParts } from './replica-server.ts'
 
 /** Larger replies take the bulk lane. */
@@ -44,10 +46,13 @@ export class RangeServer extends Machine<Pick<ReplicaServerParts, 'routing' | 'g
     this.#open.delete(`${to}/${id}`)
     if (rows === undefined) return this.io.send(to, refusalOf(fetch, 'failed'))
     let bytes = 0
-    const entries = rows.map(copyOf).filter(({ key, record }, index) => {
-      bytes += key.length + bytesAtHand(record)
-      return index === 0 || bytes <= replica.partBytesMax
-    })
+    const valueBytesMax = fetch.isDigest ? firstReplyBytesMax(replica.partBytesMax, true) : rangeBytesMax
+    const entries = rows
+      .map(row => copyOf(row, valueBytesMax))
+      .filter(({ key, record }, index) => {
+        bytes += key.length + bytesAtHand(record)
+        return index === 0 || bytes <= replica.partBytesMax
+      })
     const isCut = entries.length < rows.length || rows.reduce((sum, { value }) => sum + value.length, 0) >= bytesMax
     const status = wasOwner && gaps.isOwner(partition) ? 'ok' : 'not-owner'
     const [isEnd, hasGaps] = [rows.length < limit && !isCut, hadGaps || gaps.isIn(partition)]
@@ -55,8 +60,8 @@ export class RangeServer extends Machine<Pick<ReplicaServerParts, 'routing' | 'g
   }
 }
 
-/** An item that is larger than a page is sent without its values. The reader gets those from one owner. */
-function copyOf({ key, value }: ScannedRow): KeyCopy {
+/** A larger item is sent without its values. The reader gets those from one owner. */
+function copyOf({ key, value }: ScannedRow, valueBytesMax: number): KeyCopy {
   const { record } = decodeRow(value)
-  return { key: keyOfRow(key), record: value.length > rangeBytesMax ? sizesOnly(record) : record }
+  return { key: keyOfRow(key), record: valueBytes(record) > valueBytesMax ? sizesOnly(record) : record }
 }

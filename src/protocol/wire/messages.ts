@@ -199,7 +199,9 @@ export const messages = {
     /** Most records in the reply. */
     limit: needed(uint(5, rangeRowsMax)),
     /** Reads from the end, in descending order. */
-    isBackwards: bool(6)
+    isBackwards: bool(6),
+    /** The reader has most values already. The reply has only those that are tiny. */
+    isDigest: bool(7)
   }),
   'fetched-range': message(8, 'asked', {
     id: id(),
