@@ -274,6 +274,7 @@ export class RingPeer implements Routing {
     if (reachable) {
       for (const request of this.#openRequests()) request.reachable(peer)
       this.sender.reachable(peer)
+      this.completion.queryAgain()
     } else {
       this.rpc.unreachable(peer)
       this.transfer.unreachable(peer)
@@ -287,6 +288,7 @@ export class RingPeer implements Routing {
     if (areOtherRings) {
       for (const machine of [this.comparisons, this.moves, this.comparisonServer, this.gaps, this.transfer]) machine.ringChanged()
       this.transfer.settle()
+      this.completion.queryAgain()
       this.hints.pump()
       for (const request of this.#openRequests()) request.ringChanged?.()
     }

@@ -49,6 +49,11 @@ export class Completion extends Machine<CompletionParts> {
     this.#query()
   }
 
+  /** Queries at once, because the rings changed or another member is reachable. */
+  queryAgain(): void {
+    if (this.#beganAtMs !== undefined) this.#timer.by(this.nowMs)
+  }
+
   queried(from: PeerId, { rings, refill }: MessageOf<'transfer-query'>): void {
     const known = this.#queries.get(from)
     if (known?.rings !== rings || known.refill !== refill) this.#queries.set(from, { rings, refill })

@@ -17,6 +17,8 @@ import { partitionOfKey, type Routing } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
 
 const askAgainMs = 1000
+/** The same when a reply names further peers to query. Replies that come together share one round. */
+const askSoonMs = 100
 
 export interface GapsParts {
   readonly routing: Routing
@@ -136,6 +138,7 @@ export class Gaps extends Machine<GapsParts> {
         if (others.length === 0 && wasOwner === true)
           this.#given.set(partition, this.#given.get(partition) === true || routing.isDurable(from))
         for (const peer of others) this.#add(partition, peer, false)
+        if (others.length > 0) this.#timer.by(this.nowMs + askSoonMs)
       }
       if (peers?.size === 0) this.#end(partition)
     }

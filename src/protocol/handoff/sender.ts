@@ -21,10 +21,9 @@ const senderMs = {
   delay: 100,
   /** A target that gives no useful reply for this long gets a hint for every copy, so that nothing else has to wait for it. */
   giveUp: 300_000,
-  /** Pauses after the target was busy (doubled up to `busyMax`), refused, or was unreachable. */
+  /** Pauses after the target was busy or refused (doubled up to `busyMax`), or was unreachable. */
   busy: 50,
   busyMax: 400,
-  refused: 300,
   unreachable: 500,
   /** Pause while too many hints wait for the target, and the time without a delivery after which they are added anyway. */
   backlog: 20,
@@ -173,8 +172,8 @@ class Handover extends Machine<SenderParts> {
     const { status, lacking, later } = yield* this.parts.comparisons.compare(this.#target, prefixes)
     const isOk = status === 'ok'
     if (isOk) this.#heardAtMs = this.nowMs
-    const pauseMs = isOk ? Math.min(senderMs.busy * 2 ** this.#busyReplies, senderMs.busyMax) : senderMs.refused
-    this.#busyReplies = isOk && later.size > 0 ? this.#busyReplies + 1 : 0
+    const pauseMs = Math.min(senderMs.busy * 2 ** this.#busyReplies, senderMs.busyMax)
+    this.#busyReplies = !isOk || later.size > 0 ? this.#busyReplies + 1 : 0
     for (const partition of isOk ? later : partitions) {
       sums.delete(partition)
       this.partitions.set(partition, this.nowMs + pauseMs)
