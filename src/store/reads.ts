@@ -201,11 +201,12 @@ export class Reads {
   /** True for a key whose copy is in this peer's replica, or is about to be. */
   #isHeld(key: Uint8Array): boolean {
     const { ringPeer } = this.#parts
-    const ring = ringPeer.ring()
-    const isOwner = ring.isOwner(ringPeer.self, partitionOfKey(ring, key))
+    const { serving, next } = ringPeer.rings()
+    const partition = partitionOfKey(next, key)
+    const isOwner = next.isOwner(ringPeer.self, partition) && serving.isOwner(ringPeer.self, partition)
     // Also keep a list item that other owners lack, so that a range read finds it.
     if (partsOf(key) !== undefined && ringPeer.hints.holds(key)) return false
-    return isOwner && ringPeer.status === 'up' && !ringPeer.isMoving && !ringPeer.gaps.isIn(partitionOfKey(ring, key))
+    return isOwner && ringPeer.status === 'up' && !ringPeer.gaps.isIn(partition)
   }
 
   /** The local replica's copy; `undefined` if the storage fails. */

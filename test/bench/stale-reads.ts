@@ -16,7 +16,8 @@ const faults: Readonly<Record<string, (cluster: Cluster) => void>> = {
   'a peer is down, and two cannot reach each other': cluster => {
     cluster.crash(eve)
     cluster.partition([ada], [ben])
-  }
+  },
+  'the six are split in halves': cluster => cluster.partition([ada, cyd, eve], [ben, dee, fay])
 }
 
 async function count(seed: number, fault: (cluster: Cluster) => void, row: Record<'reads' | 'stale' | 'failed', number>): Promise<void> {
@@ -25,7 +26,7 @@ async function count(seed: number, fault: (cluster: Cluster) => void, row: Recor
   await cluster.run(20_000)
   for (let number = 0; number < 200; number++) {
     if (number === 0 || number === 70) cluster.add()
-    if (number === 140) cluster.leave(fay)
+    if (number === 140) cluster.peer(fay).leave()
     const first = random.below(callers.length)
     const [writer, reader] = [first, (first + 1 + random.below(callers.length - 1)) % callers.length].map(index => callers[index]) as [
       PeerId,
