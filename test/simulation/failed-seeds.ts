@@ -348,5 +348,6 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 3033,
     operations: 300,
     found: 'the checker did not know that an owner in the serving ring may say that a key is not there'
-  }
+  },
+  { seed: 2204, operations: 300, found: 'a strict get gave up after a second on an owner that was still being filled' }
 ]

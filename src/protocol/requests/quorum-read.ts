@@ -199,9 +199,11 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
 
   #retryLater(): void {
     const atMs = this.nowMs + this.#retryPauseMs
-    if (this.isSettled || this.#retryAtMs !== Number.POSITIVE_INFINITY || atMs >= this.waitUntilMs) return
+    // A strict read has no other way to its quorum, so it goes on as long as the caller waits.
+    const untilMs = this.asked.sloppy ? this.waitUntilMs : this.deadlineMs
+    if (this.isSettled || this.#retryAtMs !== Number.POSITIVE_INFINITY || atMs >= untilMs) return
     this.#retryAtMs = atMs
-    this.#retryPauseMs *= 2
+    this.#retryPauseMs = Math.min(this.#retryPauseMs * 2, waits.replyMs / 2)
     this.reviewBy(atMs)
   }
 

@@ -18,6 +18,7 @@ import { partitionOfKey } from '../../protocol/partition/routing.ts'
 import type { Line } from '../cluster/lines.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { keyOfRow, parseHintKey, prefixes } from '../../protocol/machine/storage-layout.ts'
+import { bytesOfKey } from '../run/client-keys.ts'
 import { ReadRepairChecks } from './read-repair-checks.ts'
 import type { AskedCall, GetAnswer, PutAnswer } from '../run/client-call.ts'
 import { damagingKinds, type FaultKind } from '../faults/fault-kinds.ts'
@@ -199,8 +200,13 @@ export class ConductChecks {
     const { peer, key, kind, quorum, sloppy } = call
     const there = this.#there(call)
     if (!there.includes(coordinator)) return
+    // An owner that still lacks copies does not count for a strict read.
+    const counts = (owner: PeerId): boolean => {
+      const { ringPeer } = this.#cluster.peer(owner)
+      return sloppy || kind !== 'get' || ringPeer?.gaps.isIn(partitionOfKey(ringPeer.ring(), bytesOfKey(key))) !== true
+    }
     const isEnough = (owners: readonly PeerId[]): boolean => {
-      const ownersThere = there.filter(present => owners.includes(present))
+      const ownersThere = there.filter(present => owners.includes(present) && counts(present))
       return ownersThere.length > 0 && (sloppy ? there : ownersThere).length >= Math.min(quorum, owners.length)
     }
     if (this.#cluster.ownersInRings(key, coordinator).every(isEnough))
