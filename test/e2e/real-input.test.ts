@@ -10,7 +10,7 @@ import { decodeRow, keyOfRow, prefixes } from '../../src/protocol/machine/storag
 import { cartCodec, itemNamed, mergeCarts, sampleCarts, withItem, type Cart } from './fixture/cart.ts'
 import { startCluster, type TestCluster } from './fixture/cluster.ts'
 import type { TestPeer } from './fixture/test-peer.ts'
-import { Workload } from './fixture/workload.ts'
+import { patiently, Workload } from './fixture/workload.ts'
 
 const patient = { timeout: 90_000 }
 /** Requests of one kind that the test has in flight at a peer. */
@@ -93,11 +93,11 @@ async function expectNothingMissing(workload: Workload): Promise<void> {
   const missingThrough = async (peer: TestPeer): Promise<readonly string[]> => {
     const missing: string[] = []
     await forEachOf([...workload.values], async ([key, value]) => {
-      const { values } = await peer.get(key)
+      const { values } = await peer.get(key, patiently)
       if (values.length !== 1 || !equalBytes(values[0] ?? new Uint8Array(0), value)) missing.push(`${key}: ${values.length} values`)
     })
     for (const [cart, items] of workload.items) {
-      const { values } = await peer.get(`cart:${cart}`)
+      const { values } = await peer.get(`cart:${cart}`, patiently)
       const found = new Set(values.flatMap(value => cartCodec.decode(value).items).map(({ sku }) => sku))
       missing.push(...items.filter(item => !found.has(item)))
     }
@@ -120,10 +120,10 @@ describe('five peers', () => {
     for (const writer of cluster.peers) {
       const file = new Uint8Array(randomBytes(length))
       const key = `file/${length}/${writer.name}`
-      const { acknowledged } = await writer.put(key, undefined, file)
+      const { acknowledged } = await writer.put(key, undefined, file, patiently)
       expect(acknowledged.length).toBeGreaterThanOrEqual(2)
       for (const reader of cluster.peers) {
-        const { values } = await reader.get(key)
+        const { values } = await reader.get(key, patiently)
         expect(
           values.map(value => equalBytes(value, file)),
           `${key} through ${reader.name}`
@@ -139,7 +139,7 @@ describe('five peers', () => {
     const different = async (reader: TestPeer): Promise<readonly string[]> => {
       const found: string[] = []
       await forEachOf(numbered, async ({ id, cart }) => {
-        const { values } = await reader.get(`cart:${id}`)
+        const { values } = await reader.get(`cart:${id}`, patiently)
         if (!isOnly(values, cartCodec.encode(cart))) found.push(`${id} through ${reader.name}: ${values.length} values`)
       })
       return found
