@@ -516,6 +516,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: ''
   },
   {
+    name: 'left-peer-joins-again',
+    breaks: 'a peer that has left rejoins after a long absence, and stops with acknowledged writes',
+    file: 'protocol/absence/absence.ts',
+    find: "with them.\n    if (this.parts.membership.status === 'left') return",
+    replace: 'with them.',
+    foundBy: 'scenarios/last-word.test.ts'
+  },
+  {
     name: 'never-left',
     breaks: 'a leaving peer never finishes leaving',
     file: 'protocol/absence/departure.ts',

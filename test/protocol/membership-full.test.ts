@@ -97,6 +97,7 @@ describe('a full view', () => {
     const member = membership()
     const effects = io.begin(now)
     member.receive(peerName(2), { type: 'view-records', records: [news, newcomer], wanted: [] })
+    io.wake()
     expect(member.view.get(news.peerId)).toBe(news)
     expect(effects.filter(({ kind }) => kind === 'write')).toHaveLength(1)
   })

@@ -58,6 +58,7 @@ describe('a member record without a ticket of the cluster', () => {
     const member = membership()
     const effects = io.begin(now)
     member.receive(invited.peerId, { type: 'view-records', records: [...invented, invited], wanted: [] })
+    io.wake()
     expect(member.view.all().map(({ peerId }) => peerId)).toEqual([invited.peerId])
     expect(effects.filter(effect => effect.kind === 'report' && effect.event.type === 'counted')).toHaveLength(invented.length)
   })

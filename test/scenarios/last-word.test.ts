@@ -110,3 +110,13 @@ describe('a peer that has left', () => {
     expect(await cluster.runUntil(() => cluster.departed.has(ada), 1000)).toBe(true)
   })
 })
+
+test('a peer that has left does not join again when it learns that it was away for long, so it takes no write along', async () => {
+  const cluster = await clusterOf(3, { tombstoneGraceMs: 60_000 })
+  cluster.withholds = ({ message }) => message.type === 'view-summary'
+  cluster.peer(cyd).leave()
+  await cluster.runUntil(() => cluster.peer(cyd).ringPeer?.status === 'left')
+  const { ringPeer } = cluster.peer(cyd)
+  ringPeer?.receive(ada, { type: 'ping', id: 1, timeMs: 3_600_000, missed: [] })
+  expect([ringPeer?.status, ringPeer?.isClosed()]).toEqual(['left', false])
+})

@@ -148,6 +148,8 @@ export class Absence extends Machine<AbsenceParts> {
   }
 
   #doubt(toldMs: number): void {
+    // Back in the ring, it would acknowledge writes and then stop with them.
+    if (this.parts.membership.status === 'left') return
     this.count += 1
     this.rejoin = new Rejoin(this.parts, toldMs, this.#wasInDoubt)
     this.parts.time.stop()

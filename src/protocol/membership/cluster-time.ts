@@ -56,7 +56,7 @@ export class ClusterTime {
 
   /** False while this peer is cut off, doubts its copies, or may have been suspended, which often stops only the monotonic clock. */
   isRunning(now: Instant): boolean {
-    const mayHaveSlept = now.wallMs - now.ms - this.#aheadMs > silenceMsMin
+    const mayHaveSlept = now.wallMs - now.ms - this.#aheadMs > Math.min(silenceMsMin, this.graceMs / 24)
     return now.ms >= this.#heardMs && this.#silentMs(now) <= this.#silenceMs && !mayHaveSlept
   }
 

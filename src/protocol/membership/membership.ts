@@ -6,7 +6,7 @@
  * about itself with a higher incarnation.
  */
 import { equalBytes, toHex } from '../../core/bytes.ts'
-import { isStoreError } from '../../core/errors.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
 import { arrivalsMax, checksMax, goneMembersMax, gossipPerSecondMax, messageEntriesMax } from '../../core/limits.ts'
 import {
@@ -170,6 +170,8 @@ export class Membership extends Machine<MembershipParts> {
   /** `told` is called once the new status has been sent to the other members. */
   setStatus(status: MemberStatus, told?: () => void): void {
     if (this.#own.status === status) return
+    if (this.#own.status === 'left')
+      throw new StoreError('ERR_INTERNAL', `A peer that has left was about to become ${status}. Please report this.`)
     this.#own = { ...this.#own, status }
     this.#publish(told)
   }

@@ -166,6 +166,13 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
       this.#unaware.push(from)
       return this.reviewBy(this.nowMs + waits.disagreementMs)
     }
+    const served = this.#plan.recipients.get(from) ?? []
+    if (status === 'not-owner' && this.owners.includes(from) && served.some(owner => owner !== from)) {
+      // It may not know the joining owner yet, and still takes the write for itself.
+      this.replace(from)
+      this.#plan.recipients.set(from, [])
+      return this.#sendTo(from)
+    }
     if (status !== 'ok') return this.giveUp(from)
     if (from === routing.self) {
       admission.served(this.nowMs - this.startedMs)

@@ -67,13 +67,11 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
   }
 
   replicate(from: PeerId, message: MessageOf<'replicate'>): void {
-    const { routing, operations, hints, admission } = this.parts
-    const { id, key } = message
-    // An owner may not know a joining target yet. It takes the write without that hint, and hands it off when the ring changes.
-    const hintFor = message.hintFor.filter(target => routing.ring().isMember(target) || !isInCharge(routing, key))
+    const { operations, hints, admission } = this.parts
+    const { id, key, hintFor } = message
     const fail = (status: ReplicaStatus): void => this.io.send(from, refusalOf(message, status))
     const record = this.#withOwnValues(message.record)
-    const refusal = isWhole(record) ? this.#refusal(message, hintFor) : 'failed'
+    const refusal = isWhole(record) ? this.#refusal(message) : 'failed'
     if (refusal !== undefined) return fail(refusal)
     const askedMs = this.nowMs
     operations.merge(from, key, record, {
@@ -103,7 +101,7 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     return { context: record.context, siblings }
   }
 
-  #refusal({ key, record }: MessageOf<'replicate'>, hintFor: readonly PeerId[]): ReplicaStatus | undefined {
+  #refusal({ key, record, hintFor }: MessageOf<'replicate'>): ReplicaStatus | undefined {
     const { routing, hints } = this.parts
     const ring = routing.ring()
     if (hintFor.length === 0) return isInCharge(routing, key) ? undefined : 'not-owner'
