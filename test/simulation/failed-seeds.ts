@@ -349,5 +349,7 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     found: 'the checker did not know that an owner in the serving ring may say that a key is not there'
   },
-  { seed: 2204, operations: 300, found: 'a strict get gave up after a second on an owner that was still being filled' }
+  { seed: 2204, operations: 300, found: 'a strict get gave up after a second on an owner that was still being filled' },
+  { seed: 3000377, operations: 300, found: 'the checker did not wait for a repair whose value came over a slow link' },
+  { seed: 4000376, operations: 300, found: "the checker expected a repair with the reader's own later write" }
 ]

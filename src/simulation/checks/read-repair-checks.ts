@@ -72,13 +72,17 @@ export class ReadRepairChecks {
       const told = this.#toldBy(reader, owner, key)
       return siblings.every(({ dot }) => covers(told, dot))
     }
-    if (hasTold()) return
+    // A write of the reader itself may be newer than the reply, and at the owner by now.
+    const held = cluster.copy(owner, key)?.context ?? emptyContext
+    if (hasTold() || siblings.every(({ dot }) => covers(held, dot))) return
     const sinceMs = cluster.time.nowMs
     const peer = cluster.peer(reader)
     const { startedAtMs } = peer
     cluster.time.after(patienceMs, () => {
       // A peer that lost ownership while the read still listened is not repaired, so check only under a stable ring.
       if (steadyMs(reader) < patienceMs) return
+      // On a slow link the read may still be fetching a value for the repair.
+      if ([...(peer.ringPeer?.reads.byCall.values() ?? [])].some(read => read.isSettled)) return
       const isRepaired = (this.#repairedMs.get(name) ?? Number.NEGATIVE_INFINITY) >= sinceMs
       // A duplicated fetch is answered twice, and the second reply may show that the owner has caught up.
       if (!isRepaired && !hasTold() && peer.startedAtMs === startedAtMs && !peer.isPaused)
