@@ -684,7 +684,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'an update whose merge fails is reported as if nothing had been written',
     file: 'store/requests.ts',
     find: 'if (isStoreError(error)) return written',
-    replace: 'if (!isStoreError(error)) return written'
+    replace: 'if (!isStoreError(error)) return written',
+    foundBy: 'scenarios/callers-habits.test.ts'
   },
   {
     name: 'watch-takes-back',

@@ -1,6 +1,6 @@
 /** Ways in which apps call the store: with ids of their own, without reading first, and many times at once. */
 import { describe, expect, test } from 'vitest'
-import { requestsInFlightMax, siblingsMax, supersededWritesMax } from '../../src/core/limits.ts'
+import { requestsInFlightMax, siblingsMax, supersededWritesMax, valueBytesMax } from '../../src/core/limits.ts'
 import type { UpdateChange } from '../../src/store/api.ts'
 import { json } from '../../src/store/json-codec.ts'
 import { ada, addTab, ben, clusterOf, cutOff, cyd } from './cast.ts'
@@ -90,4 +90,16 @@ test("a server whose disk hangs lets others coordinate its callers' puts", async
   cluster.peer(ada).storage.slowness = 50_000
   await cluster.put(ada, 'the one that finds out', 'v')
   expect(await cluster.put(ada, 'next', 'v')).toMatchObject({ status: 'ok' })
+})
+
+test('an update that was written succeeds, even if merging it with a concurrent write then fails', async () => {
+  const cluster = await clusterOf(1)
+  const written = await cluster.ask(ada, peer =>
+    peer.update('key', values => {
+      if (values.length > 0) return new Uint8Array(valueBytesMax + 1)
+      void peer.put('key', null, 'concurrent')
+      return 'updated'
+    })
+  )
+  expect(written.siblings).toBe(2)
 })
