@@ -30,6 +30,9 @@ export class ReadRepairChecks {
   /** When a reader last sent an owner a repair of a key. */
   readonly #repairedMs = new Map<string, number>()
 
+  /** When a peer last sent a write of a key. */
+  readonly #wroteMs = new Map<string, number>()
+
   constructor(parts: ReadRepairParts) {
     this.#parts = parts
   }
@@ -38,6 +41,8 @@ export class ReadRepairChecks {
   sent(from: PeerId, to: PeerId, message: Message): void {
     if (message.type === 'fetch' && message.waitMs === 0) this.#fetched.set(`${from} ${message.id}`, toMapKey(message.key))
     else if (message.type === 'fetched') this.#note(to, from, message.id, message.record)
+    else if (message.type === 'forward-put' || message.type === 'replicate')
+      this.#wroteMs.set(`${from} ${toMapKey(message.key)}`, this.#parts.cluster.time.nowMs)
   }
 
   /** A peer reports an event. */
@@ -55,6 +60,8 @@ export class ReadRepairChecks {
     const { cluster, steadyMs } = this.#parts
     if (steadyMs(peer) <= cluster.time.nowMs - askedAtMs) return
     // The result also includes the peer's own recent writes and hints. Read repair need not spread those.
+    // One that it made during this read can be newer than all replies, and still be known from another read.
+    if ((this.#wroteMs.get(`${peer} ${toMapKey(bytesOfKey(key))}`) ?? 0) > askedAtMs) return
     const heard = replied.map(other => this.#toldBy(peer, other, key))
     const siblings = record.siblings.filter(({ dot }) => heard.some(told => covers(told, dot)))
     for (const owner of cluster.owners(key, peer)) if (owner !== peer && replied.includes(owner)) this.#judge(peer, owner, key, siblings)
@@ -72,9 +79,7 @@ export class ReadRepairChecks {
       const told = this.#toldBy(reader, owner, key)
       return siblings.every(({ dot }) => covers(told, dot))
     }
-    // A write of the reader itself may be newer than the reply, and at the owner by now.
-    const held = cluster.copy(owner, key)?.context ?? emptyContext
-    if (hasTold() || siblings.every(({ dot }) => covers(held, dot))) return
+    if (hasTold()) return
     const sinceMs = cluster.time.nowMs
     const peer = cluster.peer(reader)
     const { startedAtMs } = peer
