@@ -17,7 +17,7 @@ import { partitionOfKey, type Routing } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
 
 const askAgainMs = 1000
-/** The same when a reply names further peers to query. Replies that come together share one round. */
+/** The same just after a ring change, and when a reply names further peers to query. Replies that come together share one round. */
 const askSoonMs = 100
 
 export interface GapsParts {
@@ -41,6 +41,7 @@ export class Gaps extends Machine<GapsParts> {
   #before = this.parts.routing.rings()
   readonly #timer = new Timer(this.io, () => this.#query())
   #isWorkedThrough = false
+  #changedAtMs = Number.NEGATIVE_INFINITY
 
   /** True for an owner in either ring. Not for a joining peer that knows of others but has compared no view: its ring may be wrong. */
   isOwner(partition: number): boolean {
@@ -101,6 +102,7 @@ export class Gaps extends Machine<GapsParts> {
     const before = this.#before
     const rings = routing.rings()
     this.#before = rings
+    this.#changedAtMs = this.nowMs
     if (digestOfBoth(before) !== digestOfBoth(rings)) this.#givers.clear()
     this.#forget(before)
     // Rings from before the first view exchange do not count.
@@ -162,7 +164,7 @@ export class Gaps extends Machine<GapsParts> {
 
   #query(): void {
     const { routing } = this.parts
-    if (this.#lacking.size > 0) this.#timer.after(askAgainMs)
+    if (this.#lacking.size > 0) this.#timer.after(Math.min(askSoonMs + this.nowMs - this.#changedAtMs, askAgainMs))
     // A joining peer queries all members anyway.
     if (routing.isJoining(routing.self)) return
     for (const to of this.#reachableSources()) this.io.send(to, { type: 'transfer-query', rings: digestOfBoth(routing.rings()), refill: 0 })

@@ -26,7 +26,7 @@ import { HintBook, hintsStored, type Hint } from './hint-book.ts'
 /** Time for the target to store a batch. */
 const storingMs = 2000
 /** Pauses after a delivery. The one after a refusal doubles: views differ for a moment, but a full disk stays full. */
-const pauseMs = { silent: 2000, failed: 2000, unsent: 200, refused: 100, refusedMax: 15_000 } as const
+const pauseMs = { silent: 2000, failed: 2000, unsent: 200, refused: 25, refusedMax: 15_000 } as const
 
 export interface HintedHandoffParts {
   readonly io: Io

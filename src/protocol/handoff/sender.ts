@@ -17,12 +17,13 @@ import type { HintedHandoff, HintedHandoffParts } from './hinted-handoff.ts'
 import type { MoveTally } from './move-tally.ts'
 
 const senderMs = {
-  /** Delay of a comparison: a ring that has changed often changes again at once. */
-  delay: 100,
+  /** Delay of a comparison, so that all givers start together. Peers often join in groups, so a joining target waits longer. */
+  delay: 20,
+  delayJoining: 80,
   /** A target that gives no useful reply for this long gets a hint for every copy, so that nothing else has to wait for it. */
   giveUp: 300_000,
-  /** Pauses after the target was busy or refused (doubled up to `busyMax`), or was unreachable. */
-  busy: 50,
+  /** Pauses after the target was busy or refused (half of the time so far, up to `busyMax`), or was unreachable. */
+  busy: 20,
   busyMax: 400,
   unreachable: 500,
   /** Pause while too many hints wait for the target, and the time without a delivery after which they are added anyway. */
@@ -55,7 +56,10 @@ export class Sender extends Machine<SenderParts> {
 
   /** The target is to get every copy of the partition that it lacks. */
   owe(target: PeerId, partition: number): void {
-    this.#handoverTo(target).partitions.set(partition, this.nowMs + senderMs.delay)
+    this.#handoverTo(target).partitions.set(
+      partition,
+      this.nowMs + (this.parts.routing.isJoining(target) ? senderMs.delayJoining : senderMs.delay)
+    )
   }
 
   /** The target is to get these copies, which a comparison found it to lack. */
@@ -97,7 +101,7 @@ class Handover extends Machine<SenderParts> {
   readonly #missing: (IndexRange & Pick<Difference, 'isVersion'>)[] = []
   #heardAtMs = this.nowMs
   #isGivenUp = false
-  #busyReplies = 0
+  readonly #beganAtMs = this.nowMs
   /** Hints that waited for the target at the last look, and when they last became fewer. */
   #backlog = 0
   #deliveredAtMs = this.nowMs
@@ -172,8 +176,7 @@ class Handover extends Machine<SenderParts> {
     const { status, lacking, later } = yield* this.parts.comparisons.compare(this.#target, prefixes)
     const isOk = status === 'ok'
     if (isOk) this.#heardAtMs = this.nowMs
-    const pauseMs = Math.min(senderMs.busy * 2 ** this.#busyReplies, senderMs.busyMax)
-    this.#busyReplies = !isOk || later.size > 0 ? this.#busyReplies + 1 : 0
+    const pauseMs = Math.min(senderMs.busy + (this.nowMs - this.#beganAtMs) / 2, senderMs.busyMax)
     for (const partition of isOk ? later : partitions) {
       sums.delete(partition)
       this.partitions.set(partition, this.nowMs + pauseMs)

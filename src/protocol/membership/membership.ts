@@ -94,7 +94,7 @@ export class Membership extends Machine<MembershipParts> {
   #broadcastAtMs = Number.NEGATIVE_INFINITY
   /** Members without a connection, and since when. */
   #absentSinceMs = new Map<PeerId, number>()
-  /** Members that were due for eviction at the last heartbeat. The connected peers were asked whether they see them. */
+  /** Members that were nearly due for eviction at the last heartbeat. The connected peers were asked whether they see them. */
   #missed: readonly PeerId[] = []
   readonly #keeper = new MemberKeeper({ io: this.io, allKept: () => this.#tellParting() })
   /** Members that have left and wait until all of this view is durable. */
@@ -247,8 +247,9 @@ export class Membership extends Machine<MembershipParts> {
       if (isMeantToStay || isGone(record.status)) continue
       const sinceMs = before.get(peer) ?? this.nowMs
       this.#absentSinceMs.set(peer, sinceMs)
-      if (connected.size === 0 || this.nowMs - sinceMs < this.#options.evictAfterMs) continue
-      if (this.#missed.includes(peer)) evicted.push(this.#evictionOf(record))
+      const leftMs = sinceMs + this.#options.evictAfterMs - this.nowMs
+      if (connected.size === 0 || leftMs > 2 * membershipMs.heartbeat) continue
+      if (leftMs <= 0 && this.#missed.includes(peer)) evicted.push(this.#evictionOf(record))
       else if (missed.length < messageEntriesMax) missed.push(peer)
     }
     this.#missed = missed
