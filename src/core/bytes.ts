@@ -5,7 +5,8 @@
  */
 
 const HEX_CHARACTERS: readonly number[] = Array.from('0123456789abcdef', digit => digit.charCodeAt(0))
-const HEX_BYTES: readonly string[] = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
+/** Reused lists of character codes, by length. One call makes a flat string of one; a map would have to flatten a concatenated string. */
+const codeLists: readonly number[][] = Array.from({ length: 97 }, (_, length) => Array.from({ length }, () => 0))
 /** Number of call arguments that every engine accepts. */
 const charactersAtOnceMax = 4096
 const BASE64URL = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
@@ -36,6 +37,26 @@ export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
   return joined
 }
 
+const slabBytes = 4096
+let slab = new ArrayBuffer(0)
+let slabUsed = 0
+
+/**
+ * A copy that may share its buffer with other copies, and keeps those 4 KiB alive. Not for bytes that callers get. A buffer of its own is
+ * allocated outside the heap, which costs more than to decode a small message.
+ */
+export function pooledCopy(bytes: Uint8Array): Uint8Array {
+  if (bytes.length > slabBytes / 4) return new Uint8Array(bytes)
+  if (slabUsed + bytes.length > slab.byteLength) {
+    slab = new ArrayBuffer(slabBytes)
+    slabUsed = 0
+  }
+  const copy = new Uint8Array(slab, slabUsed, bytes.length)
+  slabUsed += bytes.length
+  copy.set(bytes)
+  return copy
+}
+
 /** Lower-case hexadecimal text of `bytes`. */
 export function toHex(bytes: Uint8Array): string {
   return partAsHex(bytes, 0, bytes.length)
@@ -43,20 +64,20 @@ export function toHex(bytes: Uint8Array): string {
 
 /** Lower-case hexadecimal text of the bytes from `start` to `end`. */
 export function partAsHex(bytes: Uint8Array, start: number, end: number): string {
-  let text = ''
-  let index = start
-  // Hot path: every message has identifiers. Building several characters at once is three times as fast.
-  for (; index + 4 <= end; index += 4) text += fourAsHex(bytes, index)
-  for (; index < end; index++) text += HEX_BYTES[bytes[index] as number]
-  return text
+  const codes = codeLists[2 * (end - start)]
+  if (codes === undefined) return partAsHex(bytes, start, (start + end) >> 1) + partAsHex(bytes, (start + end) >> 1, end)
+  for (let index = start, at = 0; index < end; index++) {
+    codes[at++] = digit((bytes[index] as number) >> 4)
+    codes[at++] = digit(bytes[index] as number)
+  }
+  return String.fromCharCode.apply(undefined, codes)
 }
 
-function fourAsHex(bytes: Uint8Array, index: number): string {
-  const a = bytes[index] as number
-  const b = bytes[index + 1] as number
-  const c = bytes[index + 2] as number
-  const d = bytes[index + 3] as number
-  return String.fromCharCode(digit(a >> 4), digit(a), digit(b >> 4), digit(b), digit(c >> 4), digit(c), digit(d >> 4), digit(d))
+/** A 32-bit integer as 8 hexadecimal digits. */
+export function wordAsHex(word: number): string {
+  const codes = codeLists[8] as number[]
+  for (let at = 0; at < 8; at++) codes[at] = digit(word >> (28 - 4 * at))
+  return String.fromCharCode.apply(undefined, codes)
 }
 
 /** Character of the low half of a byte. */
@@ -106,7 +127,11 @@ export function fromBase64Url(text: string): Uint8Array | undefined {
 
 /** A text with one UTF-16 unit per byte: a cheap map key for a byte string, of no other meaning. */
 export function toMapKey(bytes: Uint8Array): string {
-  // One call gives a flat string. A map would first have to flatten a concatenated one.
+  const codes = codeLists[bytes.length]
+  if (codes !== undefined) {
+    for (let index = 0; index < codes.length; index++) codes[index] = bytes[index] as number
+    return String.fromCharCode.apply(undefined, codes)
+  }
   if (bytes.length <= charactersAtOnceMax) return String.fromCharCode.apply(undefined, bytes as unknown as number[])
   return toMapKey(bytes.subarray(0, charactersAtOnceMax)) + toMapKey(bytes.subarray(charactersAtOnceMax))
 }

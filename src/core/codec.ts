@@ -65,7 +65,7 @@ export class Writer {
     this.#reserve(8)
     let rest = value
     while (rest >= 0x80) {
-      this.#buffer[this.#length++] = (rest % 0x80) | 0x80
+      this.#buffer[this.#length++] = rest | 0x80
       rest = Math.floor(rest / 0x80)
     }
     this.#buffer[this.#length++] = rest
@@ -118,43 +118,54 @@ export class Writer {
   /** Field of a text in UTF-8; an empty one is left out unless `always`. The text must be well formed. */
   string(field: number, value: string, always = false): void {
     if (value.length === 0 && !always) return
-    this.varint(field * 8 + WireType.bytes)
-    this.#sized(() => this.#utf8(value))
+    const start = this.begin(field)
+    this.#utf8(value)
+    this.end(start)
   }
 
   /** Field of byte string given as hexadecimal text: identifiers are text in memory and bytes on the wire. */
   hex(field: number, value: string): void {
     this.varint(field * 8 + WireType.bytes)
-    const length = value.length / 2
-    this.varint(length)
-    this.#reserve(length)
-    for (let index = 0; index < value.length; index += 2) {
-      const high = HEX_DIGITS[value.charCodeAt(index)] as number
-      this.#buffer[this.#length++] = (high << 4) | (HEX_DIGITS[value.charCodeAt(index + 1)] as number)
-    }
+    this.varint(value.length / 2)
+    this.rawHex(value)
+  }
+
+  /** Appends the bytes of a hexadecimal text, without a tag. */
+  rawHex(value: string): void {
+    this.#reserve(value.length / 2)
+    const buffer = this.#buffer
+    let at = this.#length
+    for (let index = 0; index < value.length; index += 2)
+      buffer[at++] = ((HEX_DIGITS[value.charCodeAt(index)] as number) << 4) | (HEX_DIGITS[value.charCodeAt(index + 1)] as number)
+    this.#length = at
   }
 
   /** Field of a nested message, written by `body`. */
   message(field: number, body: (out: Writer) => void): void {
-    this.varint(field * 8 + WireType.bytes)
-    this.#sized(() => body(this))
+    const start = this.begin(field)
+    body(this)
+    this.end(start)
   }
 
-  /** Writes a length-prefixed body. One byte is reserved for the length; the body is shifted in the rare case that it needs more. */
-  #sized(body: () => void): void {
-    this.#reserve(1)
-    const start = this.#length++
-    body()
-    const size = this.#length - start - 1
-    const extra = varintBytes(size) - 1
-    if (extra > 0) {
-      this.#reserve(extra)
-      this.#buffer.copyWithin(start + 1 + extra, start + 1, this.#length)
-    }
-    const end = this.#length + extra
+  /** Begins the field of a nested message, and returns what {@link end} needs. With a good guess of its size, the body is never moved. */
+  begin(field: number, guessedBytes = 0): number {
+    this.varint(field * 8 + WireType.bytes)
+    const start = this.#length
+    this.varint(guessedBytes)
+    return start
+  }
+
+  /** Ends a nested message: replaces the guess by its length. */
+  end(start: number): void {
+    let body = start + 1
+    while ((this.#buffer[body - 1] as number) >= 0x80) body++
+    const size = this.#length - body
+    const shift = start + varintBytes(size) - body
+    this.#reserve(8)
+    if (shift !== 0) this.#buffer.copyWithin(body + shift, body, this.#length)
     this.#length = start
     this.varint(size)
-    this.#length = end
+    this.#length += size
   }
 
   #utf8(text: string): void {
@@ -223,12 +234,12 @@ export class Reader {
   /**
    * Number of the next field, or 0 at the end. Fields must ascend; a number in `repeated` may come again right after itself.
    */
-  field(repeated: readonly number[] = []): number {
+  field(repeated?: readonly number[]): number {
     if (this.#offset === this.#end) return 0
     const tag = this.varint()
     const field = Math.floor(tag / 8)
     this.#wireType = tag % 8
-    const inOrder = field > this.#lastField || (field === this.#lastField && repeated.includes(field))
+    const inOrder = field > this.#lastField || (field === this.#lastField && repeated?.includes(field) === true)
     if (field === 0 || !inOrder) throw malformed('ERR_WIRE_MALFORMED', `field ${field} is out of order`)
     this.#lastField = field
     return field
@@ -249,8 +260,7 @@ export class Reader {
 
   /** Value of a byte string field of at most `bytesMax` bytes, as a view of the input. */
   bytes(bytesMax: number): Uint8Array {
-    const { start, end } = this.#body(bytesMax)
-    return this.#bytes.subarray(start, end)
+    return this.#bytes.subarray(this.#skipBody(bytesMax), this.#offset)
   }
 
   /** Value of a text field in valid UTF-8, of at most `bytesMax` bytes. */
@@ -263,15 +273,15 @@ export class Reader {
 
   /** Value of a byte string field of exactly `length` bytes, as hexadecimal text. */
   hex(length: number): string {
-    const { start, end } = this.#body(length)
+    const start = this.#skipBody(length)
+    const end = this.#offset
     if (end - start !== length) throw malformed('ERR_WIRE_MALFORMED', `an identifier has ${end - start} bytes instead of ${length}`)
     return partAsHex(this.#bytes, start, end)
   }
 
   /** A reader of a nested message field of at most `bytesMax` bytes. */
   message(bytesMax: number): Reader {
-    const { start, end } = this.#body(bytesMax)
-    return new Reader(this.#bytes, start, end)
+    return new Reader(this.#bytes, this.#skipBody(bytesMax), this.#offset)
   }
 
   /** Throws the error for an unknown field. */
@@ -284,14 +294,15 @@ export class Reader {
     if (this.#offset !== this.#end) throw malformed('ERR_WIRE_TRAILING_BYTES', `${this.remaining} bytes follow the message`)
   }
 
-  #body(bytesMax: number): { start: number; end: number } {
+  /** Returns where the body begins. */
+  #skipBody(bytesMax: number): number {
     this.#expect(WireType.bytes)
     const length = this.varint()
     if (length > bytesMax) throw malformed('ERR_WIRE_MALFORMED', `a field of ${length} bytes exceeds ${bytesMax}`)
     if (length > this.remaining) throw malformed('ERR_WIRE_MALFORMED', 'a field is longer than its message')
     const start = this.#offset
     this.#offset += length
-    return { start, end: this.#offset }
+    return start
   }
 
   #expect(wireType: number): void {

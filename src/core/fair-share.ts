@@ -2,8 +2,9 @@
  * Shares capacity among holders: each may hold as much as is still free (the dynamic threshold of shared switch buffers, Choudhury and
  * Hahne 1998). A single holder gets half, and a newcomer finds room however much the others ask for.
  */
+import { Counts } from './counts.ts'
 export class FairShare<Holder> {
-  readonly #held = new Map<Holder, number>()
+  readonly #held = new Counts<Holder>()
   #total = 0
 
   /** True while `holder` may take more of the total capacity `max`. */
@@ -12,9 +13,7 @@ export class FairShare<Holder> {
   }
 
   take(holder: Holder, amount: number): void {
-    const held = (this.#held.get(holder) ?? 0) + amount
-    if (held > 0) this.#held.set(holder, held)
-    else this.#held.delete(holder)
+    this.#held.add(holder, amount)
     this.#total += amount
   }
 

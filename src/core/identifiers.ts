@@ -1,4 +1,5 @@
 /** Identifiers are text in memory (cheap map keys, readable traces) and bytes on the wire. */
+import { wordAsHex } from './bytes.ts'
 import { crc32 } from './crc32.ts'
 
 declare const brand: unique symbol
@@ -26,9 +27,16 @@ export const peerIdBytesMax = 128
 /** Largest epoch. */
 export const epochMax = 0xffff_ffff
 
+/** The text as a peer id. Engines keep one copy of each property name, so ids that were made here are compared by address. */
+export function asPeerId(text: string): PeerId {
+  const names = Object.create(null) as Record<string, true>
+  names[text] = true
+  return Object.keys(names)[0] as PeerId
+}
+
 /** The actor of `replica` in `epoch`. */
 export function actorOf(replica: ReplicaId, epoch: number): Actor {
-  return `${replica}${epoch.toString(16).padStart(8, '0')}` as Actor
+  return `${replica}${wordAsHex(epoch)}` as Actor
 }
 
 /** The storage incarnation that an actor belongs to. */
@@ -44,7 +52,7 @@ export function epochOf(actor: Actor): number {
 /** The id of a request that writes `value`, `undefined` for a delete: `request` itself when it was made for that very value. */
 export function requestOf(request: RequestId, value: Uint8Array | undefined): RequestId {
   const digest = value === undefined ? 0 : crc32(value)
-  return `${withoutValue(request)}${digest.toString(16).padStart(8, '0')}` as RequestId
+  return `${withoutValue(request)}${wordAsHex(digest)}` as RequestId
 }
 
 /** The part of a request id that does not depend on the value. */

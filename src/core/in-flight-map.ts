@@ -5,7 +5,7 @@
  * every request would be copied into the old generation, with all that it refers to. Here an old table holds only empty cells.
  */
 export class InFlightMap<Key, Value extends object> {
-  readonly #cells = new Map<Key, { value: Value | undefined }>()
+  readonly #cells = new Map<Key, Cell<Value>>()
 
   get size(): number {
     return this.#cells.size
@@ -20,7 +20,7 @@ export class InFlightMap<Key, Value extends object> {
   }
 
   set(key: Key, value: Value): void {
-    this.#cells.set(key, { value })
+    this.#cells.set(key, new Cell(value))
   }
 
   delete(key: Key): boolean {
@@ -36,5 +36,14 @@ export class InFlightMap<Key, Value extends object> {
 
   *[Symbol.iterator](): IterableIterator<readonly [Key, Value]> {
     for (const [key, { value }] of this.#cells) yield [key, value as Value]
+  }
+}
+
+/** Not an object literal, which V8 may decide to allocate in the old generation for good. */
+class Cell<Value> {
+  value: Value | undefined
+
+  constructor(value: Value) {
+    this.value = value
   }
 }

@@ -339,3 +339,9 @@ export const tombstoneSiblingsMax = 32
 
 /** Timed-out requests whose late replies are still used to measure the round trip. The oldest are forgotten. */
 export const lateRepliesMax = 256
+
+/** Memory of a storage's filter of keys. With more keys it fills up, and more absent rows are looked up in the engine. */
+export const keyFilterBytesMax: number = 16 * 1024 * 1024
+
+/** Rows that may change ahead of the scan that builds such a filter. With more, the scan is given up and repeated later. */
+export const keyFilterChangesMax = 262_144

@@ -5,6 +5,7 @@
  * a tally plus a deadline.
  */
 import type { PeerId } from './identifiers.ts'
+import { appended, none, without } from './short-list.ts'
 
 export interface QuorumTally {
   /** R or W. */
@@ -18,34 +19,39 @@ export interface QuorumTally {
 
 /** The tally of a request that needs `needed` acknowledgements and has asked nobody yet. */
 export function quorumTally(needed: number): QuorumTally {
-  return { needed, pending: [], acknowledged: [], failed: [] }
+  return { needed, pending: none, acknowledged: none, failed: none }
 }
 
 /** Notes that `peer` was asked; asking again after a failure gives it another chance, an acknowledgement stands. */
 export function ask(tally: QuorumTally, peer: PeerId): QuorumTally {
   if (tally.acknowledged.includes(peer) || tally.pending.includes(peer)) return tally
   const { needed, pending, acknowledged, failed } = tally
-  return { needed, pending: [...pending, peer], acknowledged, failed: without(failed, peer) }
+  return { needed, pending: appended(pending, peer), acknowledged, failed: without(failed, peer) }
 }
 
 /** Asks `peer` again and discards its earlier reply. */
 export function askAgain(tally: QuorumTally, peer: PeerId): QuorumTally {
   const { needed, pending, acknowledged, failed } = tally
-  return { needed, pending: [...without(pending, peer), peer], acknowledged: without(acknowledged, peer), failed: without(failed, peer) }
+  return {
+    needed,
+    pending: appended(without(pending, peer), peer),
+    acknowledged: without(acknowledged, peer),
+    failed: without(failed, peer)
+  }
 }
 
 /** Records an acknowledgement from `peer`, even after it timed out. */
 export function acknowledge(tally: QuorumTally, peer: PeerId): QuorumTally {
   if (tally.acknowledged.includes(peer)) return tally
   const { needed, pending, acknowledged, failed } = tally
-  return { needed, pending: without(pending, peer), acknowledged: [...acknowledged, peer], failed: without(failed, peer) }
+  return { needed, pending: without(pending, peer), acknowledged: appended(acknowledged, peer), failed: without(failed, peer) }
 }
 
 /** Notes that `peer` said no or stayed silent; an acknowledgement stands. */
 export function fail(tally: QuorumTally, peer: PeerId): QuorumTally {
   if (tally.acknowledged.includes(peer) || tally.failed.includes(peer)) return tally
   const { needed, pending, acknowledged, failed } = tally
-  return { needed, pending: without(pending, peer), acknowledged, failed: [...failed, peer] }
+  return { needed, pending: without(pending, peer), acknowledged, failed: appended(failed, peer) }
 }
 
 /** True if `peer` was asked, whatever the outcome. Replies from other peers do not count. */
@@ -56,8 +62,4 @@ export function wasAsked(tally: QuorumTally, peer: PeerId): boolean {
 /** True when the peers asked so far can no longer reach the quorum. */
 export function isShort({ needed, acknowledged, pending }: QuorumTally): boolean {
   return acknowledged.length + pending.length < needed
-}
-
-function without(peers: readonly PeerId[], peer: PeerId): readonly PeerId[] {
-  return peers.includes(peer) ? peers.filter(other => other !== peer) : peers
 }

@@ -10,6 +10,7 @@ import { partitionOfKey, type Routing } from '../protocol/partition/routing.ts'
 
 /** Filters `peers` to those that count for a default quorum. */
 export function countedOf(routing: Routing, peers: readonly PeerId[]): readonly PeerId[] {
+  if (peers.every(peer => routing.isDurable(peer))) return peers
   const isThere = (peer: PeerId): boolean => routing.isReachable(peer)
   if (!peers.some(peer => routing.isDurable(peer) && isThere(peer))) return peers
   return peers.filter(peer => routing.isDurable(peer) || isThere(peer))

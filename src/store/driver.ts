@@ -7,8 +7,10 @@
  * A step that throws is a bug. It is reported, the effects it had already produced are performed, and the peer continues: one failing key
  * must not affect the others.
  */
+import { pooledCopy } from '../core/bytes.ts'
 import { isStoreError, StoreError } from '../core/errors.ts'
 import type { PeerId } from '../core/identifiers.ts'
+import { none } from '../core/short-list.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Metrics } from '../ports/metrics.ts'
 import type { ScanRange, Storage, StorageRow } from '../ports/storage.ts'
@@ -16,7 +18,7 @@ import type { CallOutcome, Effect, ProtocolEvent, StorageFailure, Then } from '.
 import type { Instant } from '../protocol/machine/io.ts'
 import { readMessage, writeMessage } from '../protocol/wire/messages.ts'
 import type { RingPeer } from '../protocol/ring-peer.ts'
-import { intactRows, intactValues } from './intact-rows.ts'
+import { intactRows, valuesAfter } from './intact-rows.ts'
 import type { Inspection, JoiningNetwork } from './platform.ts'
 import { reasonOf } from './text.ts'
 
@@ -92,7 +94,7 @@ export class Driver {
   /** Handles a frame from another peer. Copies the borrowed bytes, because records keep views of them. Throws if they are malformed. */
   frame(from: PeerId, frame: Uint8Array): void {
     const read = this.#parts.inspection?.readMessage ?? readMessage
-    const message = read(frame.slice())
+    const message = read(pooledCopy(frame))
     this.step(() => this.#parts.peer.receive(from, message))
   }
 
@@ -135,11 +137,11 @@ export class Driver {
       case 'broadcast':
         return this.#parts.network.publish(effect.bytes)
       case 'read':
-        return void this.#read(effect)
+        return this.#read(effect)
       case 'scan':
         return void this.#scan(effect)
       case 'write':
-        return void this.#write(effect)
+        return this.#write(effect)
       case 'settle':
         return this.#parts.settle(effect.call, effect.outcome)
       case 'want':
@@ -166,11 +168,18 @@ export class Driver {
     this.#queued.push(() => peer.rpc.unsent(to, message))
   }
 
-  async #read({ keys, done, fail }: Extract<Effect, { kind: 'read' }>): Promise<void> {
+  #read(read: Extract<Effect, { kind: 'read' }>): void {
+    this.#callStorage(
+      storage => storage.read(read.keys),
+      values => this.#answered(none, () => read.done(values)),
+      error => void this.#readFailed(read, error)
+    )
+  }
+
+  async #readFailed({ keys, done, fail }: Extract<Effect, { kind: 'read' }>, failure: unknown): Promise<void> {
     const damaged: Uint8Array[] = []
-    this.#storageCalls += 1
     try {
-      const values = await intactValues(this.#parts.storage, keys, key => void damaged.push(key))
+      const values = await valuesAfter(failure, this.#parts.storage, keys, key => void damaged.push(key))
       this.#answered(damaged, () => done(values))
     } catch (error) {
       this.#answered(damaged, this.#failure(error, fail))
@@ -197,17 +206,26 @@ export class Driver {
     }
   }
 
-  async #write({ batch, then = [], done, fail }: Extract<Effect, { kind: 'write' }>): Promise<void> {
+  #write({ batch, then = none, done, fail }: Extract<Effect, { kind: 'write' }>): void {
+    const written = (): void => {
+      for (const effect of then) this.#parts.peer.io.emit(effect)
+      done?.()
+      this.#parts.peer.written()
+    }
+    this.#callStorage(
+      storage => storage.write(batch),
+      () => this.#answered(none, written),
+      error => this.#answered(none, this.#failure(error, fail))
+    )
+  }
+
+  /** Not async, which would allocate three times as much for each row. */
+  #callStorage<Result>(call: (storage: Storage) => Promise<Result>, done: (result: Result) => void, fail: (error: unknown) => void): void {
     this.#storageCalls += 1
     try {
-      await this.#parts.storage.write(batch)
-      this.#answered([], () => {
-        for (const effect of then) this.#parts.peer.io.emit(effect)
-        done?.()
-        this.#parts.peer.written()
-      })
+      call(this.#parts.storage).then(done, fail)
     } catch (error) {
-      this.#answered([], this.#failure(error, fail))
+      fail(error)
     }
   }
 
@@ -215,8 +233,9 @@ export class Driver {
   #answered(damaged: readonly Uint8Array[], step: Step<void>): void {
     this.#storageCalls -= 1
     if (this.#storageCalls === 0 && this.#stopped) for (const resolve of this.#idle.splice(0)) resolve()
+    if (damaged.length === 0) return this.step(step)
     this.step(() => {
-      if (damaged.length > 0) this.#parts.peer.damaged.found(damaged)
+      this.#parts.peer.damaged.found(damaged)
       step()
     })
   }

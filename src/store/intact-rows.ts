@@ -29,23 +29,20 @@ export async function* intactRows(
   }
 }
 
-/** Values of `keys`, in order. A damaged row is reported to `damaged` and treated as absent, so it does not fail the whole read. */
-export async function intactValues(
+/** Values of `keys` after their read failed. A damaged row is reported to `damaged` and treated as absent; any other failure is thrown. */
+export async function valuesAfter(
+  failure: unknown,
   storage: Storage,
   keys: readonly Uint8Array[],
   damaged: (key: Uint8Array) => void
 ): Promise<readonly (Uint8Array | undefined)[]> {
-  try {
-    return await storage.read(keys)
-  } catch (error) {
-    if (damagedKey(error) === undefined) throw error
-    return Promise.all(
-      keys.map(async key => {
-        const value = await readOrDamaged(storage, key, damaged)
-        return value === 'damaged' ? undefined : value
-      })
-    )
-  }
+  if (damagedKey(failure) === undefined) throw failure
+  return Promise.all(
+    keys.map(async key => {
+      const value = await readOrDamaged(storage, key, damaged)
+      return value === 'damaged' ? undefined : value
+    })
+  )
 }
 
 /** The value of a row, or `'damaged'` after reporting it to `damaged`. */

@@ -5,6 +5,7 @@
  * Entries expire before any tombstone can be reaped. Merged later, a write could resurrect a deleted value.
  */
 import { toMapKey } from '../core/bytes.ts'
+import { InFlightMap } from '../core/in-flight-map.ts'
 import { recentWriteBytesMax, recentWritesMax, siblingsMax, tombstoneGraceMsMin } from '../core/limits.ts'
 import { mergeRecords, valueBytes, type WholeRecord } from '../core/versions/record.ts'
 
@@ -18,7 +19,7 @@ interface Write {
 }
 
 export class RecentWrites {
-  readonly #writes = new Map<string, Write>()
+  readonly #writes = new InFlightMap<string, Write>()
   #bytes = 0
 
   /** Notes an acknowledged write: a record of its own, with what its writer had seen. */
@@ -32,7 +33,7 @@ export class RecentWrites {
     this.#writes.set(mapKey, { key, record, bytes, untilMs: nowMs + rememberedMs })
     this.#bytes += bytes
     if (this.#isWithin(1)) return
-    for (const oldest of this.#writes.keys()) {
+    for (const [oldest] of this.#writes) {
       if (this.#isWithin(15 / 16)) break
       this.#forget(oldest)
     }

@@ -2,7 +2,7 @@
 import { openContext, sealContext, type ContextSeal } from '../core/versions/context-token.ts'
 import { afterPut, descends } from '../core/versions/causal-context.ts'
 import { isStoreError, StoreError } from '../core/errors.ts'
-import { toHex, toMapKey } from '../core/bytes.ts'
+import { toHex, toMapKey, wordAsHex } from '../core/bytes.ts'
 import { requestOf, type ReplicaId, type RequestId } from '../core/identifiers.ts'
 import { seenWritesMax } from '../core/limits.ts'
 import { compareDots } from '../core/versions/dot.ts'
@@ -287,7 +287,8 @@ export class Requests {
     const { status, acknowledged, n } = outcome
     if (status === 'ok' || (status === 'quorum' && acknowledged.length > 0 && this.#mayStandAlone(options))) {
       if (!isRepetition(options, outcome)) this.#noteWrite(put, outcome)
-      return { ...outcome, status: 'ok', w: Math.min(counted, Math.max(n, 1)) }
+      const w = Math.min(counted, Math.max(n, 1))
+      return status === 'ok' && w === outcome.w ? outcome : { ...outcome, status: 'ok', w }
     }
     this.#parts.metrics.count(`put.refused.${status}`)
     if (status !== 'too-many-siblings') throw putError(outcome)
@@ -345,7 +346,7 @@ export class Requests {
   #nextRequest(): RequestId {
     this.#count = (this.#count + 1) >>> 0
     const replica = this.#parts.ringPeer.membership.record?.replica ?? ('0'.repeat(16) as ReplicaId)
-    return `${replica}${this.#count.toString(16).padStart(8, '0')}00000000` as RequestId
+    return `${replica}${wordAsHex(this.#count)}00000000` as RequestId
   }
 }
 

@@ -21,6 +21,7 @@ import { join, resolve } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
 import { damagedRowsMax, diskReserveBytesDefault, scanPageBytes, scanPageRows } from '../../core/limits.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
+import { AbsentRows } from '../rows/absent-rows.ts'
 import { CommitPlan, refuseBeyond } from '../rows/commit-plan.ts'
 import { filesystemError } from './filesystem-error.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'
@@ -70,6 +71,7 @@ class FilesystemStorage implements Storage {
   /** Rows found damaged, by key text: to be kept aside when they are overwritten. */
   readonly #damaged = new Map<string, Uint8Array>()
   readonly #sizes = new RowSizes()
+  readonly #absent = new AbsentRows(this)
   readonly #reads = new Set<Promise<unknown>>()
   #claim: FolderClaim | undefined
   #watch: FolderWatch | undefined
@@ -130,9 +132,8 @@ class FilesystemStorage implements Storage {
     })
   }
 
-  async write(batch: readonly StorageOperation[]): Promise<void> {
-    this.#lifecycle.assertOpen()
-    await this.#commits.write(batch)
+  write(batch: readonly StorageOperation[]): Promise<void> {
+    return this.#lifecycle.isOpen ? this.#commits.write(batch) : Promise.reject(this.#lifecycle.closedError())
   }
 
   async *scan(range: ScanRange): AsyncGenerator<StorageRow, void, undefined> {
@@ -220,6 +221,7 @@ class FilesystemStorage implements Storage {
     try {
       this.#watch?.assertThereLately()
       return keys.map(key => {
+        if (this.#absent.has(key)) return undefined
         const row = engine.get(key)
         this.#sizes.set(keyText(key), row === undefined ? 0 : key.length + valueBytesOf(row))
         return row
@@ -241,10 +243,16 @@ class FilesystemStorage implements Storage {
     try {
       const engine = await this.#healthyEngine()
       await this.#checkRoom()
+      void this.#absent.refresh()
+      const lookUp = (key: Uint8Array, text: string): number => {
+        const bytes = this.#sizes.get(text) ?? engine.rowBytes(key)
+        this.#sizes.set(text, bytes)
+        return bytes
+      }
       const plan = new CommitPlan({
         bytes: this.#bytes,
         refuse: (bytes, growth) => this.#refuse(bytes, growth),
-        rowBytes: (key, text) => this.#sizes.get(text) ?? engine.rowBytes(key)
+        rowBytes: (key, text) => this.#absent.changing(key, text, lookUp)
       })
       const refusals = batches.map(batch => plan.admit(batch))
       if (plan.operations.length > 0) await this.#apply(engine, plan)
@@ -264,11 +272,11 @@ class FilesystemStorage implements Storage {
     for (const [key] of aside) this.#damaged.delete(keyText(key))
     this.#bytesUntilRoomCheck -= Math.max(ROOM_CHECK_BYTES / 256, plan.bytes - this.#bytes)
     this.#bytes = plan.bytes
-    for (const [text, bytes] of plan.changed) this.#sizes.set(text, bytes)
+    this.#sizes.committed(plan.changed)
   }
 
   #refuse(bytes: number, growth: number): StoreError | undefined {
-    if (this.#hasRoom) return refuseBeyond(this.#bytesMax)(bytes, growth)
+    if (this.#hasRoom) return this.#bytesMax === undefined ? undefined : refuseBeyond(this.#bytesMax)(bytes, growth)
     const message = `The disk of the storage ${this.#location} has less than ${this.#reserveBytes} bytes left. Free some space on it, or delete something.`
     return new StoreError('ERR_QUOTA', message, { details: { folder: this.#location, reserveBytes: this.#reserveBytes, growth } })
   }
@@ -295,6 +303,7 @@ class FilesystemStorage implements Storage {
     else this.#watch?.assertThere()
     await this.#closeEngine()
     this.#sizes.clear()
+    this.#absent.clear()
     const hasRows = this.#claim?.hasRows === true || (await findLevelFiles(join(this.#path, rowsFolder))).hasRows
     const repaired = hasRows ? await mendRows(this.#path, this.#watch === undefined) : undefined
     const engine = await LevelEngine.open(this.#path, !hasRows)

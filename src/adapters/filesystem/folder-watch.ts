@@ -149,7 +149,7 @@ export class FolderWatch {
   }
 
   #look(name: string): SeenFile | undefined {
-    const found = statSync(join(this.#rows, name), { bigint: true, throwIfNoEntry: false })
+    const found = statSync(`${this.#rows}/${name}`, { bigint: true, throwIfNoEntry: false })
     return found === undefined ? undefined : { identity: `${found.dev}:${found.ino}`, bytes: Number(found.size) }
   }
 }

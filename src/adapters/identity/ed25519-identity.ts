@@ -9,7 +9,7 @@ import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id'
 import { publicKeyFromRaw } from '@libp2p/crypto/keys'
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { StoreError } from '../../core/errors.ts'
-import { peerIdBytesMax, type PeerId } from '../../core/identifiers.ts'
+import { asPeerId, peerIdBytesMax, type PeerId } from '../../core/identifiers.ts'
 import { membersMax } from '../../core/limits.ts'
 import type { Identity, Verifier } from '../../ports/identity.ts'
 
@@ -22,7 +22,7 @@ export function ed25519Identity(seed: Uint8Array): Identity {
     throw new StoreError('ERR_OPTIONS', `An identity is made from ${seedBytes} secret bytes, not ${seed.length}.`)
   }
   const secret = seed.slice()
-  const peerId = peerIdFromPublicKey(publicKeyFromRaw(ed25519.getPublicKey(secret))).toString() as PeerId
+  const peerId = asPeerId(peerIdFromPublicKey(publicKeyFromRaw(ed25519.getPublicKey(secret))).toString())
   return { peerId, sign: bytes => ed25519.sign(bytes, secret) }
 }
 

@@ -127,13 +127,14 @@ export class IndexedDbDatabase {
     unwatched(done)
     try {
       const store = transaction.objectStore('rows')
-      const [epoch, ...found] = await Promise.all([
-        transaction.objectStore('meta').get('epoch'),
-        ...unknownKeys.map(key => store.get(key as KeyBytes))
-      ])
-      if (epoch !== this.epoch) throw this.#fenced(epoch === undefined)
-      const plan = decide(found)
+      const stored = transaction.objectStore('meta').get('epoch')
+      unwatched(stored)
+      const plan = decide(await Promise.all(unknownKeys.map(key => store.get(key as KeyBytes))))
       if (plan.operations.length > 0) apply(unwrap(store), unwrap(transaction.objectStore('meta')), plan, kept)
+      // The rows are already on their way, which saves a round trip. The abort takes them back.
+      const epoch = await stored
+      if (epoch !== this.epoch) throw this.#fenced(epoch === undefined)
+      transaction.commit()
       await done
       return plan
     } catch (error) {
@@ -184,7 +185,7 @@ function apply(
 }
 
 /** Keeps a failure from being reported as unhandled; whoever awaits the promise still gets it. */
-function unwatched(done: Promise<void>): void {
+function unwatched(done: Promise<unknown>): void {
   done.catch(() => undefined)
 }
 

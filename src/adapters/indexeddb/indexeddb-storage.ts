@@ -14,6 +14,8 @@
 import { StoreError } from '../../core/errors.ts'
 import { browserStorageBytesMaxDefault, damagedRowsMax, scanPageBytes, scanPageRows } from '../../core/limits.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
+import { afterTurn } from '../platform/after-turn.ts'
+import { AbsentRows } from '../rows/absent-rows.ts'
 import { CommitPlan, refuseBeyond } from '../rows/commit-plan.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'
 import { assertIndexedDb, IndexedDbDatabase, type StoredRow } from './indexeddb-database.ts'
@@ -53,9 +55,10 @@ class IndexedDbStorage implements Storage {
   readonly #bytesMax: number
   readonly #lockWaitMs: number
   readonly #lifecycle: Lifecycle
-  readonly #commits = new GroupCommit({ commit: batches => this.#commit(batches), turn: macrotask })
+  readonly #commits = new GroupCommit({ commit: batches => this.#commit(batches), turn: () => new Promise(afterTurn) })
   readonly #reads = new ReadGroup(keys => this.#readRows(keys))
   readonly #sizes = new RowSizes()
+  readonly #absent = new AbsentRows(this)
   /** Rows found damaged, by key text: to be kept aside when they are overwritten. */
   readonly #damaged = new Map<string, StoredRow>()
   #releaseLock: (() => void) | undefined
@@ -104,6 +107,7 @@ class IndexedDbStorage implements Storage {
 
   async read(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     this.#lifecycle.assertOpen()
+    if (this.#database !== undefined && keys.every(key => this.#absent.has(key))) return keys.map(() => undefined)
     const rows = await this.#reads.read(keys)
     return keys.map((key, index) => {
       const row = rows[index]
@@ -112,9 +116,8 @@ class IndexedDbStorage implements Storage {
     })
   }
 
-  async write(batch: readonly StorageOperation[]): Promise<void> {
-    this.#lifecycle.assertOpen()
-    await this.#commits.write(batch)
+  write(batch: readonly StorageOperation[]): Promise<void> {
+    return this.#lifecycle.isOpen ? this.#commits.write(batch) : Promise.reject(this.#lifecycle.closedError())
   }
 
   async *scan(range: ScanRange): AsyncGenerator<StorageRow, void, undefined> {
@@ -165,11 +168,13 @@ class IndexedDbStorage implements Storage {
 
   async #commit(batches: readonly Batch[]): Promise<readonly (StoreError | undefined)[]> {
     return this.#whileOpen('write', async database => {
+      void this.#absent.refresh()
       const { sizes, unknown } = this.#sizesBefore(batches)
       const refusals: (StoreError | undefined)[] = []
       const decide = (rows: readonly (Uint8Array | undefined)[]): CommitPlan => {
         for (const [index, key] of unknown.entries()) sizes.set(keyText(key), rowBytes(key, rows[index]))
-        const rowBytesOf = (_key: Uint8Array, text: string): number => sizes.get(text) ?? 0
+        for (const [text, bytes] of sizes) this.#sizes.set(text, bytes)
+        const rowBytesOf = (key: Uint8Array, text: string): number => this.#absent.changing(key, text, () => sizes.get(text) ?? 0)
         const plan = new CommitPlan({ bytes: this.#bytes, refuse: refuseBeyond(this.#bytesMax), rowBytes: rowBytesOf })
         for (const batch of batches) refusals.push(plan.admit(batch))
         return plan
@@ -181,7 +186,7 @@ class IndexedDbStorage implements Storage {
         return database.commit(unknown, decide, 'nothing')
       })
       this.#bytes = plan.bytes
-      for (const [text, bytes] of plan.changed) this.#sizes.set(text, bytes)
+      this.#sizes.committed(plan.changed)
       for (const text of aside.keys()) this.#damaged.delete(text)
       return refusals
     })
@@ -193,6 +198,7 @@ class IndexedDbStorage implements Storage {
     const unknown = new Map<string, Uint8Array>()
     for (const batch of batches) {
       for (const { key } of batch) {
+        if (this.#absent.has(key)) continue
         const text = keyText(key)
         const size = this.#sizes.get(text)
         if (size === undefined) unknown.set(text, key)
@@ -239,6 +245,7 @@ class IndexedDbStorage implements Storage {
     this.#epoch = database.epoch
     this.#bytes = database.total
     this.#sizes.clear()
+    this.#absent.clear()
     this.#database = database
     return database
   }
@@ -272,16 +279,4 @@ function keyRange(range: ScanRange): IDBKeyRange | 'empty' {
 /** Pages grow while their rows are small. */
 function nextPageRows(rowsMax: number, meanRowBytes: number): number {
   return Math.max(1, Math.min(rowsMax * 4, scanPageRows, Math.floor(scanPageBytes / 4 / Math.max(1, meanRowBytes))))
-}
-
-/** Resolves in a task of its own, without the delay of a timer: callers that were just answered come first. */
-function macrotask(): Promise<void> {
-  return new Promise(resolve => {
-    const { port1, port2 } = new MessageChannel()
-    port1.onmessage = () => {
-      port1.close()
-      resolve()
-    }
-    port2.postMessage(undefined)
-  })
 }

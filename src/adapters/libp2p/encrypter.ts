@@ -16,8 +16,8 @@ export function joiningNoise(init: NoiseInit): EncrypterFactory {
   return components => {
     const encrypter = create(components)
     const [inbound, outbound] = [encrypter.secureInbound.bind(encrypter), encrypter.secureOutbound.bind(encrypter)]
-    encrypter.secureInbound = (connection, options) => inbound(joining(connection), options)
-    encrypter.secureOutbound = (connection, options) => outbound(joining(connection), options)
+    encrypter.secureInbound = (connection, options) => inbound(joining(connection), options).then(withoutExceptions)
+    encrypter.secureOutbound = (connection, options) => outbound(joining(connection), options).then(withoutExceptions)
     return encrypter
   }
 }
@@ -27,4 +27,17 @@ function joining(connection: Secured): Secured {
   const send = connection.send.bind(connection)
   connection.send = data => send(data instanceof Uint8Array || data.byteLength > joinedBytesMax ? data : data.subarray())
   return connection
+}
+
+interface Decoding {
+  readonly decoder?: { lengthDecoder: (bytes: { readonly byteLength: number }) => number }
+}
+
+/** Noise finds the end of every chunk by catching an exception, stack trace included. A length that is not there yet has the same effect. */
+function withoutExceptions<Result extends { readonly connection: object }>(secured: Result): Result {
+  const { decoder } = secured.connection as Decoding
+  if (decoder === undefined) return secured
+  const { lengthDecoder } = decoder
+  decoder.lengthDecoder = bytes => (bytes.byteLength < 2 ? 1 : lengthDecoder(bytes))
+  return secured
 }

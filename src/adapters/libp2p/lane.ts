@@ -10,6 +10,7 @@
  *
  * A large message travels in parts, so small messages, credit and heartbeats can overtake it.
  */
+import { pooledCopy } from '../../core/bytes.ts'
 import { Reader, Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { frameBytesMax, laneQueueBytesMax } from '../../core/limits.ts'
@@ -209,6 +210,11 @@ export class Lane {
 
   /** The batch, and a fresh one about as large as the last: a quiet lane holds little, a busy one does not grow its buffer each time. */
   #takeBatch(): Uint8Array {
+    if (this.#batch.length < smallestBatchBytes) {
+      const bytes = pooledCopy(this.#batch.view())
+      this.#batch.reset()
+      return bytes
+    }
     const size = this.#batch.length + (this.#batch.length >> 1)
     return this.#batch.take(Math.min(Math.max(size, smallestBatchBytes), earlyFlushBytes + smallestBatchBytes))
   }

@@ -11,7 +11,7 @@ import type { Connection, IdentifyResult, Stream } from '@libp2p/interface'
 import type { Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { toHex } from '../../core/bytes.ts'
-import type { PeerId } from '../../core/identifiers.ts'
+import { asPeerId, type PeerId } from '../../core/identifiers.ts'
 import { connectionsOfPeerMax } from '../../core/limits.ts'
 import { prng, type Prng } from '../../core/prng.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -239,7 +239,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #connectionOpened(connection: Connection): void {
     if (this.#isCut || this.#stopping !== undefined)
       return connection.abort(new StoreError('ERR_CLOSED', 'The network was cut or stopped.'))
-    const peer = connection.remotePeer.toString() as PeerId
+    const peer = asPeerId(connection.remotePeer.toString())
     const [host, port] = endpointOf(connection.remoteAddr)
     this.#strangers.secured(host, Number(port))
     const { clock, transports } = this.#options

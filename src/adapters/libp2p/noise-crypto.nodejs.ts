@@ -15,7 +15,9 @@ import {
   randomBytes,
   type KeyObject
 } from 'node:crypto'
+import { ChaCha20Poly1305, newInstance } from '@chainsafe/as-chacha20poly1305'
 import { pureJsCrypto, type ICryptoInterface } from '@libp2p/noise'
+import { StoreError } from '../../core/errors.ts'
 
 type Bytes = Parameters<ICryptoInterface['chaCha20Poly1305Encrypt']>[0]
 
@@ -26,6 +28,10 @@ const keyBytes = 32
 const privatePrefix = Buffer.from('302e020100300506032b656e04220420', 'hex')
 const publicPrefix = Buffer.from('302a300506032b656e032100', 'hex')
 
+/** As in libp2p's default: WebAssembly has encrypted a short message before OpenSSL is set up. */
+const shortCipher = new ChaCha20Poly1305(newInstance())
+const shortBytes = 1200
+
 /** Key objects live as long as the raw keys that libp2p holds. */
 const prepared = new WeakMap<Uint8Array, { readonly key: KeyObject; readonly copy: Uint8Array }>()
 
@@ -34,18 +40,22 @@ export const nodejsNoiseCrypto: ICryptoInterface = {
   ...pureJsCrypto,
   hashSHA256: data => createHash('sha256').update(whole(data)).digest(),
   chaCha20Poly1305Encrypt: (plaintext, nonce, additional, key) => {
+    if (plaintext.byteLength < shortBytes)
+      return shortCipher.seal(key, nonce, whole(plaintext), additional, Buffer.allocUnsafe(plaintext.byteLength + tagBytes))
     const cipher = createCipheriv(algorithm, keyObject(key), nonce, { authTagLength: tagBytes })
     cipher.setAAD(additional, { plaintextLength: plaintext.byteLength })
     const encrypted = cipher.update(whole(plaintext))
     cipher.final()
-    const sealed = new Uint8Array(encrypted.length + tagBytes)
-    sealed.set(encrypted)
-    sealed.set(cipher.getAuthTag(), encrypted.length)
-    return sealed
+    return Buffer.concat([encrypted, cipher.getAuthTag()])
   },
   chaCha20Poly1305Decrypt: (ciphertext, nonce, additional, key) => {
     const sealed = whole(ciphertext)
     const textBytes = sealed.length - tagBytes
+    if (textBytes < shortBytes) {
+      const opened = shortCipher.open(key, nonce, sealed, additional, Buffer.allocUnsafe(textBytes))
+      if (opened === null) throw new StoreError('ERR_WIRE_MALFORMED', 'A message could not be authenticated.')
+      return opened
+    }
     const decipher = createDecipheriv(algorithm, keyObject(key), nonce, { authTagLength: tagBytes })
     decipher.setAAD(additional, { plaintextLength: textBytes })
     decipher.setAuthTag(sealed.subarray(textBytes))

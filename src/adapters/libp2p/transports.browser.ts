@@ -4,12 +4,10 @@
 import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import { webRTC, webRTCDirect } from '@libp2p/webrtc'
 import { connectionsMaxBrowser } from '../../core/limits.ts'
+import { afterTurn } from '../platform/after-turn.ts'
 import { isLoopbackAddress, isPrivateAddress, type ParsedAddress } from './addresses.ts'
 import { noDiscovery, type TransportSet } from './transport-set.ts'
 import { sturdyWebSockets } from './web-sockets.ts'
-
-const waiting: (() => void)[] = []
-let channel: MessageChannel | undefined
 
 /** Transports for browsers. */
 export const browserTransports: TransportSet = {
@@ -45,19 +43,4 @@ function onResume(run: () => void): () => void {
 function onOffline(run: () => void): () => void {
   globalThis.addEventListener('offline', run)
   return () => globalThis.removeEventListener('offline', run)
-}
-
-/** A message to oneself is the one macrotask that browsers neither delay nor throttle in hidden tabs. */
-function afterTurn(run: () => void): void {
-  channel ??= openChannel()
-  waiting.push(run)
-  if (waiting.length === 1) channel.port2.postMessage(undefined)
-}
-
-function openChannel(): MessageChannel {
-  const opened = new MessageChannel()
-  opened.port1.onmessage = () => {
-    for (const run of waiting.splice(0)) run()
-  }
-  return opened
 }

@@ -21,7 +21,7 @@ export interface CommitPlanStart {
 /** Admits batches one after the other, each whole or not at all. */
 export class CommitPlan {
   readonly #start: CommitPlanStart
-  /** Rows that admitted batches changed, by {@link keyText}: their accounted bytes, 0 when deleted. */
+  /** The rows that the batches name, by {@link keyText}: their accounted bytes after the commit, 0 when absent. */
   readonly changed: Map<string, number> = new Map()
   /** Operations of all admitted batches in order. */
   readonly operations: StorageOperation[] = []
@@ -39,18 +39,22 @@ export class CommitPlan {
 
   /** Admits `batch`, or says why it does not fit. A batch that does not grow the storage always fits. */
   admit(batch: readonly StorageOperation[]): StoreError | undefined {
-    const changed = new Map<string, number>()
+    const texts = batch.map(({ key }) => keyText(key))
+    const sizes = new Array<number>(batch.length)
     let growth = 0
-    for (const operation of batch) {
-      const text = keyText(operation.key)
-      const before = changed.get(text) ?? this.changed.get(text) ?? this.#start.rowBytes(operation.key, text)
+    for (let index = 0; index < batch.length; index++) {
+      const operation = batch[index] as StorageOperation
+      const text = texts[index] as string
+      const before = (sizes[index] = this.changed.get(text) ?? this.#start.rowBytes(operation.key, text))
       const after = operation.type === 'put' ? operation.key.length + operation.value.length : 0
-      changed.set(text, after)
+      this.changed.set(text, after)
       growth += after - before
     }
     const refusal = growth > 0 ? this.#start.refuse(this.#bytes, growth) : undefined
-    if (refusal !== undefined) return refusal
-    for (const [text, bytes] of changed) this.changed.set(text, bytes)
+    if (refusal !== undefined) {
+      for (let index = batch.length - 1; index >= 0; index--) this.changed.set(texts[index] as string, sizes[index] as number)
+      return refusal
+    }
     for (const operation of batch) this.operations.push(operation)
     this.#bytes += growth
     return undefined

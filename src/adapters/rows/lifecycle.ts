@@ -46,15 +46,16 @@ export class Lifecycle {
 
   /** Throws `ERR_CLOSED` unless the storage is open. */
   assertOpen(): void {
-    if (this.#state !== 'open') {
-      throw new StoreError(
-        'ERR_CLOSED',
-        `The storage ${this.#location} is not open. Open it before use, and stop using it after close().`,
-        {
-          details: { location: this.#location }
-        }
-      )
-    }
+    if (!this.isOpen) throw this.closedError()
+  }
+
+  get isOpen(): boolean {
+    return this.#state === 'open'
+  }
+
+  closedError(): StoreError {
+    const message = `The storage ${this.#location} is not open. Open it before use, and stop using it after close().`
+    return new StoreError('ERR_CLOSED', message, { details: { location: this.#location } })
   }
 }
 

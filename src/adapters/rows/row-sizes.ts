@@ -25,6 +25,11 @@ export class RowSizes {
     this.#young = new Map()
   }
 
+  /** A commit has changed these rows. Only those that were looked up are remembered: most new rows are never written again. */
+  committed(sizes: ReadonlyMap<string, number>): void {
+    sizes.forEach((bytes, text) => this.get(text) === undefined || this.set(text, bytes))
+  }
+
   clear(): void {
     this.#young = new Map()
     this.#old = new Map()

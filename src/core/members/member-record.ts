@@ -14,7 +14,7 @@ import { compareBytes, equalBytes } from '../bytes.ts'
 import { decodeUtf8, encodeUtf8, Reader, Writer } from '../codec.ts'
 import { StoreError } from '../errors.ts'
 import { sha256 } from '../hash.ts'
-import type { PeerId, ReplicaId } from '../identifiers.ts'
+import { asPeerId, type PeerId, type ReplicaId } from '../identifiers.ts'
 import { identifierBytes, peerIdBytesMax } from '../identifiers.ts'
 import { addressBytesMax, memberAddressesMax, nameBytesMax, weightMax } from '../limits.ts'
 import { checkTicket, ticketBytesMax, type Admittance } from './ticket.ts'
@@ -236,7 +236,7 @@ export function readMember(reader: Reader): MemberRecord {
   if (status === undefined || read.replica === '') throw malformed('a member record lacks its status or its replica')
   if (read.issuer === read.peerId) throw malformed('a member record names its own peer as its issuer')
   return {
-    peerId: read.peerId as PeerId,
+    peerId: asPeerId(read.peerId),
     incarnation: read.incarnation,
     sequence: read.sequence,
     status,

@@ -97,6 +97,10 @@ export function nextStamp(...contexts: readonly CausalContext[]): number {
  * @param stamp by default, the stamp of the next write
  */
 export function withDots(context: CausalContext, dots: readonly Dot[], stamp: number = nextStamp(context)): CausalContext {
+  const first = dots[0]
+  // The first write of a key.
+  if (context === emptyContext && dots.length === 1 && first?.counter === 1)
+    return { vector: new Map<Actor, VectorEntry>().set(first.actor, { counter: 1, stamp }), loose: NO_DOTS }
   const older = dots.filter(({ actor }) => stampOf(context, actor) < stamp)
   const news = dots.filter(dot => !covers(context, dot))
   if (older.length === 0 && news.length === 0) return context

@@ -6,7 +6,7 @@ import { compareDots, type Dot } from './dot.ts'
 import { StoreError } from '../errors.ts'
 import { identifierBytes, type Actor } from '../identifiers.ts'
 import { counterMax, frameBytesMax } from '../limits.ts'
-import type { VectorEntry } from './version-vector.ts'
+import { type VectorEntry, type VersionVector } from './version-vector.ts'
 
 const REPEATED_LOOSE = [4] as const
 /** Most bytes of a dot. */
@@ -37,9 +37,15 @@ export function readDot(reader: Reader): Dot {
  */
 export function writeContext(out: Writer, { vector, loose }: CausalContext): void {
   if (vector.size === 0) return
-  out.hex(1, [...vector.keys()].join(''))
-  out.message(2, list => vector.forEach(({ counter }) => list.varint(counter)))
-  out.message(3, list => vector.forEach(({ stamp }) => list.varint(stamp)))
+  const actors = out.begin(1, vector.size * identifierBytes.actor)
+  for (const actor of vector.keys()) out.rawHex(actor)
+  out.end(actors)
+  const counters = out.begin(2)
+  for (const { counter } of vector.values()) out.varint(counter)
+  out.end(counters)
+  const stamps = out.begin(3)
+  for (const { stamp } of vector.values()) out.varint(stamp)
+  out.end(stamps)
   for (const dot of loose) out.message(4, nested => writeDot(nested, dot))
 }
 
@@ -50,41 +56,36 @@ export function writeContext(out: Writer, { vector, loose }: CausalContext): voi
  */
 export function readContext(reader: Reader): CausalContext {
   if (reader.remaining === 0) return emptyContext
-  let actors: readonly Actor[] = []
-  let counters: readonly number[] = []
-  let stamps: readonly number[] = []
+  const actors = atList(reader, 1).bytes(frameBytesMax)
+  const counters = atList(reader, 2).message(frameBytesMax)
+  const stamps = atList(reader, 3).message(frameBytesMax)
+  const vector = readVector(actors, counters, stamps)
   const loose: Dot[] = []
-  for (let field = reader.field(REPEATED_LOOSE); field !== 0; field = reader.field(REPEATED_LOOSE)) {
-    if (field === 1) actors = readActors(reader.bytes(frameBytesMax))
-    else if (field === 2) counters = readNumbers(reader.message(frameBytesMax))
-    else if (field === 3) stamps = readNumbers(reader.message(frameBytesMax))
-    else if (field === 4) loose.push(readDot(reader.message(dotBytesMax)))
-    else reader.unknown(field)
-  }
-  if (actors.length === 0 || counters.length !== actors.length || stamps.length !== actors.length) throw malformed('its lists do not match')
-  const vector = new Map<Actor, VectorEntry>(
-    actors.map((actor, index) => [actor, { counter: counters[index] as number, stamp: stamps[index] as number }])
-  )
+  for (let field = reader.field(REPEATED_LOOSE); field !== 0; field = reader.field(REPEATED_LOOSE))
+    loose.push(field === 4 ? readDot(reader.message(dotBytesMax)) : reader.unknown(field))
   const context = { vector, loose: loose.length === 0 ? emptyContext.loose : loose }
   checkLoose(context)
   return context
 }
 
-function readActors(bytes: Uint8Array): readonly Actor[] {
-  if (bytes.length % identifierBytes.actor !== 0) throw malformed('an actor is cut short')
-  const actors: Actor[] = []
-  for (let start = 0; start < bytes.length; start += identifierBytes.actor) {
-    const actor = partAsHex(bytes, start, start + identifierBytes.actor) as Actor
-    if (actor <= (actors.at(-1) ?? '')) throw malformed('actors are out of order')
-    actors.push(actor)
-  }
-  return actors
+function atList(reader: Reader, field: number): Reader {
+  if (reader.field() !== field) throw malformed('one of its lists is missing')
+  return reader
 }
 
-function readNumbers(list: Reader): readonly number[] {
-  const numbers: number[] = []
-  while (list.remaining > 0) numbers.push(list.varint())
-  return numbers
+function readVector(actors: Uint8Array, counters: Reader, stamps: Reader): VersionVector {
+  if (actors.length === 0 || actors.length % identifierBytes.actor !== 0) throw malformed('an actor is cut short')
+  const vector = new Map<Actor, VectorEntry>()
+  let last: Actor | undefined
+  for (let start = 0; start < actors.length; start += identifierBytes.actor) {
+    const actor = partAsHex(actors, start, start + identifierBytes.actor) as Actor
+    if (last !== undefined && actor <= last) throw malformed('actors are out of order')
+    if (counters.remaining === 0 || stamps.remaining === 0) throw malformed('its lists do not match')
+    vector.set(actor, { counter: counters.varint(), stamp: stamps.varint() })
+    last = actor
+  }
+  if (counters.remaining + stamps.remaining > 0) throw malformed('its lists do not match')
+  return vector
 }
 
 function checkLoose(context: CausalContext): void {

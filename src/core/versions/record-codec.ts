@@ -30,7 +30,7 @@ import {
   type ValueSize,
   type WholeRecord
 } from './record.ts'
-import { isWhole } from './record-values.ts'
+import { bytesAtHand, isWhole } from './record-values.ts'
 
 /** Siblings of a record, or writes that were seen. */
 const REPEATED_SIBLINGS = [2] as const
@@ -47,7 +47,16 @@ const RECORD_BYTES_MIN = 128
 export function writeRecord(out: Writer, record: StoredRecord): void {
   const { context, siblings } = record
   out.message(1, nested => writeContext(nested, context))
-  for (const sibling of siblings) out.message(2, nested => writeSibling(nested, sibling))
+  for (const sibling of siblings) {
+    const start = out.begin(2, 48 + (sibling.value instanceof Uint8Array ? sibling.value.length : 0))
+    writeSibling(out, sibling)
+    out.end(start)
+  }
+}
+
+/** About as many bytes as {@link writeRecord} writes. */
+export function recordBytesGuess(record: StoredRecord): number {
+  return 72 * record.siblings.length + bytesAtHand(record)
 }
 
 /** Reads a record with all its values to the end of its message. Values are views of the input. */

@@ -20,14 +20,12 @@
 import { toHex } from '../bytes.ts'
 import type { CausalContext } from './causal-context.ts'
 import { afterPut, covers, emptyContext, equalContexts, joinContexts, nextStamp, truncated, withDots } from './causal-context.ts'
-import { Writer } from '../codec.ts'
-import { writeContext, writeDot } from './context-codec.ts'
 import type { Dot } from './dot.ts'
 import { compareDots } from './dot.ts'
 import { assert } from '../errors.ts'
-import { sha256 } from '../hash.ts'
 import { withoutValue, type RequestId } from '../identifiers.ts'
 import { contextActorsMax, seenWritesMax, supersededWritesMax } from '../limits.ts'
+import { recordHashBytes } from './record-hash.ts'
 
 /** The size of a value that is not in memory: it has a row of its own on the disk, or another peer has it. */
 export interface ValueSize {
@@ -85,9 +83,6 @@ export interface StoredRecord<Value extends ValueSize = ValueSize> {
 
 /** A record with all its values. */
 export type WholeRecord = StoredRecord<Uint8Array>
-
-/** Scratch buffer for hashing. */
-const hashed = new Writer()
 
 /** The list of a write that superseded nothing. */
 export const nothingSuperseded: readonly SupersededWrite[] = []
@@ -147,6 +142,7 @@ export function mergeWithin<Value extends ValueSize>(
   actorsMax: number
 ): StoredRecord<Value> {
   if (equalRecords(a, b)) return a
+  if (a.context === emptyContext && b.context.vector.size <= actorsMax && b.context.loose.length === 0) return b
   const siblings = mergeSiblings(a, b)
   const dots = siblings.map(({ dot }) => dot)
   const merged = { context: truncated(joinContexts(a.context, b.context), dots, actorsMax), siblings }
@@ -213,29 +209,9 @@ export function valueBytes(record: StoredRecord): number {
   return bytes
 }
 
-const hashes = new WeakMap<StoredRecord, Uint8Array>()
-
 /** Hash of a record: 64 bits as 16 hexadecimal digits, over its dots and context, never over values. */
 export function recordHash(record: StoredRecord): string {
   return toHex(recordHashBytes(record))
-}
-
-/** The same as 8 bytes. Computed once per record. */
-export function recordHashBytes(record: StoredRecord): Uint8Array {
-  const known = hashes.get(record)
-  if (known !== undefined) return known
-  const hash = hashOnce(record)
-  hashes.set(record, hash)
-  return hash
-}
-
-/** The same for a record whose hash is unlikely to be needed again: caching would cost more than computing. */
-export function hashOnce(record: StoredRecord): Uint8Array {
-  const out = hashed
-  out.reset()
-  out.message(1, nested => writeContext(nested, record.context))
-  for (const { dot } of record.siblings) out.message(2, nested => writeDot(nested, dot))
-  return sha256(out.view()).slice(0, 8)
 }
 
 function supersededBy<Value extends ValueSize>(

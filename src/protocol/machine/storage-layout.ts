@@ -5,13 +5,13 @@
  * hashes by partition · `h` hints by target and key · `x` large values by key and dot · `d` tombstones by time and key · `v` member records
  * by peer id · `k` kept copies by key, which belong to the store (`store/kept-copies.ts`).
  */
-import { concatBytes, fromHex, toHex } from '../../core/bytes.ts'
+import { concatBytes, fromHex, pooledCopy, toHex } from '../../core/bytes.ts'
 import { decodeUtf8, encodeUtf8, Reader, Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { epochMax, identifierBytes, type Actor, type PeerId } from '../../core/identifiers.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
-import { readRecord, writeRecord } from '../../core/versions/record-codec.ts'
+import { readRecord, recordBytesGuess, writeRecord } from '../../core/versions/record-codec.ts'
 
 export const prefixes: {
   readonly [Kind in 'meta' | 'row' | 'value' | 'index' | 'sum' | 'hint' | 'tombstone' | 'member' | 'kept']: Uint8Array
@@ -93,8 +93,10 @@ export function encodeRow(row: LocalRow): Uint8Array {
   out.reset()
   out.uint(1, row.epoch)
   out.uint(2, row.minted)
-  out.message(3, body => writeRecord(body, row.record))
-  return out.finish()
+  const start = out.begin(3, recordBytesGuess(row.record))
+  writeRecord(out, row.record)
+  out.end(start)
+  return pooledCopy(out.view())
 }
 
 /** Reads a replica row strictly; throws `ERR_WIRE_*` when the bytes are not one. */

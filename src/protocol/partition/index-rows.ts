@@ -1,7 +1,7 @@
 /** Index rows: `t`, the position and the key, with the hash of the record as the value. The keys below a trie node lie side by side. */
 import { concatBytes } from '../../core/bytes.ts'
 import { position, positionBytes, type Position } from '../../core/ring/position.ts'
-import { hashOnce } from '../../core/versions/record.ts'
+import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import type { BatchOperation, Page, ScannedRow } from '../machine/effect.ts'
 import { decodeRow, keyOfRow, prefixes } from '../machine/storage-layout.ts'
 
@@ -19,7 +19,7 @@ export function indexOperation(key: Uint8Array, hash: Uint8Array | undefined, pl
 
 /** The index row that a stored record should have. Throws like `decodeRow`. */
 export function indexRowOf({ key, value }: ScannedRow): BatchOperation {
-  return indexOperation(keyOfRow(key), hashOnce(decodeRow(value).record))
+  return indexOperation(keyOfRow(key), recordHashBytes(decodeRow(value).record))
 }
 
 /** A malformed row is ignored. Its key is indexed again when it is read. */

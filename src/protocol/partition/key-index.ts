@@ -13,7 +13,7 @@ import { indexPageRows, partitionLoadsMax, trieEntriesMax, triePinnedEntriesMax 
 import { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
 import { equalSums, noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import type { Position } from '../../core/ring/position.ts'
-import { hashOnce } from '../../core/versions/record.ts'
+import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { Machine, storageRetryMs, type Io } from '../machine/io.ts'
 import { metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
@@ -123,7 +123,7 @@ export class KeyIndex extends Machine {
   ): IndexChange {
     const partition = this.trie.partitionOf(place)
     const mark = this.sums.begin(partition)
-    const hash = after && hashOnce(after.record)
+    const hash = after && recordHashBytes(after.record)
     const isDeleted = before !== undefined && after === undefined
     if (isDeleted) this.#deleting.add(partition, 1)
     const settle = (isDurable: boolean): void => {
@@ -132,7 +132,7 @@ export class KeyIndex extends Machine {
       if (isDoubtful) this.sums.doubt(partition)
       if (!isDurable) return
       this.#loads.get(partition)?.changed?.add(toMapKey(place))
-      this.trie.replace(place, before && hashOnce(before.record), hash)
+      this.trie.replace(place, before && recordHashBytes(before.record), hash)
       this.#trim(trimStepMax)
     }
     const operation = indexOperation(key, hash, place)
@@ -142,7 +142,7 @@ export class KeyIndex extends Machine {
   /** The key's row was read. False when the trie disagreed. The trie is corrected now, the disk with the next write of the key. */
   matches(key: Uint8Array, row: LocalRow | undefined, place: Position = positionOf(key)): boolean {
     if (!this.trie.isHeld(this.trie.partitionOf(place))) return true
-    const hash = row && hashOnce(row.record)
+    const hash = row && recordHashBytes(row.record)
     if (this.trie.has(place, hash)) return true
     this.trie.replace(place, undefined, hash)
     return false

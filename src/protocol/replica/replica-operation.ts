@@ -51,7 +51,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   mintingId: ReplicaId
   readonly #random = this.parts.random.fork('ids')
   readonly #keysMax: number
-  /** Dots of recent writes, by key and request. They detect retries, since a record names only some of its superseded writes. */
+  /** Dots of recently superseded writes, by key and request. They detect retries, since a record names only some of them. */
   readonly #met = new RecentMap<string, SupersededWrite>(rememberedRequestsMax)
 
   constructor(parts: ReplicaOperationsParts, replicaId: ReplicaId, keysMax: number = keysMaxDefault) {
@@ -97,7 +97,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
 
   #mint(row: LocalRow | undefined, write: PutCall, listener: MintListener): RowChange | 'wait' | 'too-many-siblings' | 'max-keys' {
     const record = row?.record ?? this.parts.reaped.contextOf(write.key) ?? emptyRecord
-    const earlier = writeOf(record, write.request) ?? this.#metBefore(record, write)
+    const earlier = row && (writeOf(record, write.request) ?? this.#metBefore(record, write))
     const repeated = row && earlier && repeat(row, earlier, listener, this.parts.replica.partBytesMax)
     if (repeated !== undefined) return repeated
     if (row === undefined && this.parts.index.keys >= this.#keysMax) return 'max-keys'
@@ -111,17 +111,19 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     const delta = deltaOf(record, seen, { dot, request, ...times, value })
     const merged = mergeRecords(record, delta)
     if (crowded(merged, record)) return 'too-many-siblings'
-    this.#meet(write.key, delta)
-    return storing({ ...mint, record: merged }, dot, delta, times.wallTime, listener)
+    this.#noteSuperseded(write.key, record, merged)
+    return storing({ epoch: mint.epoch, minted: mint.minted, record: merged }, dot, delta, times.wallTime, listener)
   }
 
-  #meet(key: Uint8Array, { siblings }: StoredRecord): void {
-    for (const { request, dot } of siblings) this.#met.set(nameOf(key, request), { request, dot })
+  #noteSuperseded(key: Uint8Array, before: StoredRecord, after: StoredRecord): void {
+    if (before === after || before.siblings.length === 0) return
+    const current = new Set(after.siblings.map(({ request }) => request))
+    for (const { request, dot } of before.siblings) if (!current.has(request)) this.#met.set(nameOf(key, request), { request, dot })
   }
 
-  /** An earlier write of this request that the record no longer names. A dot outside the context is from a write that failed. */
-  #metBefore({ context }: StoredRecord, { key, request, isUpdate }: PutCall): EarlierWrite | undefined {
-    const met = this.#met.get(nameOf(key, request))
+  /** An earlier write of this request that `writeOf` does not find. A dot outside the context is from a write that failed. */
+  #metBefore({ context, siblings }: StoredRecord, { key, request, isUpdate }: PutCall): EarlierWrite | undefined {
+    const met = siblings.find(held => withoutValue(held.request) === withoutValue(request)) ?? this.#met.get(nameOf(key, request))
     const isSame = met !== undefined && (isUpdate || met.request === request)
     return isSame && covers(context, met.dot) ? { dot: met.dot, current: undefined } : undefined
   }
@@ -150,7 +152,8 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       lacks?.(copy)
       return { row }
     }
-    this.#meet(key, theirs)
+    this.#noteSuperseded(key, copy, record)
+    this.#noteSuperseded(key, theirs, record)
     if (row !== undefined && record === row.record) return { row, operations: hints(record), then }
     // All writes of the record were deleted, and the tombstone was reaped.
     if (row === undefined && record.siblings.length === 0) {

@@ -8,8 +8,10 @@ import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
+import { InFlightMap } from '../../core/in-flight-map.ts'
 import { keyQueueMax, partBytesMaxDefault, replicaWorkMax, rowCacheBytesMax, rowCacheMax } from '../../core/limits.ts'
 import type { Position } from '../../core/ring/position.ts'
+import { appended, none } from '../../core/short-list.ts'
 import { valueBytes } from '../../core/versions/record.ts'
 import type { BatchOperation, Effect, StorageFailure } from '../machine/effect.ts'
 import { Machine, type Io } from '../machine/io.ts'
@@ -28,19 +30,38 @@ interface Writing {
   readonly change: IndexChange | undefined
 }
 
-interface Slot {
+class Slot {
   readonly key: Uint8Array
   readonly mapKey: string
   readonly place: Position
   row: LocalRow | undefined
-  loaded: boolean
-  loading: boolean
+  loaded = false
+  loading = false
   writing: Writing | undefined
   /** True when the index row on disk does not match the row. */
-  isMisindexed: boolean
-  readings: RowReading[]
-  waiting: RowOperation[]
-  valueBytes: number
+  isMisindexed = false
+  isResting = false
+  readings: readonly RowReading[] = none
+  waiting: readonly RowOperation[] = none
+  valueBytes = 0
+
+  constructor(key: Uint8Array, mapKey: string) {
+    this.key = key
+    this.mapKey = mapKey
+    this.place = positionOf(key)
+  }
+
+  takeReadings(): readonly RowReading[] {
+    const { readings } = this
+    this.readings = none
+    return readings
+  }
+
+  takeWaiting(): readonly RowOperation[] {
+    const { waiting } = this
+    this.waiting = none
+    return waiting
+  }
 }
 
 type Asked = Pick<RowOperation, 'from' | 'bytes'>
@@ -66,7 +87,7 @@ export class Replica extends Machine<ReplicaParts> {
   readonly partBytesMax: number
   /** Goes into every batch. */
   alsoWritten: readonly BatchOperation[] = []
-  readonly #slots = new Map<string, Slot>()
+  readonly #slots = new InFlightMap<string, Slot>()
   /** Idle rows, least recently used first. Only these may leave the cache. */
   readonly #resting = new Set<Slot>()
   /** Work that waits for storage, by the peer that asked for it. */
@@ -109,7 +130,7 @@ export class Replica extends Machine<ReplicaParts> {
       return reading.done(slot.row)
     }
     if (!this.#admit(reading, slot.readings.length)) return this.#turnAway(slot, reading)
-    slot.readings.push(reading)
+    slot.readings = appended(slot.readings, reading)
     this.#load(slot)
   }
 
@@ -117,7 +138,7 @@ export class Replica extends Machine<ReplicaParts> {
   change(key: Uint8Array, operation: RowOperation): void {
     const slot = this.#slot(key)
     if (!this.#admit(operation, slot.waiting.length)) return this.#turnAway(slot, operation)
-    slot.waiting.push(operation)
+    slot.waiting = appended(slot.waiting, operation)
     this.#advance(slot)
   }
 
@@ -136,7 +157,7 @@ export class Replica extends Machine<ReplicaParts> {
     const stalled = [...this.#stalled]
     this.#stalled.clear()
     for (const slot of stalled) {
-      if (failure !== undefined) this.#fail(slot.waiting.splice(0), failure)
+      if (failure !== undefined) this.#fail(slot.takeWaiting(), failure)
       this.#advance(slot)
     }
   }
@@ -149,13 +170,12 @@ export class Replica extends Machine<ReplicaParts> {
     const isLost = value !== undefined && slot.row === undefined
     if (isLost) this.io.report({ type: 'row-damaged', storageKey: rowKey(slot.key) })
     // The row is the truth: an index row that disagrees is written again.
-    if (!this.parts.index.matches(slot.key, slot.row, slot.place) || isLost) slot.waiting.push(rewriteIndex)
+    if (!this.parts.index.matches(slot.key, slot.row, slot.place) || isLost) slot.waiting = appended(slot.waiting, rewriteIndex)
     // Keys that are read once must not push out the rows in use. One in eight is cached, so a hot key soon is.
     const isUncached = slot.readings[0]?.from !== undefined && ++this.#reads % 8 > 0
     this.#leave(slot.readings)
-    for (const reading of slot.readings.splice(0)) reading.done(slot.row)
-    this.#advance(slot)
-    if (isUncached) this.#forgetIfCrowded(slot)
+    for (const reading of slot.takeReadings()) reading.done(slot.row)
+    this.#advance(slot, !isUncached)
     this.#trim()
   }
 
@@ -168,9 +188,8 @@ export class Replica extends Machine<ReplicaParts> {
     this.#hold(slot, writing.row)
     slot.writing = undefined
     this.#settled(writing.operations)
-    this.#advance(slot)
     // A stream of new keys must not push out the rows that are in use.
-    if (isNew) this.#forgetIfCrowded(slot)
+    this.#advance(slot, !isNew)
     this.#trim()
   }
 
@@ -179,10 +198,10 @@ export class Replica extends Machine<ReplicaParts> {
     // The other owners may have what cannot be stored here.
     if (slot.writing !== undefined) this.parts.copyChanged(slot.key)
     slot.writing?.change?.settle(false)
-    const operations = slot.writing?.operations ?? slot.waiting.splice(0)
+    const operations = slot.writing?.operations ?? slot.takeWaiting()
     slot.writing = undefined
     slot.loading = false
-    this.#fail([...slot.readings.splice(0), ...operations], failure)
+    this.#fail([...slot.takeReadings(), ...operations], failure)
     this.#advance(slot)
   }
 
@@ -190,19 +209,7 @@ export class Replica extends Machine<ReplicaParts> {
     const mapKey = toMapKey(key)
     const known = this.#slots.get(mapKey)
     if (known !== undefined) return known
-    const slot: Slot = {
-      key,
-      mapKey,
-      place: positionOf(key),
-      row: undefined,
-      loaded: false,
-      loading: false,
-      writing: undefined,
-      isMisindexed: false,
-      readings: [],
-      waiting: [],
-      valueBytes: 0
-    }
+    const slot = new Slot(key, mapKey)
     this.#slots.set(mapKey, slot)
     return slot
   }
@@ -210,7 +217,7 @@ export class Replica extends Machine<ReplicaParts> {
   #load(slot: Slot): void {
     if (slot.loading) return
     slot.loading = true
-    this.#resting.delete(slot)
+    this.#rest(slot)
     this.io.emit({
       kind: 'read',
       keys: [rowKey(slot.key)],
@@ -219,21 +226,21 @@ export class Replica extends Machine<ReplicaParts> {
     })
   }
 
-  #advance(slot: Slot): void {
+  #advance(slot: Slot, isWanted = true): void {
     if (slot.waiting.length > 0 && slot.writing === undefined) {
       if (slot.loaded) this.#applyWaiting(slot)
       else this.#load(slot)
     }
-    this.#rest(slot)
+    this.#rest(slot, isWanted)
   }
 
   /** Applies the queued operations in order, and writes the result once. */
   #applyWaiting(slot: Slot): void {
     let row = slot.row
     const batch: BatchOperation[] = []
-    const then: Effect[] = []
-    const applied: RowOperation[] = []
-    const waiting = slot.waiting.splice(0)
+    let then: readonly Effect[] = none
+    let applied: readonly RowOperation[] = none
+    const waiting = slot.takeWaiting()
     for (const [index, operation] of waiting.entries()) {
       const change = this.#apply(operation, row)
       if (change === undefined) continue
@@ -245,8 +252,8 @@ export class Replica extends Machine<ReplicaParts> {
       row = change.row
       slot.isMisindexed ||= change.isReindexed === true
       if (change.operations !== undefined) batch.push(...change.operations)
-      if (change.then !== undefined) then.push(...change.then)
-      applied.push(operation)
+      if (change.then !== undefined) then = then === none ? change.then : [...then, ...change.then]
+      applied = appended(applied, operation)
     }
     this.#write(slot, { row, applied, batch, then })
   }
@@ -316,10 +323,13 @@ export class Replica extends Machine<ReplicaParts> {
     this.#cachedBytes += slot.valueBytes
   }
 
-  /** Marks a row as the most recently used, if it is idle. */
-  #rest(slot: Slot): void {
-    this.#resting.delete(slot)
-    if (!slot.loading && slot.writing === undefined && slot.waiting.length === 0) this.#resting.add(slot)
+  /** Marks a row as the most recently used, if it is idle. One that is not wanted stays only while the cache is half empty. */
+  #rest(slot: Slot, isWanted = true): void {
+    if (slot.isResting) this.#resting.delete(slot)
+    slot.isResting = !slot.loading && slot.writing === undefined && slot.waiting.length === 0
+    if (!slot.isResting) return
+    if (isWanted || this.#slots.size <= rowCacheMax / 2) this.#resting.add(slot)
+    else this.#forget(slot)
   }
 
   /**
@@ -333,10 +343,6 @@ export class Replica extends Machine<ReplicaParts> {
       if (isWithin(15 / 16)) return
       this.#forget(slot)
     }
-  }
-
-  #forgetIfCrowded(slot: Slot): void {
-    if (this.#slots.size > rowCacheMax / 2 && this.#resting.has(slot)) this.#forget(slot)
   }
 
   #forget(slot: Slot): void {

@@ -7,6 +7,7 @@
 import type { PeerId } from '../../core/identifiers.ts'
 import { readBytesMax } from '../../core/limits.ts'
 import { compareDots, type Dot } from '../../core/versions/dot.ts'
+import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import {
   isAtHand,
   isWhole,
@@ -18,7 +19,7 @@ import {
   withoutEvent,
   withValues
 } from '../../core/versions/record-values.ts'
-import { emptyRecord, isDeleted, recordHashBytes, valueBytes, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { emptyRecord, isDeleted, valueBytes, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
 import type { GetOutcome, QuorumOutcome } from '../machine/effect.ts'
 import { fetchOf, type Message, type MessageOf } from '../wire/messages.ts'
 import { hasAll, QuorumRead, type ReadCall } from './quorum-read.ts'

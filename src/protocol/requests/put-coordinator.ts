@@ -291,7 +291,10 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     const acknowledged = this.tally.acknowledged.slice()
     const hinted = acknowledged.filter(peer => !this.#everOwners.includes(peer))
     const answer = { status, dot, stamp, wallTime, acknowledged, hinted, siblings, n: this.firstOwners.length }
-    if (status === 'ok') this.parts.coordinator.remembered.set(this.#name, answer)
+    const { self } = this.parts.routing
+    // An answer to a caller here cannot get lost, and an owner's record detects a retry.
+    if (status === 'ok' && (this.#from !== self || !this.firstOwners.includes(self)))
+      this.parts.coordinator.remembered.set(this.#name, answer)
     for (const done of this.callers.splice(0)) done(answer)
   }
 }

@@ -118,13 +118,19 @@ export function nested<Value>(
   proto: string,
   write: (out: Writer, value: Value) => void,
   read: (reader: Reader) => Value,
-  most: number = frameBytesMax
+  most: number = frameBytesMax,
+  guessBytes?: (value: Value) => number
 ): Field<Value | undefined> {
   return field<Value | undefined>(
     number,
     proto,
     undefined,
-    (out, value) => (value === undefined ? undefined : out.message(number, body => write(body, value))),
+    (out, value) => {
+      if (value === undefined) return
+      const start = out.begin(number, guessBytes?.(value))
+      write(out, value)
+      out.end(start)
+    },
     reader => read(reader.message(most))
   )
 }
@@ -236,7 +242,7 @@ export function codecOf<Table extends Fields>(
       for (const { name, field } of named) field.write(out, (message as Record<string, unknown>)[name])
     },
     read: reader => {
-      const message: Record<string, unknown> = { ...blank }
+      const message: Record<string, unknown> = Object.assign({}, blank)
       for (let number = reader.field(repeated); number !== 0; number = reader.field(repeated)) {
         const found = byNumber[number]
         if (found === undefined) return reader.unknown(number)

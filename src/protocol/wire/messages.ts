@@ -26,7 +26,7 @@ import { branchDigestBytes } from '../../core/members/view-branches.ts'
 import { dotBytesMax, readDot, writeDot } from '../../core/versions/context-codec.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import type { Seen, StoredRecord } from '../../core/versions/record.ts'
-import { readRecord, readSeen, writeRecord, writeSeen } from '../../core/versions/record-codec.ts'
+import { readRecord, readSeen, recordBytesGuess, writeRecord, writeSeen } from '../../core/versions/record-codec.ts'
 import {
   bool,
   bytes,
@@ -63,7 +63,8 @@ const digest = (number: number): Field<string> => hex(number, 8)
 const bothRings = (number: number): Field<string> => hex(number, 16)
 const dot = (number: number): Field<Dot | undefined> => nested(number, 'Dot', writeDot, readDot, dotBytesMax)
 const seen = (number: number): Field<Seen> => needed(nested(number, 'Seen', writeSeen, readSeen))
-const record = (number: number): Field<StoredRecord | undefined> => nested(number, 'Record', writeRecord, readRecord)
+const record = (number: number): Field<StoredRecord | undefined> =>
+  nested(number, 'Record', writeRecord, readRecord, frameBytesMax, recordBytesGuess)
 
 /** Nested messages. */
 export const parts = {
@@ -334,7 +335,10 @@ export function isReply(message: Message): message is Reply {
 
 /** Appends `message`, without a length prefix. */
 export function writeMessage(out: Writer, message: Message): void {
-  out.message(messages[message.type].number, body => codecs.get(message.type)?.write(body, message))
+  const copy = 'record' in message ? message.record : undefined
+  const start = out.begin(messages[message.type].number, copy && recordBytesGuess(copy))
+  codecs.get(message.type)?.write(out, message)
+  out.end(start)
 }
 
 /** Reads the one message that `bytes` hold. Byte strings in it are views of `bytes`. */

@@ -6,7 +6,7 @@ import { concatBytes } from '../../../src/core/bytes.ts'
 import { md5, sha256 } from '../../../src/core/hash.ts'
 import { MerkleTrie } from '../../../src/core/merkle/merkle-trie.ts'
 import { prng } from '../../../src/core/prng.ts'
-import { recordHashBytes } from '../../../src/core/versions/record.ts'
+import { recordHashBytes } from '../../../src/core/versions/record-hash.ts'
 import type { Items } from './range-based.ts'
 import { keyOf, partitions, recordOf } from './sample.ts'
 

@@ -1,0 +1,91 @@
+/**
+ * Tells that a row is absent without asking the engine. A put of a new key would otherwise make two lookups that find nothing.
+ *
+ * A filter of all keys is built by a scan in the background, once such lookups have cost about as much as the scan will. The same rule
+ * replaces a filter that has filled up. A row that the filter missed would be read as absent, so a scan counts only if the rows that it
+ * found add up to the accounted bytes.
+ */
+import { keyFilterBytesMax, keyFilterChangesMax } from '../../core/limits.ts'
+import type { Storage } from '../../ports/storage.ts'
+import { KeyFilter } from './key-filter.ts'
+import { keyText } from './key-text.ts'
+
+/** Fruitless lookups before the first scan, and stored bytes that a scan reads for the price of one more. */
+const [missesMin, bytesPerMiss] = [64, 256]
+const filterBytesMin = 512 * 1024
+
+interface Scan {
+  readonly filter: KeyFilter
+  /** Rows ahead of the scan that have changed since it began. They count with the size that they had. */
+  readonly changed: Set<string>
+  reached: string | undefined
+  bytesLeft: number
+}
+
+export class AbsentRows {
+  readonly #storage: Pick<Storage, 'scan' | 'status'>
+  #filter: KeyFilter | undefined
+  #scan: Scan | undefined
+  #misses = 0
+
+  constructor(storage: Pick<Storage, 'scan' | 'status'>) {
+    this.#storage = storage
+  }
+
+  /** True when there is certainly no such row. */
+  has(key: Uint8Array): boolean {
+    return this.#filter?.mayHave(key) === false
+  }
+
+  /** To be called between commits. Resolves when a scan that was due has ended; never rejects. */
+  refresh(): Promise<void> | undefined {
+    if (this.#scan !== undefined || this.#misses < missesMin) return undefined
+    const { bytes } = this.#storage.status()
+    if (this.#misses < bytes / bytesPerMiss) return undefined
+    const filterBytes = Math.min(Math.max(2 ** Math.ceil(Math.log2(bytes / 16)), filterBytesMin), keyFilterBytesMax)
+    this.#scan = { filter: new KeyFilter(filterBytes / 4), changed: new Set(), reached: undefined, bytesLeft: bytes }
+    return this.#build(this.#scan)
+  }
+
+  /** To be called before a row is written or deleted. Returns its accounted bytes, which `lookUp` gives unless it is known to be absent. */
+  changing(key: Uint8Array, text: string, lookUp: (key: Uint8Array, text: string) => number): number {
+    const isAbsent = this.has(key)
+    const bytes = isAbsent ? 0 : lookUp(key, text)
+    if (!isAbsent && bytes === 0) this.#misses += 1
+    this.#filter?.add(key)
+    const scan = this.#scan
+    if (scan === undefined) return bytes
+    scan.filter.add(key)
+    if ((scan.reached === undefined || text > scan.reached) && !scan.changed.has(text)) {
+      scan.bytesLeft -= bytes
+      if (scan.changed.add(text).size > keyFilterChangesMax) this.#endScan()
+    }
+    return bytes
+  }
+
+  /** The engine was opened again, and may hold other rows. */
+  clear(): void {
+    this.#filter = undefined
+    this.#endScan()
+  }
+
+  async #build(scan: Scan): Promise<void> {
+    try {
+      for await (const { key, value } of this.#storage.scan({ prefix: new Uint8Array(0) })) {
+        if (this.#scan !== scan) return
+        scan.filter.add(key)
+        scan.reached = keyText(key)
+        if (!scan.changed.delete(scan.reached)) scan.bytesLeft -= key.length + value.length
+      }
+      if (this.#scan === scan && scan.bytesLeft === 0) this.#filter = scan.filter
+    } catch {
+      // The storage is closed or a row is damaged. Lookups go on without a new filter.
+    }
+    if (this.#scan === scan) this.#endScan()
+  }
+
+  #endScan(): void {
+    this.#scan = undefined
+    this.#misses = 0
+  }
+}
