@@ -19,7 +19,7 @@ import { spawn, type Task } from '../machine/task.ts'
 export const summedKey: Uint8Array = metaKey('summed')
 
 /** How long a partition is without writes before its sum is written. */
-export const quietMs = 5000
+export const quietMs = 15_000
 
 /** Partitions become quiet one by one; their sums share a flush. */
 const lookEveryMs = 1000
