@@ -13,7 +13,10 @@ import { defineConfig } from 'vitest/config'
 import { chromiumFlags, findBrowser } from './test/setup/browser.ts'
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
-const entries = ['core', 'simulation', 'conformance'].map(name => ({ find: `dynamesh/${name}`, replacement: at(`src/entry/${name}.ts`) }))
+const entries = ['core', 'react', 'simulation', 'conformance'].map(name => ({
+  find: `dynamesh/${name}`,
+  replacement: at(`src/entry/${name}.ts`)
+}))
 const alias = [...entries, { find: /^dynamesh$/, replacement: at('src/entry/browser.ts') }]
 const executablePath = findBrowser()
 const nodejsTests = [

@@ -190,7 +190,11 @@ export class StoreError extends Error {
   }
 }
 
-/** True for an error of this library, whichever copy of the package made it. */
+/**
+ * True for an error of this library, whichever copy of the package made it.
+ *
+ * @example if (isStoreError(error) && error.retryable) retry()
+ */
 export function isStoreError(error: unknown): error is StoreError {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' && Object.hasOwn(CODES, error.code)
 }

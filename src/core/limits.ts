@@ -339,3 +339,14 @@ export const tombstoneSiblingsMax = 32
 
 /** Timed-out requests whose late replies are still used to measure the round trip. The oldest are forgotten. */
 export const lateRepliesMax = 256
+
+/** Items that one `range` or `watchRange` returns; `next` says that there are more. */
+export const rangeLimitMax = 10_000
+/** Edits of data types with an unknown outcome that are remembered for a retry. The oldest are forgotten. */
+export const indeterminateEditsMax = 256
+/** Bytes of a visitor's name and state; more is refused with `ERR_VALUE_TOO_LARGE`. */
+export const presenceBytesMax = 1024
+/** Other visitors that a peer follows in one room; further ones are not shown until some leave. */
+export const visitorsMax = 128
+/** Expired keys that are deleted at the same time; the others wait. */
+export const expiryBatchMax = 16

@@ -77,6 +77,8 @@ function isTcp(address: string): boolean {
  * @throws StoreError `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR` for bad options (all problems in one);
  * `ERR_INSECURE_CONTEXT`, `ERR_IDB_UNAVAILABLE`, `ERR_STORE_LOCKED` (32 tabs have this storage open), `ERR_STORE_VERSION`,
  * `ERR_STORE_CLUSTER` when the storage cannot be used
+ *
+ * @example const peer = await createPeer({ cluster: 'shop', storage: 'shop-data' })
  */
 export async function createPeer(options: PeerOptions): Promise<Peer> {
   if (!globalThis.isSecureContext) {

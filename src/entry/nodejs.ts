@@ -62,6 +62,8 @@ export function nodejsPlatform(): Platform {
  * @throws StoreError `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR` for bad options (all problems in one);
  * `ERR_STORE_LOCKED`, `ERR_STORE_VERSION`, `ERR_STORE_CLUSTER`, `ERR_IO` when the folder cannot be used; `ERR_LISTEN` when an address is
  * taken
+ *
+ * @example const peer = await createPeer({ cluster: 'shop', storage: 'shop-data' })
  */
 export function createPeer(options: PeerOptions): Promise<Peer> {
   return createPeerOn(nodejsPlatform(), options)

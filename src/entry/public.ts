@@ -1,22 +1,33 @@
 /** What both entry points export beside `createPeer`. */
 export type {
   Codec,
+  CodecCollection,
+  CodecCollectionOptions,
   Collection,
   CollectionOptions,
+  CollectionReads,
+  Context,
   ContextInput,
   DeleteOptions,
   DeleteResult,
+  Entries,
+  EntriesOptions,
+  Entry,
   GetOptions,
   GetResult,
   HintInfo,
+  Item,
   KeyInfo,
   KeyInput,
   KeyPart,
   KeyPlacement,
+  LiveEntries,
+  LiveEntry,
   Peer,
   PeerEvents,
   PeerOptions,
   PeerStatus,
+  Presence,
   PutOptions,
   PutResult,
   RangeChange,
@@ -26,11 +37,16 @@ export type {
   RequestOptions,
   RingInfo,
   SiblingInfo,
+  SyncScope,
+  SyncState,
   UpdateChange,
   UpdateOptions,
   ValueInput,
+  Visitor,
   WatchChange,
-  WatchRangeOptions
+  WatchOptions,
+  WatchRangeOptions,
+  WriteOptions
 } from '../store/api.ts'
 export type {
   ChangePlan,
@@ -49,5 +65,9 @@ export type { ConnectionInfo } from '../ports/network.ts'
 export type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../ports/storage.ts'
 export { type ErrorClass, type ErrorCode, isStoreError, StoreError, type WriteOutcome } from '../core/errors.ts'
 export { createSecret } from './secret.ts'
+export { counter, type DataType, flag, map, number, record, register, set, text, type ValueOf } from '../store/data-types/data-types.ts'
+export { asContext } from '../store/key-input.ts'
+export type { Json } from '../store/json-types.ts'
+export type { Live } from '../store/live.ts'
 export { json } from '../store/json-codec.ts'
 export { memoryStorage } from '../adapters/memory/memory-storage.ts'

@@ -19,6 +19,8 @@ import type { Peer } from './api.ts'
 import { Calls } from './calls.ts'
 import { counters } from './counters.ts'
 import { Driver } from './driver.ts'
+import { Expiry } from './expiry.ts'
+import { expiryMark } from '../protocol/replica/tombstone-index.ts'
 import { Isolation } from './isolation.ts'
 import { Entrance, notAdmitted } from './entrance.ts'
 import { firstMet, firstReadable } from './first-read.ts'
@@ -183,7 +185,8 @@ async function startOn(
   const isolation = new Isolation(platform.clock, network, events, ended.signal, options.durable)
   const { clock, random } = platform
   const reads = new Reads({ ringPeer, driver, calls, metrics, clock, storage, kept, isolation, options })
-  const tell = reporter({ ringPeer, network, events, metrics, watchers, options, reclaimer, reads })
+  const expiry = new Expiry({ ringPeer, driver, calls, clock, storage, options, random })
+  const tell = reporter({ ringPeer, network, events, metrics, watchers, options, reclaimer, reads, expiry })
   void kept.load()
   driver.step(() => ringPeer.start())
   try {
@@ -191,11 +194,13 @@ async function startOn(
     await network.start(handlers({ platform, configuration, ringPeer, network, driver, events, metrics, options, entrance, seal }))
   } catch (error) {
     index.done()
+    expiry.stop()
     await network.stop()
     await driver.stop()
     throw error
   }
   isolation.begin()
+  if (state.hasExpiries) expiry.resume()
   driver.step(() => ringPeer.membership.setAddresses(network.addresses()))
   return {
     ...lasting,
@@ -216,6 +221,7 @@ async function startOn(
     random,
     release: () => {
       reclaimer.stop()
+      expiry.stop()
       ended.abort()
     },
     storageGone: gone.promise,
@@ -273,7 +279,7 @@ function createRingPeer(
     hintRows: state.hintRows,
     damagedRows: state.damagedRows,
     sums: state.sums,
-    fixedRows: state.fixedRows,
+    fixedRows: [...state.fixedRows, expiryMark],
     keysMax,
     neighboursMax: platform.defaults.neighboursMax ?? membersMax,
     partBytesMax: platform.defaults.partBytesMax ?? partBytesMaxDefault,
@@ -300,6 +306,7 @@ interface ReporterParts extends Pick<HandlerParts, 'ringPeer' | 'network' | 'eve
   readonly watchers: Map<string, Set<() => void>>
   readonly reclaimer: SpaceReclaimer
   readonly reads: Reads
+  readonly expiry: Expiry
 }
 
 const unheard = 'No member confirmed that this peer left: members that wait for it are blocked until it is evicted (dynamesh evict).'
@@ -313,15 +320,18 @@ function reporter({
   watchers,
   options,
   reclaimer,
-  reads
+  reads,
+  expiry
 }: ReporterParts): (event: ProtocolEvent) => void {
   // Bounded, because clients keep coming and going. At worst, a forgotten status is reported twice.
   const statuses = new RecentMap<PeerId, string>(membersMax)
   type MemberEvent = `member:${MemberRecord['status'] | 'suspect' | 'reachable'}`
   // Build the event only if it has a listener: there may be thousands of members.
   const emitMember = (name: MemberEvent, peer: PeerId): void => {
-    const info = events.hears(name) ? memberOf(ringPeer, peer, network.connections()) : undefined
-    if (info !== undefined) events.emit(name, info)
+    const info = events.hears(name) || events.hears('members:changed') ? memberOf(ringPeer, peer, network.connections()) : undefined
+    if (info === undefined) return
+    events.emit(name, info)
+    events.emit('members:changed', info)
   }
   const isPassingBy = (): boolean => ringPeer.membership.record !== undefined && isPassing(ringPeer.membership.record)
   let hasLeft = false
@@ -348,6 +358,7 @@ function reporter({
     switch (event.type) {
       case 'key-changed':
         reads.stored(event.key)
+        expiry.stored(event.record)
         return keyChanged(event.key)
       case 'key-dropped':
         reclaimer.dropped()

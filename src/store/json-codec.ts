@@ -2,6 +2,7 @@
 import { StoreError } from '../core/errors.ts'
 import { jsonDepthMax } from '../core/limits.ts'
 import type { Codec } from './api.ts'
+import type { Json, OnlyJson } from './json-types.ts'
 import { kindOf, reasonOf, textOf, utf8 } from './text.ts'
 
 /**
@@ -10,9 +11,11 @@ import { kindOf, reasonOf, textOf, utf8 } from './text.ts'
  * `__proto__` key stays an own key.
  *
  * `encode` throws `ERR_VALUE_NOT_SERIALIZABLE` with the path, or `ERR_VALUE_TOO_DEEP` beyond 64 levels; `decode` throws
- * `ERR_VALUE_MALFORMED`.
+ * `ERR_VALUE_MALFORMED`. A type with a Date, a Map or a function in it does not compile.
+ *
+ * @example peer.collection('theme', { codec: json<string>(), merge: 'last-write-wins' })
  */
-export function json<Value>(): Codec<Value> {
+export function json<Value = Json>(..._json: OnlyJson<Value>): Codec<Value> {
   return { encode: encodeJson, decode: bytes => decodeJson(bytes) as Value }
 }
 

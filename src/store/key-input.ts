@@ -5,6 +5,7 @@
 import { StoreError } from '../core/errors.ts'
 import { contextTokenBytesMax, keyBytesMax, valueBytesMax } from '../core/limits.ts'
 import { itemKey } from '../core/ring/two-part-key.ts'
+import type { ContextInput } from './api.ts'
 import { kindOf, utf8, utf8Bytes } from './text.ts'
 
 /**
@@ -91,6 +92,15 @@ export function contextInput(context: unknown): Uint8Array | string | undefined 
       `context has ${size} bytes; at most ${contextTokenBytesMax} are allowed. Read again to get a fresh one.`
     )
   return copied(context as Uint8Array)
+}
+
+/**
+ * Gives a context its type back after you have stored or sent it, as bytes or as their base64url text. The call that takes it checks it.
+ *
+ * @example await peer.put('cart:42', asContext(form.context), form.value)
+ */
+export function asContext(token: Uint8Array | string | undefined | null): ContextInput {
+  return token as ContextInput
 }
 
 function valueHint(value: unknown): string {

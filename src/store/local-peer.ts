@@ -1,4 +1,5 @@
 /** The public peer object: a facade over requests, membership, events and the lifecycle of its parts. */
+import { toMapKey } from '../core/bytes.ts'
 import { StoreError } from '../core/errors.ts'
 import { isGone } from '../core/members/member-record.ts'
 import { listPrefix } from '../core/ring/two-part-key.ts'
@@ -9,6 +10,8 @@ import { decodeRow, keyOfRow, rowKey } from '../protocol/machine/storage-layout.
 import type { PeerId } from '../core/identifiers.ts'
 import { watchName, type Watched } from '../protocol/requests/watch-server.ts'
 import type {
+  CodecCollection,
+  CodecCollectionOptions,
   Collection,
   CollectionOptions,
   ContextInput,
@@ -22,26 +25,35 @@ import type {
   KeyPlacement,
   Peer,
   PeerStatus,
+  Presence,
   PutOptions,
   PutResult,
   RangeChange,
   RangeOptions,
   RangeResult,
   RingInfo,
+  SyncScope,
+  SyncState,
   UpdateChange,
   UpdateOptions,
   ValueInput,
   WatchChange,
+  WatchOptions,
   WatchRangeOptions
 } from './api.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from './member-api.ts'
 import { planChange } from './change-plan.ts'
-import { collectionOf } from './collection.ts'
+import { Collections } from './collections/collection.ts'
+import type { Host } from './collections/host.ts'
+import { presenceOf } from './collections/presence.ts'
+import { nextEditDot } from './edit-dots.ts'
+import type { Live } from './live.ts'
+import { SyncStates } from './sync-state.ts'
 import { departureOf, type Departure } from './departure.ts'
 import type { Entrance } from './entrance.ts'
 import { checkEviction } from './eviction.ts'
 import { intactRows } from './intact-rows.ts'
-import { keyBytes } from './key-input.ts'
+import { keyBytes, partBytes } from './key-input.ts'
 import { OptionReader } from './option-reader.ts'
 import { checkJoin, checkRange } from './options.ts'
 import type { PeerEventEmitter } from './peer-events.ts'
@@ -59,7 +71,7 @@ const drainTimeoutMs = 2000
 /** Bounds of the exponential backoff for reopening a lost storage. */
 const [reopenMsMin, reopenMsMax] = [250, 10_000]
 
-export interface LocalPeerParts extends Omit<RequestParts, 'mustRun'> {
+export interface LocalPeerParts extends Omit<RequestParts, 'mustRun' | 'sync'> {
   readonly platform: Platform
   readonly network: JoiningNetwork
   readonly events: PeerEventEmitter
@@ -81,7 +93,10 @@ export interface LocalPeerOrigin {
   ended(): void
 }
 
-export class LocalPeer implements Peer {
+export class LocalPeer extends EventTarget implements Peer {
+  readonly #sync = new SyncStates(() => this.#parts)
+  readonly #host: Host
+  readonly #collections: Collections
   readonly #origin: LocalPeerOrigin
   #parts: LocalPeerParts
   #requests: Requests
@@ -94,6 +109,16 @@ export class LocalPeer implements Peer {
   #isCut = false
 
   constructor(parts: LocalPeerParts, origin: LocalPeerOrigin) {
+    super()
+    parts.events.target = this
+    this.#host = {
+      peer: this,
+      clock: parts.clock,
+      random: parts.random,
+      update: (key, change, options, mayBeBlind) => this.#requests.update(key, { change, mayBeBlind }, options, true),
+      nextDot: (key, seen) => nextEditDot(this.#parts, this.replicaId, keyBytes(key), seen)
+    }
+    this.#collections = new Collections(this.#host)
     this.#origin = origin
     this.#parts = parts
     this.#requests = this.#begin(parts)
@@ -131,7 +156,7 @@ export class LocalPeer implements Peer {
     return this.#requests.update(key, change, options)
   }
 
-  watch(key: KeyInput, options?: { readonly signal?: AbortSignal }): AsyncIterable<WatchChange> {
+  watch(key: KeyInput, options?: WatchOptions): AsyncIterable<WatchChange> {
     this.#mustRun()
     const bytes = keyBytes(key)
     return this.#watch({ key: bytes, isList: false }, signalOf('watch', options), {
@@ -178,8 +203,24 @@ export class LocalPeer implements Peer {
     })
   }
 
-  collection<Value>(name: string, options: CollectionOptions<Value>): Collection<Value> {
-    return collectionOf(this, name, options)
+  collection<Value>(name: string, options: CollectionOptions<Value>): Collection<Value>
+  collection<Value>(name: string, options: CodecCollectionOptions<Value>): CodecCollection<Value>
+  collection<Value>(name: string, options: CollectionOptions<Value> | CodecCollectionOptions<Value>): unknown {
+    this.#sync.isOn = true
+    return this.#collections.open(name, options)
+  }
+
+  presence<State>(room: string): Presence<State> {
+    return presenceOf(this.#host, room)
+  }
+
+  sync(scope?: SyncScope): Live<SyncState> {
+    const reader = new OptionReader('sync scope', scope, ['key', 'list'])
+    reader.finish()
+    const [key, list] = [reader.get('key'), reader.get('list')]
+    const only = key === undefined ? undefined : toMapKey(keyBytes(key))
+    const prefix = list === undefined ? '' : toMapKey(listPrefix(partBytes(list)))
+    return this.#sync.live(name => name === (only ?? name) && name.startsWith(prefix))
   }
 
   async *keys(options?: {
@@ -279,7 +320,7 @@ export class LocalPeer implements Peer {
     return { peerId, changed: true }
   }
 
-  async leave(options?: { readonly signal?: AbortSignal }): Promise<void> {
+  async leave(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
     this.#mustRun()
     const signal = signalOf('leave', options)
     if (signal?.aborted === true) throw new StoreError('ERR_ABORTED', 'Leaving was given up before it began.', { cause: signal.reason })
@@ -303,15 +344,24 @@ export class LocalPeer implements Peer {
     return this.#stopping
   }
 
-  addEventListener: Peer['addEventListener'] = (name, listener, options) => this.#parts.events.addEventListener(name, listener, options)
+  override addEventListener(name: string, listener: unknown, options?: unknown): void {
+    this.#parts.events.add(name, listener, options)
+  }
 
-  removeEventListener: Peer['removeEventListener'] = (name, listener) => this.#parts.events.removeEventListener(name, listener)
+  override removeEventListener(name: string, listener: unknown): void {
+    this.#parts.events.removeEventListener(name, listener)
+  }
+
+  override dispatchEvent(event: Event): boolean {
+    this.#parts.events.dispatch(event)
+    return !event.defaultPrevented
+  }
 
   #begin(parts: LocalPeerParts): Requests {
     void parts.storageGone.then(error => {
       if (this.#phase === 'running') this.#returning = this.#return(error)
     })
-    return new Requests({ ...parts, mustRun: () => this.#mustRun() })
+    return new Requests({ ...parts, sync: this.#sync, mustRun: () => this.#mustRun() })
   }
 
   /**
@@ -355,6 +405,7 @@ export class LocalPeer implements Peer {
 
   async #stop(): Promise<void> {
     this.#phase = 'stopped'
+    this.#sync.stop()
     this.#departure?.close()
     for (const changed of [...this.#parts.watchers.values()].flatMap(set => [...set])) changed()
     this.#endPause()

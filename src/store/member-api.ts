@@ -24,7 +24,7 @@ export interface MemberInfo {
 export interface EvictOptions {
   /** Evict the member even if it is reachable. A live member rejoins at once. @default false */
   readonly force?: boolean
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
 }
 
 export interface EvictResult {

@@ -10,6 +10,7 @@ import {
   nameBytesMax,
   partitionsMax,
   partitionsMin,
+  rangeLimitMax,
   replicasMax,
   timeoutMsMax,
   tombstoneGraceMsDefault,
@@ -196,17 +197,22 @@ export interface CheckedRequestOptions {
   readonly force: boolean
   readonly signal: AbortSignal | undefined
   readonly requestId: RequestId | undefined
+  /** 0 for never; `undefined` if the caller did not say. */
+  readonly expiresAtMs?: number | undefined
   /** Options that the caller gave. */
   readonly named: readonly string[]
 }
+
+/** In 1973. A smaller number is a duration or in seconds, and would delete the value at once. */
+const expiresAtMsMin = 100_000_000_000
 
 /** Which options a request takes. */
 export const requestOptions = {
   get: ['r', 'timeoutMs', 'signal', 'sloppy'],
   range: ['r', 'timeoutMs', 'signal', 'sloppy', 'from', 'to', 'limit', 'reverse'],
-  put: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId'],
+  put: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt'],
   delete: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'force'],
-  update: ['r', 'w', 'timeoutMs', 'signal', 'sloppy', 'requestId']
+  update: ['r', 'w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt']
 } as const
 
 /**
@@ -225,6 +231,7 @@ export function checkRequestOptions(peer: CheckedPeerOptions, kind: keyof typeof
     force: reader.boolean('force', false),
     signal: reader.signal('signal'),
     requestId: requestIdOption(reader),
+    expiresAtMs: reader.get('expiresAt') === Infinity ? 0 : reader.integer('expiresAt', undefined, expiresAtMsMin, Number.MAX_SAFE_INTEGER),
     named: reader.names
   }
   reader.finish()
@@ -241,7 +248,6 @@ export interface CheckedRange {
 }
 
 const rangeLimitDefault = 100
-const rangeLimitMax = 10_000
 
 /**
  * Checks which items of a list are asked for.

@@ -7,7 +7,16 @@ import { requestOf, type ReplicaId, type RequestId } from '../core/identifiers.t
 import { seenWritesMax } from '../core/limits.ts'
 import { compareDots } from '../core/versions/dot.ts'
 import { hybridTime } from '../core/versions/hybrid-clock.ts'
-import { nothingSeen, seenAfterPut, seenOf, writeOf, writeOfAnyValue, type Seen, type WholeRecord } from '../core/versions/record.ts'
+import {
+  expiring,
+  nothingSeen,
+  seenAfterPut,
+  seenOf,
+  writeOf,
+  writeOfAnyValue,
+  type Seen,
+  type WholeRecord
+} from '../core/versions/record.ts'
 import type { Random } from '../ports/random.ts'
 import type { PutOutcome } from '../protocol/machine/effect.ts'
 import type { PutCall } from '../protocol/wire/messages.ts'
@@ -25,6 +34,7 @@ import type {
   RangeEntry,
   RangeOptions,
   RangeResult,
+  SiblingInfo,
   UpdateChange,
   UpdateOptions,
   ValueInput,
@@ -39,12 +49,20 @@ import type { Reading, ReadParts, Reads } from './reads.ts'
 import { writeQuorum } from './counted-peers.ts'
 import { getError, getResult, putError, putResult, rangeError, watchChange } from './results.ts'
 import { kindOf, textOf } from './text.ts'
+import type { SyncStates } from './sync-state.ts'
 import { Turns } from './turns.ts'
 
 /** Times that `update` reads and merges again while other writers keep adding siblings. */
 const updateRoundsMax = 8
 
+/** The change of a collection, which may wait for the disk: see `collections/host.ts`. */
+interface AsyncChange {
+  readonly mayBeBlind: boolean
+  change(siblings: readonly SiblingInfo[]): Promise<Uint8Array | undefined>
+}
+
 export interface RequestParts extends ReadParts {
+  readonly sync: SyncStates
   readonly reads: Reads
   readonly seal: ContextSeal
   readonly random: Random
@@ -104,7 +122,7 @@ export class Requests {
     const seen = this.#open(bytes, context)
     this.#parts.calls.began()
     try {
-      return this.#written(bytes, seen, await this.#put(bytes, seen, stored, request))
+      return this.#written(bytes, seen, await this.#parts.sync.during(bytes, this.#put(bytes, seen, stored, request)))
     } finally {
       this.#parts.calls.ended()
     }
@@ -118,20 +136,21 @@ export class Requests {
     try {
       const remove = (): Promise<DeleteResult> => this.#delete(bytes, seen, context === undefined || context === null, request)
       // A forced delete removes what it reads, as an update does.
-      return await (request.force ? this.#inTurn(bytes, request, remove) : remove())
+      return await this.#parts.sync.during(bytes, request.force ? this.#inTurn(bytes, request, remove) : remove())
     } finally {
       this.#parts.calls.ended()
     }
   }
 
-  async update(key: KeyInput, change: UpdateChange, options: UpdateOptions | undefined): Promise<PutResult> {
+  async update(key: KeyInput, change: UpdateChange | AsyncChange, options: UpdateOptions | undefined, isAsync = false): Promise<PutResult> {
     const bytes = keyBytes(key)
-    if (typeof change !== 'function')
+    if (typeof change !== 'function' && !isAsync)
       throw new StoreError('ERR_OPTIONS', `update needs a function that makes the new value of the old ones, got ${kindOf(change)}.`)
     const request = this.#check('update', options, this.#turns.isTaken(bytes))
     this.#parts.calls.began()
     try {
-      return await this.#inTurn(bytes, request, () => this.#update(bytes, change, request))
+      const updated = this.#inTurn(bytes, request, () => this.#update(bytes, change, request))
+      return await this.#parts.sync.during(bytes, updated)
     } finally {
       this.#parts.calls.ended()
     }
@@ -197,14 +216,14 @@ export class Requests {
     return { existed: true, durable, context }
   }
 
-  async #update(key: Uint8Array, change: UpdateChange, request: CheckedRequestOptions): Promise<PutResult> {
+  async #update(key: Uint8Array, change: UpdateChange | AsyncChange, request: CheckedRequestOptions): Promise<PutResult> {
     const repeated = await this.#repeated(key, request)
     if (repeated !== undefined) return repeated
     let written = await this.#updateOnce(key, change, request)
     for (let round = 2; written.siblings > 1 && round <= updateRoundsMax; round++) {
       this.#parts.metrics.count('update.conflict')
       try {
-        written = await this.#updateOnce(key, change, { ...request, requestId: undefined })
+        written = await this.#updateOnce(key, change, { ...request, requestId: undefined, expiresAtMs: undefined })
       } catch (error) {
         // The change itself was acknowledged. The next reader merges the remaining siblings.
         if (isStoreError(error)) return written
@@ -226,19 +245,21 @@ export class Requests {
     const { current, dot } = earlier
     // At a coordinator that lacks this write, it must supersede only what its original writer had seen.
     const seen = { ...nothingSeen, writes: current.superseded.slice(0, seenWritesMax) }
-    const written = await this.#put(key, seen, current.value, { ...request, requestId: current.request })
+    const written = await this.#put(key, seen, current.value, { ...request, requestId: current.request, expiresAtMs: current.expiresAtMs })
     const own = current.superseded.find(write => compareDots(write.dot, dot) === 0)
     // The caller has not seen a later value: its context covers its own write only.
     return own === undefined ? this.#written(key, seen, written) : this.#written(key, nothingSeen, { ...written, ...own })
   }
 
-  async #updateOnce(key: Uint8Array, change: UpdateChange, request: CheckedRequestOptions): Promise<PutResult> {
+  async #updateOnce(key: Uint8Array, change: UpdateChange | AsyncChange, request: CheckedRequestOptions): Promise<PutResult> {
     const outcome = await this.#reads.read(key, request)
-    const { values, siblings } = this.#read(key, outcome, request)
-    const changed = change(values, siblings)
+    const isBlind = typeof change !== 'function' && change.mayBeBlind && outcome.status === 'quorum' && !mustBeMet(request, 'r')
+    const { values, siblings } = isBlind ? this.#result(key, outcome) : this.#read(key, outcome, request)
+    const changed = typeof change === 'function' ? change(values, siblings) : await change.change(siblings)
+    const expiresAtMs = changed === undefined ? 0 : (request.expiresAtMs ?? lastExpiryMs(siblings))
     const stored = changed === undefined ? undefined : valueBytes(changed)
     const seen = seenOf(outcome.record)
-    const written = await this.#put(key, seen, stored, request, request.requestId !== undefined)
+    const written = await this.#put(key, seen, stored, { ...request, expiresAtMs }, request.requestId !== undefined)
     return this.#written(key, isRepetition(request, written) ? nothingSeen : seen, written)
   }
 
@@ -269,7 +290,7 @@ export class Requests {
       counted = mustBeMet(options, 'w') ? options.w : writeQuorum(ringPeer, key, options.w)
       const w = this.#mayStandAlone(options) && isolation.isLasting ? 1 : counted
       const request = requestOf(options.requestId ?? this.#nextRequest(), value)
-      put = { key, seen, value, request, w, sloppy, timeoutMs: leftMs, isUpdate }
+      put = { key, seen, value, request, w, sloppy, timeoutMs: leftMs, isUpdate, expiresAtMs: options.expiresAtMs ?? 0 }
       driver.begin(() => ringPeer.put(call, put), failed)
     }
     metrics.count('put.started')
@@ -283,22 +304,26 @@ export class Requests {
   }
 
   /** Returns the outcome of an acknowledged put, with `counted` as its W. Otherwise throws the put's error. */
-  #acknowledged(put: PutCall, outcome: PutOutcome, counted: number, options: CheckedRequestOptions): PutOutcome | Promise<never> {
+  #acknowledged(put: PutCall, outcome: PutOutcome, counted: number, options: CheckedRequestOptions): PutOutcome | Promise<PutOutcome> {
     const { status, acknowledged, n } = outcome
     if (status === 'ok' || (status === 'quorum' && acknowledged.length > 0 && this.#mayStandAlone(options))) {
-      if (!isRepetition(options, outcome)) this.#noteWrite(put, outcome)
-      return { ...outcome, status: 'ok', w: Math.min(counted, Math.max(n, 1)) }
+      const owing = isRepetition(options, outcome) ? undefined : this.#noteWrite(put, outcome)
+      const result: PutOutcome = { ...outcome, status: 'ok', w: Math.min(counted, Math.max(n, 1)) }
+      return owing?.then(() => result) ?? result
     }
     this.#parts.metrics.count(`put.refused.${status}`)
     if (status !== 'too-many-siblings') throw putError(outcome)
     return this.#toMerge(put.key, options).then(details => Promise.reject(putError(outcome, details)))
   }
 
-  #noteWrite({ key, seen, value }: PutCall, { dot, stamp, request, wallTime: told }: PutOutcome): void {
-    if (dot === undefined || this.#parts.platform.inspection?.hides(request) === true) return
+  #noteWrite({ key, seen, value, expiresAtMs }: PutCall, outcome: PutOutcome): Promise<void> | undefined {
+    const { dot, stamp, request, wallTime: told } = outcome
+    if (dot === undefined || this.#parts.platform.inspection?.hides(request) === true) return undefined
     const wallTime = told > 0 ? told : hybridTime(this.#parts.clock.wallMs(), [])
-    const sibling = { dot, request, wallTime, clusterMs: 0, value, superseded: seen.writes }
-    this.#reads.wrote(key, { context: afterPut(seen.context, dot, stamp), siblings: [sibling] })
+    const sibling = { dot, request, wallTime, clusterMs: 0, value, superseded: seen.writes, ...expiring(expiresAtMs) }
+    const written = { context: afterPut(seen.context, dot, stamp), siblings: [sibling] }
+    this.#reads.wrote(key, written)
+    return outcome.durable ? undefined : this.#parts.sync.owe(key, written)
   }
 
   /** Reads the values to merge for a key with too many siblings. Writes that are refused together share one read. */
@@ -352,6 +377,12 @@ export class Requests {
 /** True for a retry that was answered with the original write. That write has not superseded what the retry read. */
 function isRepetition({ requestId }: CheckedRequestOptions, { wallTime }: PutOutcome): boolean {
   return requestId !== undefined && wallTime === 0
+}
+
+/** A merged value lives as long as the longest-lived of its parts. 0 for ever. */
+function lastExpiryMs(siblings: readonly SiblingInfo[]): number {
+  const times = siblings.flatMap(({ value, expiresAt = 0 }) => (value === undefined ? [] : [expiresAt]))
+  return times.includes(0) ? 0 : Math.max(0, ...times)
 }
 
 function contextRequired(): StoreError {

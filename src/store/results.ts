@@ -8,7 +8,7 @@ import { writerOf } from '../core/identifiers.ts'
 import type { MembershipView } from '../core/members/membership-view.ts'
 import { maximalSiblings, type Sibling, type WholeRecord } from '../core/versions/record.ts'
 import type { GetOutcome, PutOutcome } from '../protocol/machine/effect.ts'
-import type { GetResult, PutResult, SiblingInfo, WatchChange } from './api.ts'
+import type { Context, GetResult, PutResult, SiblingInfo, WatchChange } from './api.ts'
 import type { Reading } from './reads.ts'
 import { textOf } from './text.ts'
 
@@ -17,7 +17,7 @@ function siblingInfos(record: WholeRecord, view: MembershipView): readonly Sibli
   return maximalSiblings(record).map(sibling => siblingInfo(sibling, view))
 }
 
-function siblingInfo({ dot, request, value, wallTime }: Sibling<Uint8Array>, view: MembershipView): SiblingInfo {
+function siblingInfo({ dot, request, value, wallTime, expiresAtMs }: Sibling<Uint8Array>, view: MembershipView): SiblingInfo {
   const writerReplica = writerOf(request)
   const bytes = value?.slice()
   return {
@@ -27,6 +27,7 @@ function siblingInfo({ dot, request, value, wallTime }: Sibling<Uint8Array>, vie
     writerReplica,
     wallTimeMs: wallTimeMs(wallTime),
     hybridTime: wallTime,
+    expiresAt: expiresAtMs,
     requestId: request,
     dot: formatDot(dot)
   }
@@ -45,10 +46,10 @@ const contextProperty = {
   }
 }
 
-function withContext<Result>(result: Result, context: SealedContext): Result & { readonly context: Uint8Array } {
+function withContext<Result>(result: Result, context: SealedContext): Result & { readonly context: Context } {
   let sealed: Uint8Array | undefined
   Object.defineProperty(result, seal, { value: () => (sealed ??= context()) })
-  return Object.defineProperty(result, 'context', contextProperty) as Result & { readonly context: Uint8Array }
+  return Object.defineProperty(result, 'context', contextProperty) as Result & { readonly context: Context }
 }
 
 export function getResult(outcome: Reading, view: MembershipView, context: SealedContext): GetResult {

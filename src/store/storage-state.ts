@@ -12,6 +12,7 @@ import type { Random } from '../ports/random.ts'
 import type { Storage, StorageOperation, StorageRow } from '../ports/storage.ts'
 import type { ClusterConfiguration } from '../protocol/membership/hello.ts'
 import { contactKey } from '../protocol/membership/contact-note.ts'
+import { expiryMark } from '../protocol/replica/tombstone-index.ts'
 import { discardKey } from '../protocol/absence/discard.ts'
 import { replicaIdKey } from '../protocol/membership/membership.ts'
 import { mintingIdKey } from '../protocol/membership/minting-id.ts'
@@ -27,7 +28,7 @@ import {
 } from '../protocol/machine/storage-layout.ts'
 import { settledRingKey } from '../protocol/handoff/transfer.ts'
 import type { RingPeerOptions } from '../protocol/ring-peer.ts'
-import { intactRows, readOrDamaged } from './intact-rows.ts'
+import { intactRows, intactValues, readOrDamaged } from './intact-rows.ts'
 import { distrustIndex, ensureIndexed, storedSums } from './stored-index.ts'
 import type { StoredSums } from '../protocol/partition/partition-sums.ts'
 import { utf8 } from './text.ts'
@@ -64,6 +65,8 @@ export interface StorageState {
   /** Storage keys of rows that were found damaged and left out. */
   readonly damagedRows: readonly Uint8Array[]
   readonly sums: StoredSums
+  /** False if no value with an expiry was ever stored here. */
+  readonly hasExpiries: boolean
   /** The rows of key pair and cluster. */
   readonly fixedRows: readonly StorageOperation[]
 }
@@ -109,7 +112,9 @@ export async function loadStorageState(
   const isNew = seed === undefined
   const keptSeed = seed ?? keepTwice(seedKeys, remembered?.seed ?? random.bytes(32))
   const members = isNew && remembered !== undefined ? remembered.view : await loadView(storage, recordOf, found)
-  const newKeys = await changedKeys(storage, issuers, mayBeUnguarded)
+  let isMarkDamaged = false
+  const [ticketKeys, mark] = await intactValues(storage, [keysKey, expiryMark.key], key => (isMarkDamaged ||= key === expiryMark.key))
+  const newKeys = changedKeys(ticketKeys, issuers, mayBeUnguarded)
   const view = newKeys === undefined ? members : withTickets(members, configuration.cluster, issuers)
   if (newKeys !== undefined) made.push(newKeys)
   if (newKeys !== undefined || isNew) made.push(...memberRows(view))
@@ -118,6 +123,7 @@ export async function loadStorageState(
     seed: keptSeed,
     fixedRows: [...rowsOf(seedKeys, keptSeed), ...rowsOf(clusterKeys, cluster ?? description)],
     ...memory,
+    hasExpiries: mark !== undefined || isMarkDamaged,
     view,
     hintRows: await collect(intactRows(storage, { prefix: prefixes.hint }, found)),
     damagedRows
@@ -291,9 +297,9 @@ function parseDescription(stored: Uint8Array): readonly unknown[] {
 }
 
 /** The row that names the cluster's keys, if they changed since the last run. */
-async function changedKeys(storage: Storage, issuers: readonly Identity[], mayBeUnguarded: boolean): Promise<StorageOperation | undefined> {
+function changedKeys(stored: Uint8Array | undefined, issuers: readonly Identity[], mayBeUnguarded: boolean): StorageOperation | undefined {
   const keys = issuers.map(({ peerId }) => peerId).join(' ')
-  const before = textOf(unless(await readOrDamaged(storage, keysKey)) ?? new Uint8Array())
+  const before = textOf(stored ?? new Uint8Array())
   if (keys === '' && before !== '' && !mayBeUnguarded) throw new StoreError('ERR_SECRET_REQUIRED', secretMissing)
   return keys === before ? undefined : { type: 'put', key: keysKey, value: utf8(keys) }
 }

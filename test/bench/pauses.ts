@@ -107,7 +107,8 @@ step('the first write', () => {
     request,
     w: 2,
     sloppy: true,
-    isUpdate: false
+    isUpdate: false,
+    expiresAtMs: 0
   }
   peer.put(2, { ...put, timeoutMs: 5000 })
 })

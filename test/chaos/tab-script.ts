@@ -2,6 +2,7 @@
 import { fromBase64Url, toBase64Url } from '../../src/core/bytes.ts'
 import { rowsOnDisk } from '../setup/disk-rows.ts'
 import {
+  asContext,
   createPeer,
   indexedDbStorage,
   isStoreError,
@@ -64,7 +65,7 @@ export const tabFunctions = {
     options: PutOptions
   ): Promise<PlainAnswer<{ readonly dot: string; readonly context: string }>> =>
     answer(async () => {
-      const written = await peer().put(key, bytes(context), value, options)
+      const written = await peer().put(key, asContext(bytes(context)), value, options)
       return { dot: written.dot, context: toBase64Url(written.context) }
     }),
   delete: (
@@ -73,7 +74,7 @@ export const tabFunctions = {
     options: DeleteOptions
   ): Promise<PlainAnswer<{ readonly existed: boolean; readonly context: string }>> =>
     answer(async () => {
-      const deleted = await peer().delete(key, bytes(context), options)
+      const deleted = await peer().delete(key, asContext(bytes(context)), options)
       return { existed: deleted.existed, context: toBase64Url(deleted.context) }
     }),
   status: (): PeerStatus => peer().status(),

@@ -11,7 +11,7 @@ import { noMoves, type MoveProgress } from '../../src/protocol/machine/move-prog
 import type { ControlledPeer } from '../../src/cli/access/control/server.ts'
 import type { ChangePlan, MemberInfo } from '../../src/store/member-api.ts'
 import type { RingHealth } from '../../src/core/ring/change-plan.ts'
-import type { ContextInput, GetResult, KeyInfo, KeyInput, PeerStatus, SiblingInfo, ValueInput } from '../../src/store/api.ts'
+import type { Context, ContextInput, GetResult, KeyInfo, KeyInput, PeerStatus, SiblingInfo, ValueInput } from '../../src/store/api.ts'
 
 const WRITER = '12D3KooWSmallStoreWriterPeerId000000000000000000000001'
 
@@ -46,7 +46,7 @@ export class SmallStore {
       if (this.hold) await this.#untilAborted(options?.signal)
       const dot = this.#write(bytesOf(key), before, bytesOf(value))
       const siblings = this.#siblings(bytesOf(key)).length
-      const context = Buffer.from(`${dotsOf(before).join(',')},${dot}`)
+      const context = contextOf(`${dotsOf(before).join(',')},${dot}`)
       return {
         context,
         acknowledged: [WRITER],
@@ -63,7 +63,7 @@ export class SmallStore {
     delete: async (key, context) => {
       const existed = this.#siblings(bytesOf(key)).some(sibling => sibling.value !== undefined)
       const dot = this.#write(bytesOf(key), context, undefined)
-      return { existed, durable: true, context: Buffer.from(dot) }
+      return { existed, durable: true, context: contextOf(dot) }
     },
     keys: options => this.#keys(options),
     members: () => [
@@ -118,7 +118,7 @@ export class SmallStore {
     if (bytesOf(key).length === 0) throw new StoreError('ERR_KEY_EMPTY', 'A key has at least one byte.')
     const siblings = this.#siblings(bytesOf(key))
     const values = siblings.flatMap(sibling => (sibling.value === undefined ? [] : [sibling.value]))
-    const context = Buffer.from(siblings.map(sibling => sibling.dot).join(',') || 'none')
+    const context = contextOf(siblings.map(sibling => sibling.dot).join(',') || 'none')
     return { values, texts: values.map(decodeUtf8), siblings, context, from: 'owners', replied: [WRITER], r: 1, n: 1 }
   }
 
@@ -137,6 +137,7 @@ export class SmallStore {
       writerReplica: '0123456789abcdef',
       wallTimeMs: 1_700_000_000_000,
       hybridTime: 1_700_000_000_000 * 1024,
+      expiresAt: undefined,
       requestId: `${this.#counter}`.padStart(32, '0'),
       dot
     }
@@ -176,6 +177,10 @@ export class SmallStore {
       this.#onHeld()
     })
   }
+}
+
+function contextOf(dots: string): Context {
+  return new TextEncoder().encode(dots) as Context
 }
 
 function dotsOf(context: ContextInput): readonly string[] {

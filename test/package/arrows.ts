@@ -37,6 +37,7 @@ const publicTypes: readonly string[] = ['src/store/api.ts', 'src/store/member-ap
 
 /** What the page may import besides its own files. */
 const pagePackages = /^(dynamesh(\/(core|simulation))?|preact(\/.*)?)$/
+const examplePackages = /^(dynamesh(\/react)?|react|react-dom\/client)$/
 
 const isLayer = (name: string): name is Layer => everyLayer.some(layer => layer === name)
 
@@ -54,7 +55,7 @@ export function againstArrows(file: string, text: string): readonly string[] {
 }
 
 function pageMay(file: string, specifier: string): boolean {
-  if (!specifier.startsWith('.')) return pagePackages.test(specifier)
+  if (!specifier.startsWith('.')) return (file.startsWith('web/examples/') ? examplePackages : pagePackages).test(specifier)
   return posix.join(posix.dirname(file), specifier).startsWith('web/')
 }
 

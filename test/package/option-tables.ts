@@ -31,7 +31,8 @@ const tables: Readonly<Record<string, () => string>> = {
           ['RequestOptions', 'all'],
           ['GetOptions', '`get`, `range`, `update`'],
           ['RangeOptions', '`range`, `watchRange`'],
-          ['PutOptions', '`put`, `update`, `delete`'],
+          ['WriteOptions', '`put`, `update`, `delete`'],
+          ['PutOptions', '`put`, `update`'],
           ['DeleteOptions', '`delete`']
         ] as const
       ).flatMap(([type, calls]) => membersOf(type).map(({ name, byDefault, text }) => [`\`${name}\``, calls, byDefault, text]))

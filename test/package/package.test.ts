@@ -3,7 +3,7 @@
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync } from 'node:fs'
+import { existsSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { type Browser, chromium, type Page } from 'playwright'
@@ -25,6 +25,9 @@ let installed: InstalledProject | undefined
 beforeAll(() => {
   installed = installProject()
   project = installed
+  // Optional packages that the pages use. A link fails if the tarball has brought one.
+  for (const name of ['react', 'react-dom', 'yjs', 'zod'])
+    symlinkSync(join(projectFolder, 'node_modules', name), join(project.folder, 'node_modules', name), 'junction')
   for (const block of blocks.filter(each => each.file !== '')) project.save(block.file, block.text)
 })
 

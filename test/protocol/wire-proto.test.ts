@@ -61,6 +61,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     w: 2,
     sloppy: true,
     isUpdate: true,
+    expiresAtMs: 7,
     timeoutMs: 5000
   },
   'put-result': {

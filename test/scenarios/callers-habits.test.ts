@@ -1,5 +1,6 @@
 /** Ways in which apps call the store: with ids of their own, without reading first, and many times at once. */
 import { describe, expect, test } from 'vitest'
+import { asContext } from '../../src/store/key-input.ts'
 import { requestsInFlightMax, siblingsMax, supersededWritesMax, valueBytesMax } from '../../src/core/limits.ts'
 import type { UpdateChange } from '../../src/store/api.ts'
 import { json } from '../../src/store/json-codec.ts'
@@ -33,7 +34,7 @@ describe("a write with the caller's own request id", () => {
     await write()
     for (let count = 0; count < later; count++) await cluster.ask(ben, peer => peer.update('key', () => 'of ben'))
     const { context } = await write()
-    await cluster.ask(ada, peer => peer.put('key', context, 'second'))
+    await cluster.ask(ada, peer => peer.put('key', asContext(context), 'second'))
     expect((await cluster.get(cyd, 'key')).values).toEqual(['of ben', 'second'])
   })
 

@@ -3,6 +3,7 @@
  * ids are those of the catalogue of bad inputs that this project keeps with its design.
  */
 import { describe, expect, test } from 'vitest'
+import { asContext } from '../../src/store/key-input.ts'
 import type { ErrorCode, Peer } from '../../src/entry/nodejs.ts'
 import { errorOf, keyTexts, startPeer } from './peers.ts'
 import { any, detached, nothingEscapes, revoked, throwing, trap } from './traps.ts'
@@ -114,7 +115,7 @@ const calls: readonly BadCall[] = [
     'B026',
     `context ${JSON.stringify(context)}`,
     'ERR_CONTEXT_MALFORMED',
-    peer => peer.put('k', context, 'v')
+    peer => peer.put('k', asContext(context), 'v')
   ]),
   ...[0, false, {}, [], Symbol('context'), () => 'x', trap, new Uint16Array(40)].map((context, index): BadCall => [
     'B026',
@@ -122,10 +123,20 @@ const calls: readonly BadCall[] = [
     'ERR_CONTEXT_MALFORMED',
     peer => peer.put('k', any(context), 'v')
   ]),
-  ['B026', 'bytes of no context', 'ERR_CONTEXT_MALFORMED', peer => peer.put('k', crypto.getRandomValues(new Uint8Array(64)), 'v')],
-  ['B026', 'the context of a delete is checked before anything is asked', 'ERR_CONTEXT_MALFORMED', peer => peer.delete('k', 'nonsense')],
-  ['B029', 'a context of 130,000 bytes', 'ERR_CONTEXT_TOO_LARGE', peer => peer.put('k', new Uint8Array(130_000), 'v')],
-  ['B029', 'a context of 1,000,000 characters', 'ERR_CONTEXT_TOO_LARGE', peer => peer.put('k', 'A'.repeat(1_000_000), 'v')],
+  [
+    'B026',
+    'bytes of no context',
+    'ERR_CONTEXT_MALFORMED',
+    peer => peer.put('k', asContext(crypto.getRandomValues(new Uint8Array(64))), 'v')
+  ],
+  [
+    'B026',
+    'the context of a delete is checked before anything is asked',
+    'ERR_CONTEXT_MALFORMED',
+    peer => peer.delete('k', asContext('nonsense'))
+  ],
+  ['B029', 'a context of 130,000 bytes', 'ERR_CONTEXT_TOO_LARGE', peer => peer.put('k', asContext(new Uint8Array(130_000)), 'v')],
+  ['B029', 'a context of 1,000,000 characters', 'ERR_CONTEXT_TOO_LARGE', peer => peer.put('k', asContext('A'.repeat(1_000_000)), 'v')],
   ['B043', 'an option that throws when it is read', 'ERR_OPTIONS', peer => peer.put('k', undefined, 'v', any(throwing('w')))],
   ['B043', 'an unknown option that throws when it is read', 'ERR_OPTIONS', peer => peer.get('k', any(throwing('x')))],
   ['B043', 'options that throw whatever is done with them', 'ERR_OPTIONS', peer => peer.get('k', any(trap))],

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { crc32 } from '../../src/core/crc32.ts'
 import { requestBytesInFlightMax, requestsInFlightMax, siblingsMax, valueBytesMax } from '../../src/core/limits.ts'
-import { json, type StoreError } from '../../src/entry/nodejs.ts'
+import { asContext, json, type StoreError } from '../../src/entry/nodejs.ts'
 import { bytes, errorOf, keyTexts, reachableMembers, startCluster, startPeer, until } from './peers.ts'
 import { nothingEscapes } from './traps.ts'
 
@@ -77,7 +77,7 @@ describe('contexts', () => {
     await peer.put('k', undefined, 'two')
     const { context } = await peer.get('k')
     for (let length = 0; length < context.length; length++) {
-      expect(await errorOf(() => peer.put('k', context.slice(0, length), 'lost'))).toMatchObject({
+      expect(await errorOf(() => peer.put('k', asContext(context.slice(0, length)), 'lost'))).toMatchObject({
         code: 'ERR_CONTEXT_MALFORMED',
         outcome: 'none'
       })
@@ -85,7 +85,7 @@ describe('contexts', () => {
     for (let bit = 0; bit < context.length * 8; bit++) {
       const flipped = context.slice()
       flipped[bit >> 3] = (flipped[bit >> 3] ?? 0) ^ (1 << (bit & 7))
-      expect(await errorOf(() => peer.put('k', flipped, 'lost'))).toMatchObject({ class: 'ContextError' })
+      expect(await errorOf(() => peer.put('k', asContext(flipped), 'lost'))).toMatchObject({ class: 'ContextError' })
     }
     expect((await peer.get('k')).texts.toSorted()).toEqual(['one', 'two'])
   })
@@ -100,7 +100,7 @@ describe('contexts', () => {
     for (const call of [
       () => peer.put('other key', context, 'v'),
       () => peer.put('k', foreign.context, 'v'),
-      () => peer.put('k', newer, 'v'),
+      () => peer.put('k', asContext(newer), 'v'),
       () => peer.delete('k', foreign.context)
     ]) {
       const error = await errorOf(call)
@@ -148,7 +148,7 @@ describe('limits', () => {
     const { values, context } = error.details as { values: readonly Uint8Array[]; context: Uint8Array }
     expect(values).toHaveLength(siblingsMax)
     expect((await peer.get('k')).values).toHaveLength(siblingsMax)
-    await peer.put('k', context, 'merged')
+    await peer.put('k', asContext(context), 'merged')
     expect((await peer.get('k')).texts).toEqual(['merged'])
   })
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { json, type Collection, type Peer } from '../../src/entry/nodejs.ts'
+import { json, type CodecCollection, type Peer } from '../../src/entry/nodejs.ts'
 import { errorOf, reachableMembers, startCluster, startPeer, until } from './peers.ts'
 
 interface Cart {
@@ -8,17 +8,17 @@ interface Cart {
 
 const merge = (carts: readonly Cart[]): Cart => ({ items: [...new Set(carts.flatMap(({ items }) => items))].toSorted() })
 
-function cartsOf(peer: Peer): Collection<Cart> {
+function cartsOf(peer: Peer): CodecCollection<Cart> {
   return peer.collection<Cart>('cart', { codec: json<Cart>(), merge })
 }
 
 describe('a collection', () => {
-  test('stores values of the application under name:id', async () => {
+  test('stores values of the application under [name, id]', async () => {
     const peer = await startPeer()
     const carts = cartsOf(peer)
     expect(await carts.get('1')).toMatchObject({ value: undefined, values: [] })
     await carts.put('1', undefined, { items: ['milk'] })
-    expect((await peer.get('cart:1')).texts).toEqual(['{"items":["milk"]}'])
+    expect((await peer.get(['cart', '1'])).texts).toEqual(['{"items":["milk"]}'])
     const { value, context } = await carts.get('1')
     expect(value).toEqual({ items: ['milk'] })
     expect(await carts.delete('1', context)).toMatchObject({ existed: true })
@@ -115,7 +115,8 @@ describe('a collection', () => {
   test("with 'last-write-wins' one of two concurrent writes is lost, the same one on both peers", async () => {
     const [first, second] = await startCluster(2)
     if (first === undefined || second === undefined) throw new Error('no cluster')
-    const settingsOf = (peer: Peer): Collection<string> => peer.collection('settings', { codec: json<string>(), merge: 'last-write-wins' })
+    const settingsOf = (peer: Peer): CodecCollection<string> =>
+      peer.collection('settings', { codec: json<string>(), merge: 'last-write-wins' })
     first.cutNetwork(true)
     await Promise.all([until(first, () => reachableMembers(first) === 1), until(second, () => reachableMembers(second) === 1)])
     await settingsOf(first).update('theme', () => 'dark', { r: 1, w: 1 })
@@ -131,9 +132,9 @@ describe('a collection', () => {
 
   test('a value that something else wrote is an error of its own, and the bytes can still be read', async () => {
     const peer = await startPeer()
-    await peer.put('cart:1', undefined, 'not JSON')
+    await peer.put(['cart', '1'], undefined, 'not JSON')
     expect(await errorOf(() => cartsOf(peer).get('1'))).toMatchObject({ code: 'ERR_VALUE_MALFORMED' })
-    expect((await peer.get('cart:1')).texts).toEqual(['not JSON'])
+    expect((await peer.get(['cart', '1'])).texts).toEqual(['not JSON'])
   })
 
   test.each([

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { json, type Peer } from '../../src/entry/nodejs.ts'
+import { asContext, json, type Peer } from '../../src/entry/nodejs.ts'
 import { errorOf, nextEvent, reachableMembers, startCluster, until } from './peers.ts'
 
 const text = { codec: json<string>(), merge: (values: readonly string[]) => values.join() }
@@ -21,13 +21,13 @@ async function deleteUnmet(remove: (peer: Peer, context: Uint8Array) => Promise<
 
 describe('a delete of a value that no reachable peer has', () => {
   test('is written when its context covers the value, which does not come back', async () => {
-    expect(await deleteUnmet((peer, context) => peer.delete('notes:a', context))).toEqual({ existed: true, left: [] })
+    expect(await deleteUnmet((peer, context) => peer.delete('notes:a', asContext(context)))).toEqual({ existed: true, left: [] })
   })
 
   test('works the same through a collection, and with force', async () => {
     const removed = { existed: true, left: [] }
-    expect(await deleteUnmet((peer, context) => peer.collection('notes', text).delete('a', context))).toEqual(removed)
-    expect(await deleteUnmet((peer, context) => peer.delete('notes:a', context, { force: true }))).toEqual(removed)
+    expect(await deleteUnmet((peer, context) => peer.collection('notes', text).delete('a', asContext(context)))).toEqual(removed)
+    expect(await deleteUnmet((peer, context) => peer.delete('notes:a', asContext(context), { force: true }))).toEqual(removed)
   })
 })
 

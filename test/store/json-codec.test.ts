@@ -29,7 +29,7 @@ describe('the JSON codec', () => {
     ['B016', 'a getter that throws', throwing('a'), ''],
     ['B016', 'a proxy that throws', trap, '']
   ])('%s refuses %s, with its path', async (_id, _what, value, path) => {
-    const error = await errorOf(() => json().encode(value))
+    const error = await errorOf(() => json<unknown>().encode(value))
     expect(error).toMatchObject({ code: 'ERR_VALUE_NOT_SERIALIZABLE', outcome: 'none' })
     expect(error.message).toContain(path === '' ? 'trap' : `at ${path} `)
   })

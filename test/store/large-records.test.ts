@@ -3,7 +3,7 @@ import { actorOf, type ReplicaId, type RequestId } from '../../src/core/identifi
 import { partBytesMaxDefault, readBytesMax, valueBytesMax } from '../../src/core/limits.ts'
 import { nothingSuperseded } from '../../src/core/versions/record.ts'
 import { siblingsAlone } from '../../src/core/versions/record-values.ts'
-import { memoryStorage, type Peer, type Storage } from '../../src/entry/nodejs.ts'
+import { asContext, memoryStorage, type Peer, type Storage } from '../../src/entry/nodejs.ts'
 import { withValueRows } from '../../src/protocol/replica/value-rows.ts'
 import { encodeRow, rowKey, type LocalRow } from '../../src/protocol/machine/storage-layout.ts'
 import { bytes, errorOf, startCluster, startPeer, temporaryFolder, until } from './peers.ts'
@@ -70,6 +70,6 @@ test('if a key has more values than a read returns, the first can be merged and 
   expect(error).toMatchObject({ code: 'ERR_TOO_MANY_SIBLINGS', outcome: 'none' })
   const { values, context } = error.details as { readonly values: readonly Uint8Array[]; readonly context: Uint8Array }
   expect(values.map(value => value[0])).toEqual(Array.from({ length: readable }, (_, index) => index))
-  await peer.put('album', context, 'merged')
+  await peer.put('album', asContext(context), 'merged')
   expect((await peer.get('album')).values.map(value => value.length).toSorted((a, b) => a - b)).toEqual([6, valueBytesMax, valueBytesMax])
 })

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { json, type Collection, type Peer, type PeerOptions, type WatchChange } from '../../src/entry/nodejs.ts'
+import { json, type CodecCollection, type Peer, type PeerOptions, type WatchChange } from '../../src/entry/nodejs.ts'
 import { addressOf, errorOf, reachableMembers, startCluster, startPeer, temporaryFolder, until } from './peers.ts'
 
 const ids = Array.from({ length: 20 }, (_, index) => String(index))
-const lists = (peer: Peer): Collection<string[]> =>
+const lists = (peer: Peer): CodecCollection<string[]> =>
   peer.collection('list', { codec: json(), merge: versions => [...new Set(versions.flat())].toSorted() })
 
 /** Four edge peers, and a device that has read all lists: it owns the partitions of some. */

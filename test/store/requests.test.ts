@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from 'vitest'
+import { asContext } from '../../src/store/key-input.ts'
 import type { Logger } from '../../src/ports/logger.ts'
 import { bytes, errorOf, keyTexts, startCluster, startPeer, until } from './peers.ts'
 
@@ -40,7 +41,7 @@ describe('a peer alone', () => {
   test('a context travels as bytes or as base64url text', async () => {
     const peer = await startPeer()
     const { context } = await peer.put('k', undefined, 'one')
-    await peer.put('k', Buffer.from(context).toString('base64url'), 'two')
+    await peer.put('k', asContext(Buffer.from(context).toString('base64url')), 'two')
     expect((await peer.get('k')).texts).toEqual(['two'])
   })
 

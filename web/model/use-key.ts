@@ -5,6 +5,7 @@
  * key is opened and when the network is cut or restored. A reading always replaces the former one as a whole: siblings and their context
  * belong together.
  */
+import { asContext } from 'dynamesh'
 import type { GetResult, Peer, PutResult, ValueInput } from 'dynamesh'
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import type { ErrorWords } from './error-words.ts'
@@ -82,13 +83,13 @@ export function useKey(peer: Peer, key: KeyName, quorum: Quorum, isCut: boolean)
       await request('get', read, (result, tookMs) => ({ kind: 'get', tookMs, result }))
     },
     put: async (value, context) => {
-      const put = (): Promise<PutResult> => peer.put(key.input, context, value, { w, sloppy })
+      const put = (): Promise<PutResult> => peer.put(key.input, asContext(context), value, { w, sloppy })
       const result = await request('put', put, (result, tookMs) => ({ kind: 'put', tookMs, result }))
       reread()
       return result
     },
     remove: async context => {
-      const remove = () => peer.delete(key.input, context, { w, sloppy })
+      const remove = () => peer.delete(key.input, asContext(context), { w, sloppy })
       await request('delete', remove, ({ existed }, tookMs) => ({ kind: 'delete', tookMs, existed }))
       reread()
     }

@@ -52,6 +52,8 @@ export interface FilesystemStorageOptions {
  * A storage in `folder`, which is created when missing. One storage per folder; a folder with other contents is refused.
  *
  * `open` rejects with `ERR_STORE_LOCKED`, `ERR_STORE_VERSION`, `ERR_CONFIG` (not a storage folder), `ERR_IO` or `ERR_RECORD_CORRUPT`.
+ *
+ * @example await createPeer({ cluster: 'shop', storage: filesystemStorage('shop-data') })
  */
 export function filesystemStorage(folder: string, options: FilesystemStorageOptions = {}): Storage {
   if (folder === '') throw new StoreError('ERR_OPTIONS', 'The storage folder has an empty name. Give the path of a folder.')

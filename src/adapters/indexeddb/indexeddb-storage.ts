@@ -42,6 +42,8 @@ export interface IndexedDbStorageOptions {
  * A storage in the browser's IndexedDB, in the database `dynamesh:<name>` of the page's origin, for one tab at a time.
  *
  * `open` rejects with `ERR_IDB_UNAVAILABLE`, `ERR_STORE_LOCKED`, `ERR_STORE_VERSION`, `ERR_INSECURE_CONTEXT` or `ERR_QUOTA`.
+ *
+ * @example await createPeer({ cluster: 'shop', storage: indexedDbStorage('shop-data') })
  */
 export function indexedDbStorage(name: string, options: IndexedDbStorageOptions = {}): Storage {
   if (name === '') throw new StoreError('ERR_OPTIONS', 'The storage has an empty name. Give the name of a database.')

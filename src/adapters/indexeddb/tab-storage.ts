@@ -32,6 +32,8 @@ export interface TabStorageOptions {
  * have the lower ones. It is chosen when the storage is opened; then `status().location` names it, and the object stays with it.
  *
  * `open` rejects with `ERR_STORE_LOCKED` when 32 tabs have a database of this name open, and else as `indexedDbStorage` does.
+ *
+ * @example await createPeer({ cluster: 'shop', storage: tabStorage('shop-data') })
  */
 export function tabStorage(name: string, options: TabStorageOptions = {}): Storage {
   return new TabStorage(name, options, { memory: thisTab, tabsMax: browserTabsMax, ownWaitMs: OWN_NUMBER_WAIT_MS })

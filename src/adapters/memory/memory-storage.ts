@@ -15,7 +15,11 @@ export interface MemoryStorageOptions {
   readonly bytesMax?: number
 }
 
-/** A storage in memory. Nothing of it outlives the returned object. */
+/**
+ * A storage in memory. Nothing of it outlives the returned object.
+ *
+ * @example await createPeer({ cluster: 'shop', storage: memoryStorage() })
+ */
 export function memoryStorage(options: MemoryStorageOptions = {}): Storage {
   return new MemoryStorage(options.bytesMax)
 }

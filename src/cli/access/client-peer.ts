@@ -3,7 +3,7 @@
  * Used with `--join`, when no peer runs on this machine.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { createPeer } from '../../entry/nodejs.ts'
+import { asContext, createPeer } from '../../entry/nodejs.ts'
 import type { GetOptions, GetResult, Peer } from '../../store/api.ts'
 import type { MemberInfo } from '../../store/member-api.ts'
 import type { Access } from './access.ts'
@@ -55,8 +55,8 @@ export async function clientPeer(invocation: Invocation, terminal: Terminal, clu
 function peerAccess(peer: Peer, w: number): Access {
   return {
     get: (key, options) => getOnceMet(peer, key, options),
-    put: (key, context, value, options) => peer.put(key, context, value, { w, ...options }),
-    delete: (key, context, options) => peer.delete(key, context, { w, ...options }),
+    put: (key, context, value, options) => peer.put(key, asContext(context), value, { w, ...options }),
+    delete: (key, context, options) => peer.delete(key, asContext(context), { w, ...options }),
     keys: range => peer.keys(range),
     members: async () => peer.members(),
     ring: async () => peer.ring(),

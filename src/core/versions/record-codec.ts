@@ -4,7 +4,7 @@
  *     message Dot     { bytes actor = 1; uint64 counter = 2; }
  *     message Context { bytes actors = 1; repeated uint64 counters = 2; repeated uint64 stamps = 3; repeated Dot loose = 4; }
  *     message Sibling { Dot dot = 1; bytes request = 2; uint64 wall_time = 3; optional bytes value = 4; uint64 value_bytes = 5;
- *                       uint64 cluster_time = 6; repeated SupersededWrite superseded = 7; }
+ *                       uint64 cluster_time = 6; repeated SupersededWrite superseded = 7; uint64 expires_at = 8; }
  *     message SupersededWrite { bytes request = 1; Dot dot = 2; }
  *     message Record  { Context context = 1 (always there); repeated Sibling siblings = 2; }
  *
@@ -22,6 +22,7 @@ import type { RequestId } from '../identifiers.ts'
 import { identifierBytes } from '../identifiers.ts'
 import { frameBytesMax, seenWritesMax, supersededWritesMax, valueBytesMax } from '../limits.ts'
 import {
+  expiring,
   nothingSuperseded,
   type Seen,
   type Sibling,
@@ -117,6 +118,7 @@ function writeSibling(out: Writer, sibling: Sibling): void {
   else if (value !== undefined) out.uint(5, value.length)
   out.uint(6, sibling.clusterMs)
   for (const write of sibling.superseded) out.message(7, nested => writeSuperseded(nested, write))
+  out.uint(8, sibling.expiresAtMs ?? 0)
 }
 
 function writeSuperseded(out: Writer, { request, dot }: SupersededWrite): void {
@@ -141,6 +143,7 @@ function readSibling(reader: Reader): Sibling {
   let request: RequestId | undefined
   let wallTime = 0
   let clusterMs = 0
+  let expiresAtMs = 0
   let value: ValueSize | undefined
   const superseded: SupersededWrite[] = []
   for (let field = reader.field(REPEATED_SUPERSEDED); field !== 0; field = reader.field(REPEATED_SUPERSEDED)) {
@@ -151,10 +154,11 @@ function readSibling(reader: Reader): Sibling {
     else if (field === 5 && value === undefined) value = { length: reader.uint(valueBytesMax) }
     else if (field === 6) clusterMs = reader.uint()
     else if (field === 7) superseded.push(readSuperseded(reader.message(SUPERSEDED_BYTES_MAX)))
+    else if (field === 8) expiresAtMs = reader.uint()
     else reader.unknown(field)
   }
   if (dot === undefined || request === undefined) throw malformed('a sibling lacks its dot or its request')
-  return { dot, request, wallTime, clusterMs, value, superseded: namedWrites(superseded, supersededWritesMax) }
+  return { dot, request, wallTime, clusterMs, value, superseded: namedWrites(superseded, supersededWritesMax), ...expiring(expiresAtMs) }
 }
 
 function checkSiblings(context: CausalContext, siblings: readonly Sibling[]): void {

@@ -46,6 +46,8 @@ export interface Sibling<Value extends ValueSize = ValueSize> {
    * Cluster time of the write in milliseconds (`protocol/membership/cluster-time.ts`): how old a delete is. 0 where its peer was cut off.
    */
   readonly clusterMs: number
+  /** Wall time at which an owner deletes the value (`store/expiry.ts`). That delete has it too. */
+  readonly expiresAtMs?: number
   /** The value, or `undefined` for a tombstone: a delete. */
   readonly value: Value | undefined
   /**
@@ -204,6 +206,19 @@ export function writeOf<Value extends ValueSize>(record: StoredRecord<Value>, re
 /** True when something was written and everything that is current is a delete. */
 export function isDeleted(record: StoredRecord): boolean {
   return record.siblings.length > 0 && maximalSiblings(record).every(sibling => sibling.value === undefined)
+}
+
+/** A sibling's expiry as a property. 0 means none. */
+export function expiring(expiresAtMs: number): Pick<Sibling, 'expiresAtMs'> | undefined {
+  return expiresAtMs > 0 ? { expiresAtMs } : undefined
+}
+
+/** When the first value of a record expires, if any does. */
+export function firstExpiryMs(record: StoredRecord | undefined): number | undefined {
+  let firstMs: number | undefined
+  for (const { value, expiresAtMs } of record?.siblings ?? [])
+    if (value !== undefined && expiresAtMs !== undefined) firstMs = Math.min(firstMs ?? expiresAtMs, expiresAtMs)
+  return firstMs
 }
 
 /** Bytes of all values of a record. */

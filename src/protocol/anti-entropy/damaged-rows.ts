@@ -60,6 +60,7 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
         return yield* values.lose(parseValueKey(storageKey))
       case prefixes.index[0]:
         return yield* this.#mendCopy(gone, storageKey.subarray(indexHeaderBytes))
+      case prefixes.expiry[0]:
       case prefixes.tombstone[0]:
         return yield* this.#mendCopy(gone, parseTombstoneKey(storageKey)?.key ?? storageKey)
       case prefixes.hint[0]:
@@ -68,6 +69,7 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
         return index.sums.mend(storageKey) || (yield* this.io.write([gone]))
       case prefixes.member[0]:
         return yield* this.io.write([membership.rowAt(storageKey) ?? gone])
+      case prefixes.edit[0]:
       case prefixes.kept[0]:
         return yield* this.io.write([gone])
       default:

@@ -20,7 +20,7 @@ export interface Hint {
 
 export class HintBook<Parts> extends Machine<Parts> {
   /** A target's hints are in the order in which they are delivered. */
-  protected readonly targets: Map<PeerId, { readonly hints: Map<string, Hint>; bytes: number }> = new Map()
+  readonly targets: Map<PeerId, { readonly hints: Map<string, Hint>; bytes: number }> = new Map()
   /** True when hints were added since deliveries were last started. */
   hasNews = false
   readonly #targetsByKey = new Counts<string>()

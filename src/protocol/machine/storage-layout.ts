@@ -3,7 +3,7 @@
  *
  * `m` meta rows by name · `z` spares of some meta rows · `r` replica rows by key · `t` their hashes by position and key · `s` sums of the
  * hashes by partition · `h` hints by target and key · `x` large values by key and dot · `d` tombstones by time and key · `v` member records
- * by peer id · `k` kept copies by key, which belong to the store (`store/kept-copies.ts`).
+ * by peer id · `e` expiring values by time and key · of the store: `k` kept copies by key, `a` the dots of its last edits by key.
  */
 import { concatBytes, fromHex, toHex } from '../../core/bytes.ts'
 import { decodeUtf8, encodeUtf8, Reader, Writer } from '../../core/codec.ts'
@@ -14,7 +14,7 @@ import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import { readRecord, writeRecord } from '../../core/versions/record-codec.ts'
 
 export const prefixes: {
-  readonly [Kind in 'meta' | 'row' | 'value' | 'index' | 'sum' | 'hint' | 'tombstone' | 'member' | 'kept']: Uint8Array
+  readonly [Kind in 'meta' | 'row' | 'value' | 'index' | 'sum' | 'hint' | 'tombstone' | 'member' | 'kept' | 'expiry' | 'edit']: Uint8Array
 } = {
   meta: letter('m'),
   row: letter('r'),
@@ -24,7 +24,9 @@ export const prefixes: {
   hint: letter('h'),
   tombstone: letter('d'),
   member: letter('v'),
-  kept: letter('k')
+  kept: letter('k'),
+  expiry: letter('e'),
+  edit: letter('a')
 }
 
 /** A replica's row for a key. `epoch` and `minted` are never replicated. A copy that forgot its own dots begins a new epoch. */

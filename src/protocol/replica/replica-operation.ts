@@ -8,6 +8,7 @@ import { keysMaxDefault, recordBytesMax, rememberedRequestsMax, siblingsMax, tom
 import {
   deltaOf,
   emptyRecord,
+  expiring,
   maximalSiblings,
   mergeRecords,
   valueBytes,
@@ -108,7 +109,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     const times = { wallTime: hybridTime(this.io.now.wallMs, beside), clusterMs: this.parts.time.ofWrite(this.io.now) }
     const { request, value } = write
     const seen = value === undefined ? withTombstones(write.seen, record) : write.seen
-    const delta = deltaOf(record, seen, { dot, request, ...times, value })
+    const delta = deltaOf(record, seen, { dot, request, ...times, value, ...expiring(write.expiresAtMs) })
     const merged = mergeRecords(record, delta)
     if (crowded(merged, record)) return 'too-many-siblings'
     this.#meet(write.key, delta)

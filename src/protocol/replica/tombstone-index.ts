@@ -5,14 +5,15 @@
  * was cut off are undated. Their rows sort first, and hold the time at which they began to age here.
  */
 import { concatBytes } from '../../core/bytes.ts'
-import { isDeleted, type StoredRecord } from '../../core/versions/record.ts'
+import { firstExpiryMs, isDeleted, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
-import { decodeRow, encodeNumber, keyOfRow, prefixes, type LocalRow } from '../machine/storage-layout.ts'
+import { decodeRow, encodeNumber, keyOfRow, metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
 
 const TIME_BYTES = 8
 const HEADER_BYTES = 1 + TIME_BYTES
 const MARK = encodeNumber(0)
-const NOTHING: readonly BatchOperation[] = []
+/** Tells a start that there may be expiring values. They have the same kind of row, for `store/expiry.ts`. */
+export const expiryMark: BatchOperation = { type: 'put', key: metaKey('expiry'), value: MARK }
 
 /** Cluster time of a record's newest tombstone, 0 where one of them has none; `undefined` while it holds a value. */
 export function deletedAtMs(record: StoredRecord): number | undefined {
@@ -21,10 +22,10 @@ export function deletedAtMs(record: StoredRecord): number | undefined {
   return times.includes(0) ? 0 : Math.max(...times)
 }
 
-export function tombstoneKey(atMs: number, key: Uint8Array): Uint8Array {
+export function tombstoneKey(atMs: number, key: Uint8Array, prefix: Uint8Array = prefixes.tombstone): Uint8Array {
   const time = new Uint8Array(TIME_BYTES)
   new DataView(time.buffer).setBigUint64(0, BigInt(atMs))
-  return concatBytes(prefixes.tombstone, time, key)
+  return concatBytes(prefix, time, key)
 }
 
 /** The row of an undated delete that ages from `sinceMs`. */
@@ -45,13 +46,16 @@ export function parseTombstoneKey(storageKey: Uint8Array): Tombstone | undefined
   return { atMs: Number(view.getBigUint64(1)), key: storageKey.subarray(HEADER_BYTES) }
 }
 
-/** Changes of tombstone rows, to be written in one batch with the record. */
+/** Changes of tombstone and expiry rows, to be written in one batch with the record. */
 export function tombstoneOperations(key: Uint8Array, before: LocalRow | undefined, after: LocalRow | undefined): readonly BatchOperation[] {
   const was = before === undefined ? undefined : deletedAtMs(before.record)
   const is = after === undefined ? undefined : deletedAtMs(after.record)
-  // An undated delete ages from zero again when a newer delete arrives.
-  if (was === is && (is !== 0 || before?.record === after?.record)) return NOTHING
   const operations: BatchOperation[] = []
+  const [wasDue, isDue] = [firstExpiryMs(before?.record), firstExpiryMs(after?.record)]
+  if (wasDue !== undefined && wasDue !== isDue) operations.push({ type: 'delete', key: tombstoneKey(wasDue, key, prefixes.expiry) })
+  if (isDue !== undefined) operations.push(expiryMark, { type: 'put', key: tombstoneKey(isDue, key, prefixes.expiry), value: MARK })
+  // An undated delete ages from zero again when a newer delete arrives.
+  if (was === is && (is !== 0 || before?.record === after?.record)) return operations
   if (was !== undefined && was !== is) operations.push({ type: 'delete', key: tombstoneKey(was, key) })
   if (is !== undefined) operations.push({ type: 'put', key: tombstoneKey(is, key), value: MARK })
   return operations

@@ -135,7 +135,8 @@ export const messages = {
     sloppy: bool(7),
     timeoutMs: uint(8, timeoutMsMax),
     /** An update with the caller's request id. It counts once, even if a retry has another value. */
-    isUpdate: bool(9)
+    isUpdate: bool(9),
+    expiresAtMs: uint(10)
   }),
   'put-result': message(2, 'asked', {
     id: id(),

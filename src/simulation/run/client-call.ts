@@ -1,4 +1,5 @@
 /** Calls of simulated clients: the public calls of a peer, and their outcomes. */
+import { asContext } from '../../store/key-input.ts'
 import { decodeUtf8 } from '../../core/codec.ts'
 import { assert, isStoreError, type ErrorCode } from '../../core/errors.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
@@ -198,7 +199,7 @@ export async function writeKey(
   }
   try {
     const result = await peer.call<PutResult | DeleteResult>(asked =>
-      value === undefined ? asked.delete(bytes, token, options) : asked.put(bytes, token, value, options)
+      value === undefined ? asked.delete(bytes, asContext(token), options) : asked.put(bytes, asContext(token), value, options)
     )
     return result === undefined ? unanswered(request, context) : answerOf(result)
   } catch (error) {

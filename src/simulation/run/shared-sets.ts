@@ -1,12 +1,12 @@
 /**
- * A set that callers add to by `collection.update`, several of them at once through one peer, and that others watch: the calls that most
+ * A set that callers add to by `update`, several of them at once through one peer, and that others watch: the calls that most
  * applications are made of. Whatever happens, the set ends with every element whose update was acknowledged and with none whose update was
  * refused, and no watcher sees an element disappear. Some elements are also items of a list, which is watched in the same way.
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Prng } from '../../core/prng.ts'
-import type { Collection, Item, Peer } from '../../store/api.ts'
+import type { Item, Peer, PutResult } from '../../store/api.ts'
 import { json } from '../../store/json-codec.ts'
 import { agreedRecord } from '../checks/convergence.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -52,7 +52,7 @@ export class SharedSet {
   start(): void {
     if (this.#profile.updates === 0) return
     this.#think()
-    this.#watchSoon(peer => setOf(peer).watch(id))
+    this.#watchSoon(watchSet)
     this.#watchSoon(watchList)
   }
 
@@ -96,7 +96,7 @@ export class SharedSet {
     const element = `e${this.#begun}`
     if (this.#begun % listedEvery === 0) void this.#list(peer, element)
     try {
-      const result = await this.#cluster.peer(peer).call(asked => setOf(asked).update(id, set => [...(set ?? []), element]))
+      const result = await this.#cluster.peer(peer).call(asked => addToSet(asked, element))
       if (result !== undefined && result.acknowledged.length >= this.#profile.copiesMin) this.#added.add(element)
     } catch (error) {
       if (!isStoreError(error)) throw error
@@ -156,6 +156,16 @@ async function* watchList(peer: Peer): AsyncIterable<Shown> {
     yield { value: entries.map(({ itemText }) => `the item ${itemText}`), from }
 }
 
-function setOf(peer: Peer): Collection<Elements> {
-  return peer.collection<Elements>(name, { codec: json<Elements>(), merge: values => [...new Set(values.flat())].sort() })
+async function* watchSet(peer: Peer): AsyncIterable<Shown> {
+  for await (const { values, from } of peer.watch(`${name}:${id}`)) yield { value: union(values), from }
+}
+
+/** Adds the element in the first round only, so that a later round cannot hide its loss. */
+function addToSet(peer: Peer, element: string): Promise<PutResult> {
+  const toAdd = [element]
+  return peer.update(`${name}:${id}`, values => JSON.stringify([...union(values), ...toAdd.splice(0)]))
+}
+
+function union(values: readonly Uint8Array[]): Elements {
+  return [...new Set(values.flatMap(value => json<Elements>().decode(value)))].sort()
 }

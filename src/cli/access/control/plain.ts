@@ -1,7 +1,7 @@
 /** Results and options of a peer as plain JSON data on the control socket, and back: bytes as base64url, absent as `null` or left out. */
 import { fromBase64Url, toBase64Url } from '../../../core/bytes.ts'
 import { StoreError } from '../../../core/errors.ts'
-import type { DeleteOptions, GetResult, KeyInfo, KeyPlacement, PutResult, SiblingInfo } from '../../../store/api.ts'
+import type { Context, DeleteOptions, GetResult, KeyInfo, KeyPlacement, PutResult, SiblingInfo } from '../../../store/api.ts'
 import { decodeUtf8 } from '../../terminal/escape.ts'
 import { decodeFrame, encodeFrame } from './frame.ts'
 
@@ -53,8 +53,8 @@ export function encodeGetResult(result: GetResult): Uint8Array {
   return encodeFrame(head, ...result.siblings.flatMap(sibling => (sibling.value === undefined ? [] : [sibling.value])))
 }
 
-function plainSibling({ value, writer, writerReplica, wallTimeMs, hybridTime, requestId, dot }: SiblingInfo): PlainSibling {
-  return { bytes: value?.length ?? null, writer, writerReplica, wallTimeMs, hybridTime, requestId, dot }
+function plainSibling({ value, writer, writerReplica, wallTimeMs, hybridTime, expiresAt, requestId, dot }: SiblingInfo): PlainSibling {
+  return { bytes: value?.length ?? null, writer, writerReplica, wallTimeMs, hybridTime, expiresAt, requestId, dot }
 }
 
 export function decodeGetResult(frame: Uint8Array): GetResult {
@@ -63,11 +63,17 @@ export function decodeGetResult(frame: Uint8Array): GetResult {
   let offset = 0
   const siblings = plain.siblings.map(({ bytes: length, ...rest }): SiblingInfo => {
     const value = length === null ? undefined : bytes.subarray(offset, (offset += length))
-    return { ...rest, writer: rest.writer ?? undefined, value, text: value === undefined ? undefined : decodeUtf8(value) }
+    return {
+      ...rest,
+      writer: rest.writer ?? undefined,
+      expiresAt: rest.expiresAt ?? undefined,
+      value,
+      text: value === undefined ? undefined : decodeUtf8(value)
+    }
   })
   const values = siblings.flatMap(sibling => (sibling.value === undefined ? [] : [sibling.value]))
   const { from, replied, r, n } = plain
-  return { values, texts: values.map(decodeUtf8), siblings, context: contextOf(head), from, replied, r, n }
+  return { values, texts: values.map(decodeUtf8), siblings, context: contextOf(head) as Context, from, replied, r, n }
 }
 
 type PlainSibling = Omit<SiblingInfo, 'value' | 'text'> & { readonly bytes: number | null }

@@ -8,7 +8,7 @@ import process from 'node:process'
 import { once } from 'node:events'
 import { StoreError } from '../../../core/errors.ts'
 import { valueBytesMax } from '../../../core/limits.ts'
-import type { Peer } from '../../../store/api.ts'
+import type { ContextInput, Peer } from '../../../store/api.ts'
 import type { MembershipChange } from '../../../store/member-api.ts'
 import { plainDetails, toStoreError } from '../../outcome/failure.ts'
 import { claimEndpoint } from './endpoint.ts'
@@ -48,9 +48,12 @@ const OPERATIONS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
   get: async ({ peer, head, signal, response }) =>
     sendBytes(response, encodeGetResult(await peer.get(keyOf(head), optionsOf(head, signal)))),
   put: async ({ peer, head, bytes, signal, response }) =>
-    sendJson(response, plainResult(await peer.put(keyOf(head), bytesField(head, 'context'), bytes, optionsOf(head, signal)))),
+    sendJson(
+      response,
+      plainResult(await peer.put(keyOf(head), bytesField(head, 'context') as ContextInput, bytes, optionsOf(head, signal)))
+    ),
   delete: async ({ peer, head, signal, response }) =>
-    sendJson(response, plainResult(await peer.delete(keyOf(head), bytesField(head, 'context'), optionsOf(head, signal)))),
+    sendJson(response, plainResult(await peer.delete(keyOf(head), bytesField(head, 'context') as ContextInput, optionsOf(head, signal)))),
   keys: streamKeys,
   members: async ({ peer, response }) => sendJson(response, peer.members()),
   ring: async ({ peer, response }) => sendJson(response, peer.ring()),

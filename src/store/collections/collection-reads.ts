@@ -1,0 +1,130 @@
+/** Reads and watches a collection: one entry, or all in order. An entry that cannot be read stops no other. */
+import { StoreError } from '../../core/errors.ts'
+import { rangeLimitMax } from '../../core/limits.ts'
+import type {
+  CollectionReads,
+  Entries,
+  EntriesOptions,
+  Entry,
+  GetResult,
+  Item,
+  Known,
+  RangeChange,
+  WatchOptions,
+  WatchRangeOptions
+} from '../api.ts'
+import { live, type Live } from '../live.ts'
+import { kindOf } from '../text.ts'
+import type { Decoded, Format } from './formats.ts'
+import type { Host } from './host.ts'
+import { unknownEntries, unknownEntry } from './unknown.ts'
+
+export function entryKey(list: string, id: unknown): readonly [list: string, id: string] {
+  if (typeof id === 'string') return [list, id]
+  throw new StoreError('ERR_KEY_TYPE', `the id in a collection must be a string, got ${kindOf(id)}.`)
+}
+
+export function collectionReads<Value>({ peer }: Host, list: string, format: Format<Value>): CollectionReads<Value> {
+  const itemOf = ({ siblings, context, from }: Pick<GetResult, 'siblings' | 'context' | 'from'>): Item<Value> => ({
+    ...format.read(siblings),
+    context,
+    from
+  })
+  const watchOne = (id: string, options?: WatchOptions): AsyncIterable<Item<Value>> =>
+    mapAsync(peer.watch(entryKey(list, id), options), itemOf)
+  const watchAll = (options?: WatchRangeOptions): AsyncIterable<Entries<Value>> =>
+    mapAsync(peer.watchRange(list, { ...options, limit: options?.limit ?? rangeLimitMax }), rangeDecoder(format))
+  const entries = async (options?: EntriesOptions): Promise<Entries<Value>> => {
+    const pages: Entries<Value>[] = []
+    let next: Uint8Array | undefined
+    do {
+      const cursor = next && { [options?.reverse === true ? 'to' : 'from']: next }
+      const page = await peer.range(list, { ...options, limit: options?.limit ?? pageEntries, ...cursor })
+      pages.push(rangeDecoder(format)(page))
+      next = page.next
+    } while (next !== undefined && options?.limit === undefined)
+    const from = pages.some(page => page.from === 'kept') ? 'kept' : 'owners'
+    return { entries: pages.flatMap(page => page.entries), unreadable: pages.flatMap(page => page.unreadable), next, from }
+  }
+  return {
+    peer,
+    list,
+    get: async (id, options) => {
+      const item = itemOf(await peer.get(entryKey(list, id), options))
+      if (item.error !== undefined && item.value === undefined) throw item.error
+      return item
+    },
+    entries,
+    keys: async options => (await entries(options)).entries.map(({ id }) => id),
+    watch: ((id?: string | WatchRangeOptions, options?: WatchOptions) =>
+      typeof id === 'object' || id === undefined ? watchAll(id) : watchOne(id, options)) as CollectionReads<Value>['watch'],
+    live: options => following<Entries<Value>>(unknownEntries, signal => watchAll({ ...options, signal })),
+    liveEntry: id => following<Pick<Item<Value>, 'value' | 'from'>>(unknownEntry, signal => watchOne(id, { signal })),
+    sync: id => peer.sync(id === undefined ? { list } : { key: entryKey(list, id) })
+  }
+}
+
+/** Entries that `entries()` reads and decodes at a time. */
+const pageEntries = 500
+
+/** Decodes the states of one range. An unchanged entry stays the same object, so a view need not render it again. */
+function rangeDecoder<Value>(format: Format<Value>): (range: RangeChange) => Entries<Value> {
+  let known = new Map<string, { readonly id: string; readonly entry: Entry<Value> | undefined; readonly error: Decoded<Value>['error'] }>()
+  return ({ entries, next, from }) => {
+    const before = known
+    known = new Map()
+    for (const { itemText: id, siblings } of entries) {
+      if (id === undefined) continue
+      const version = `${siblings.map(({ dot }) => dot).join()} ${id}`
+      let read = before.get(version)
+      if (read === undefined) {
+        const { value, error } = format.read(siblings)
+        read = { id, entry: value === undefined ? undefined : { id, value }, error }
+      }
+      known.set(version, read)
+    }
+    const all = [...known.values()]
+    return {
+      entries: all.flatMap(({ entry }) => entry ?? []),
+      unreadable: all.flatMap(({ id, error }) => (error === undefined ? [] : [{ id, error }])),
+      next,
+      from
+    }
+  }
+}
+
+function following<State>(unknown: State & Known, watch: (signal: AbortSignal) => AsyncIterable<State>): Live<State & Known> {
+  const follow = async (set: (state: State & Known) => void, signal: AbortSignal): Promise<void> => {
+    try {
+      for await (const state of watch(signal)) set({ error: undefined, ...state, isKnown: true })
+    } catch (error) {
+      set({ ...unknown, error: error as StoreError })
+    }
+  }
+  return live(unknown, (set, signal) => void follow(set, signal))
+}
+
+/** Not an async generator: that would let `return` wait for the next item. */
+function mapAsync<From, To>(source: AsyncIterable<From>, map: (from: From) => To): AsyncIterableIterator<To> {
+  const items = source[Symbol.asyncIterator]()
+  const end = async (): Promise<IteratorReturnResult<undefined>> => {
+    await items.return?.()
+    return { done: true, value: undefined }
+  }
+  return {
+    next: async () => {
+      const item = await items.next()
+      if (item.done === true) return { done: true, value: undefined }
+      try {
+        return { done: false, value: map(item.value) }
+      } catch (error) {
+        await end()
+        throw error
+      }
+    },
+    return: end,
+    [Symbol.asyncIterator]() {
+      return this
+    }
+  }
+}

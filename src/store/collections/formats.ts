@@ -1,0 +1,158 @@
+/** The two ways from siblings to one value and back: a data type, or the application's codec and merge. */
+import { toHex } from '../../core/bytes.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import type { CodecCollectionOptions, CollectionOptions, Item, SiblingInfo } from '../api.ts'
+import { compare, decodeStore, emptyNode, encodeStore, mergeStores, type DotStore } from '../data-types/dot-store.ts'
+import { validated } from '../data-types/schema.ts'
+import type { EditDot } from '../edit-dots.ts'
+import { json } from '../json-codec.ts'
+import { lastWritten } from '../last-write-wins.ts'
+import { kindOf, textOf } from '../text.ts'
+
+export type Decoded<Value> = Pick<Item<Value>, 'value' | 'values' | 'error'>
+
+export interface Writer {
+  readonly wallMs: number
+  nextDot(seen: ReadonlyMap<string, number>): Promise<EditDot>
+}
+
+export interface Format<Value> {
+  /** Merges the siblings that can be read. Never throws. */
+  read(siblings: readonly SiblingInfo[]): Decoded<Value>
+  /** The bytes that replace the siblings with `value`. */
+  write(siblings: readonly SiblingInfo[], value: Value, writer: Writer): Promise<Uint8Array>
+  /** The bytes that replace the siblings with their merge. Throws if one cannot be read. */
+  merge(siblings: readonly SiblingInfo[]): Uint8Array | undefined
+  /** The same with an earlier result of `write` merged in, if the format can do that. */
+  rewrite?(siblings: readonly SiblingInfo[], written: Uint8Array): Uint8Array
+}
+
+export function dataTypeFormat<Value>({ of, schema, version = 1, upgrade }: CollectionOptions<Value>): Format<Value> {
+  const merged = (stores: readonly DotStore[]): DotStore | undefined => (stores.length === 0 ? undefined : stores.reduce(mergeStores))
+  const storesOf = (siblings: readonly SiblingInfo[]): readonly DotStore[] =>
+    siblings.flatMap(({ value }) => (value === undefined ? [] : [decodeStore(value)]))
+  const valueOf = (store: DotStore): Value =>
+    store.version < version && upgrade !== undefined ? upgrade(of.read(store.root), store.version) : of.read(store.root)
+  return {
+    read: siblings =>
+      readEach(siblings, decodeStore, stores => {
+        const value = validated(schema, valueOf(stores.reduce(mergeStores)), 'ERR_VALUE_MALFORMED')
+        return { value, values: stores.length === 1 ? [value] : stores.map(valueOf) }
+      }),
+    write: async (siblings, given, { wallMs, nextDot }) => {
+      const value = jsonCopy(validated(schema, given, 'ERR_VALUE_TYPE'))
+      const held = merged(storesOf(siblings))
+      if (held !== undefined && held.version > version) validated(schema, valueOf(held), 'ERR_VALUE_MALFORMED')
+      const seen = new Map(held?.seen)
+      const dot = of.needsDots ? await nextDot(seen) : { actor: '', counter: 0 }
+      if (of.needsDots) seen.set(dot.actor, dot.counter)
+      const edit = { ...dot, wallMs, isNew: held === undefined, isInMap: false }
+      // An upgrade is dated as early as possible, so that it loses to any concurrent edit by a person.
+      const base = held !== undefined && held.version < version ? of.write(held.root, valueOf(held), { ...edit, wallMs: 0 }) : held?.root
+      return encodeStore({ version: Math.max(version, held?.version ?? 0), seen, root: of.write(base ?? emptyNode, value, edit) })
+    },
+    merge: siblings => {
+      const store = merged(storesOf(siblings))
+      return store && encodeStore(store)
+    },
+    rewrite: (siblings, written) => encodeStore(storesOf(siblings).reduce(mergeStores, decodeStore(written)))
+  }
+}
+
+/** A copy that the caller cannot change afterwards. Throws for what JSON would change. */
+export function jsonCopy<Value>(value: Value): Value {
+  const codec = json<unknown>()
+  return codec.decode(codec.encode(value)) as Value
+}
+
+export function codecFormat<Value>({ codec, merge, schema, checkMerge = isDevelopment() }: CodecCollectionOptions<Value>): Format<Value> {
+  const decode = (bytes: Uint8Array): Value => validated(schema, codec.decode(bytes), 'ERR_VALUE_MALFORMED')
+  const read = (siblings: readonly SiblingInfo[]): Decoded<Value> =>
+    readEach(siblings, decode, (values, writes) => {
+      if (merge === 'last-write-wins') {
+        // The delete of an expired value must not win over a concurrent value.
+        const last = lastWritten([...writes, ...siblings.filter(({ value, expiresAt }) => value === undefined && expiresAt === undefined)])
+        return { value: last && values[writes.indexOf(last)], values }
+      }
+      if (checkMerge && writes.length > 1)
+        checkOrders(writes, order =>
+          codec.encode(
+            merge(
+              order.map(({ value }) => decode(value as Uint8Array)),
+              order
+            )
+          )
+        )
+      // Also for a single value, so that the result has the same form with or without a conflict.
+      return { value: merge(values, writes), values }
+    })
+  return {
+    read,
+    write: async (_siblings, value) => codec.encode(validated(schema, value, 'ERR_VALUE_TYPE')),
+    merge: siblings => {
+      const { value, error } = read(siblings)
+      if (error !== undefined) throw error
+      return value === undefined ? undefined : codec.encode(value)
+    }
+  }
+}
+
+function readEach<Part, Value>(
+  siblings: readonly SiblingInfo[],
+  decode: (bytes: Uint8Array) => Part,
+  merge: (parts: readonly Part[], writes: readonly SiblingInfo[]) => Omit<Decoded<Value>, 'error'>
+): Decoded<Value> {
+  const parts = new Map<SiblingInfo, Part>()
+  let error: StoreError | undefined
+  for (const sibling of siblings) {
+    try {
+      if (sibling.value !== undefined) parts.set(sibling, decode(sibling.value))
+    } catch (cause) {
+      error = unreadable(cause)
+    }
+  }
+  try {
+    if (parts.size > 0) return { ...merge([...parts.values()], [...parts.keys()]), error }
+  } catch (cause) {
+    error = unreadable(cause)
+  }
+  return { value: undefined, values: [], error }
+}
+
+function unreadable(cause: unknown): StoreError {
+  return isStoreError(cause)
+    ? cause
+    : new StoreError('ERR_VALUE_MALFORMED', 'Your codec, merge or upgrade threw for a stored value. See the cause.', { cause })
+}
+
+/** Tries three rotations, forwards and backwards: every order of up to three siblings. */
+function checkOrders(writes: readonly SiblingInfo[], merge: (order: readonly SiblingInfo[]) => Uint8Array): void {
+  const orders = [0, 1, 2].map(at => [...writes.slice(at), ...writes.slice(0, at)]).flatMap(order => [order, order.toReversed()])
+  if (new Set(orders.map(order => canonical(merge(order)))).size > 1)
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'merge depends on the order of its values, so peers can disagree. Sort its result, and break ties by writer or time.'
+    )
+}
+
+/** In JSON, the order of an object's properties does not count. */
+function canonical(bytes: Uint8Array): string {
+  const sorted = (_name: string, value: unknown): unknown =>
+    kindOf(value) === 'an object' ? Object.fromEntries(Object.entries(value as object).sort(([a], [b]) => compare(a, b))) : value
+  try {
+    return JSON.stringify(JSON.parse(textOf(bytes) ?? ''), sorted)
+  } catch {
+    return toHex(bytes)
+  }
+}
+
+/** Bundlers replace `process.env.NODE_ENV`. Without one, a page has no `process`. */
+declare const process: { readonly env: { readonly NODE_ENV?: string } }
+
+function isDevelopment(): boolean {
+  try {
+    return process.env.NODE_ENV === 'development'
+  } catch {
+    return false
+  }
+}
