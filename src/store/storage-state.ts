@@ -112,8 +112,7 @@ export async function loadStorageState(
   const isNew = seed === undefined
   const keptSeed = seed ?? keepTwice(seedKeys, remembered?.seed ?? random.bytes(32))
   const members = isNew && remembered !== undefined ? remembered.view : await loadView(storage, recordOf, found)
-  let isMarkDamaged = false
-  const [ticketKeys, mark] = await intactValues(storage, [keysKey, expiryMark.key], key => (isMarkDamaged ||= key === expiryMark.key))
+  const { ticketKeys, hasExpiries } = await loadMarks(storage)
   const newKeys = changedKeys(ticketKeys, issuers, mayBeUnguarded)
   const view = newKeys === undefined ? members : withTickets(members, configuration.cluster, issuers)
   if (newKeys !== undefined) made.push(newKeys)
@@ -123,7 +122,7 @@ export async function loadStorageState(
     seed: keptSeed,
     fixedRows: [...rowsOf(seedKeys, keptSeed), ...rowsOf(clusterKeys, cluster ?? description)],
     ...memory,
-    hasExpiries: mark !== undefined || isMarkDamaged,
+    hasExpiries,
     view,
     hintRows: await collect(intactRows(storage, { prefix: prefixes.hint }, found)),
     damagedRows
@@ -294,6 +293,12 @@ function parseDescription(stored: Uint8Array): readonly unknown[] {
   } catch {
     return []
   }
+}
+
+async function loadMarks(storage: Storage): Promise<{ readonly ticketKeys: Uint8Array | undefined; readonly hasExpiries: boolean }> {
+  const damaged: Uint8Array[] = []
+  const [ticketKeys, mark] = await intactValues(storage, [keysKey, expiryMark.key], key => void damaged.push(key))
+  return { ticketKeys, hasExpiries: mark !== undefined || damaged.includes(expiryMark.key) }
 }
 
 /** The row that names the cluster's keys, if they changed since the last run. */

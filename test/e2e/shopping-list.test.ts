@@ -50,8 +50,21 @@ async function open(name: string, device?: BrowserContext): Promise<Page> {
   page.setDefaultTimeout(patient.timeout)
   page.on('pageerror', error => complaints.push(String(error)))
   page.on('console', line => line.type() === 'error' && !line.text().startsWith('WebSocket') && complaints.push(line.text()))
+  await page.addInitScript(countDirectLinks)
   await page.goto(`${url}&name=${name}`)
   return page
+}
+
+/** Runs in the page. A link counts once its peers have talked over it. */
+function countDirectLinks(): void {
+  const links = new Set<RTCPeerConnection>()
+  globalThis.RTCPeerConnection = class extends RTCPeerConnection {
+    constructor(configuration?: RTCConfiguration) {
+      super(configuration)
+      this.addEventListener('datachannel', ({ channel }) => channel.addEventListener('message', () => links.add(this)))
+    }
+  }
+  Object.assign(globalThis, { directLinks: () => [...links].filter(link => link.connectionState === 'connected').length })
 }
 
 async function answer(page: Page, label: string, text: string): Promise<void> {
@@ -102,6 +115,7 @@ test('edits of one item at the same time all count', async () => {
 })
 
 test('with the edge peer killed, the tabs go on with each other', async () => {
+  for (const page of [ada, ben, cyd]) await expect.poll(() => page.evaluate('directLinks()'), patient).toBeGreaterThanOrEqual(2)
   await edge.kill()
   await press(ada, 'milk', 'More')
   await show([ada, ben, cyd], '5 milk', '1 green tea done', '1 jam')

@@ -303,7 +303,7 @@ describe('the browser code of the README', () => {
     expect(run(project.folder, dynamesh, ['put', 'hello', '--value', 'world'])).toMatchObject({ exitCode: 0 })
     expect(run(project.folder, dynamesh, ['get', 'hello'])).toMatchObject({ exitCode: 0, stdout: 'world' })
     const { stdout } = run(project.folder, dynamesh, ['keys'])
-    expect(stdout.split('\n')).toEqual(expect.arrayContaining(['cart:42', 'hello']))
+    expect(stdout.split('\n')).toEqual(expect.arrayContaining(['["cart","42"]', 'hello']))
   })
 
   /** Runs the installed command line as the README says, and returns a WebSocket address that it printed. */
