@@ -10,24 +10,24 @@ async function deleteUnmet(remove: (peer: Peer, context: Uint8Array) => Promise<
   if (ada === undefined || ben === undefined) return undefined
   ada.cutNetwork(true)
   await Promise.all([until(ada, () => reachableMembers(ada) === 1), until(ben, () => reachableMembers(ben) === 2)])
-  await ada.put('notes:a', undefined, '"secret"', { w: 1 })
-  const { context } = await ada.get('notes:a', { r: 1 })
+  await ada.put(['notes', 'a'], undefined, '"secret"', { w: 1 })
+  const { context } = await ada.get(['notes', 'a'], { r: 1 })
   const { existed } = await remove(ben, context)
   const delivered = nextEvent(ada, 'hint:delivered')
   ada.cutNetwork(false)
   await delivered
-  return { existed, left: (await ben.get('notes:a', { r: 3 })).texts }
+  return { existed, left: (await ben.get(['notes', 'a'], { r: 3 })).texts }
 }
 
 describe('a delete of a value that no reachable peer has', () => {
   test('is written when its context covers the value, which does not come back', async () => {
-    expect(await deleteUnmet((peer, context) => peer.delete('notes:a', asContext(context)))).toEqual({ existed: true, left: [] })
+    expect(await deleteUnmet((peer, context) => peer.delete(['notes', 'a'], asContext(context)))).toEqual({ existed: true, left: [] })
   })
 
   test('works the same through a collection, and with force', async () => {
     const removed = { existed: true, left: [] }
     expect(await deleteUnmet((peer, context) => peer.collection('notes', text).delete('a', asContext(context)))).toEqual(removed)
-    expect(await deleteUnmet((peer, context) => peer.delete('notes:a', asContext(context), { force: true }))).toEqual(removed)
+    expect(await deleteUnmet((peer, context) => peer.delete(['notes', 'a'], asContext(context), { force: true }))).toEqual(removed)
   })
 })
 

@@ -74,11 +74,11 @@ describe('a device that was cut off', () => {
   test('meets an explicitly requested quorum or refuses the call', async () => {
     const { device } = await startHome()
     device.cutNetwork(true)
-    expect(await errorOf(() => device.get('list:1', { r: 2 }))).toMatchObject({ code: 'ERR_READ_QUORUM' })
-    expect(await errorOf(() => device.get('list:1', { sloppy: false }))).toMatchObject({ code: 'ERR_READ_QUORUM' })
+    expect(await errorOf(() => device.get(['list', '1'], { r: 2 }))).toMatchObject({ code: 'ERR_READ_QUORUM' })
+    expect(await errorOf(() => device.get(['list', '1'], { sloppy: false }))).toMatchObject({ code: 'ERR_READ_QUORUM' })
     // One answer is enough: that of this device, whether it owns the key or not.
     for (const id of ids) expect(await lists(device).get(id, { r: 1 })).toMatchObject({ value: ['milk'], from: 'kept' })
-    expect(await errorOf(() => device.put('list:1', undefined, 'x', { w: 2 }))).toMatchObject({ code: 'ERR_WRITE_QUORUM' })
+    expect(await errorOf(() => device.put(['list', '1'], undefined, 'x', { w: 2 }))).toMatchObject({ code: 'ERR_WRITE_QUORUM' })
     expect((await device.put('new', undefined, 'x')).acknowledged).toEqual([device.peerId])
     expect((await device.get('new')).texts).toEqual(['x'])
   })
@@ -102,15 +102,15 @@ describe('a device that was cut off', () => {
       timeoutMs: 500,
       join: ['/ip4/127.0.0.1/tcp/1/p2p/12D3KooWLpcKzV5Nx9YdYTf9u1gTtWjBHgVKDP2o4cqYX3vGmmuF']
     })
-    expect(await errorOf(() => device.get('list:1'))).toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
-    await device.put('list:1', undefined, 'mine')
-    expect(await device.get('list:1')).toMatchObject({ texts: ['mine'], from: 'kept' })
+    expect(await errorOf(() => device.get(['list', '1']))).toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
+    await device.put(['list', '1'], undefined, 'mine')
+    expect(await device.get(['list', '1'])).toMatchObject({ texts: ['mine'], from: 'kept' })
   })
 
   test('watches its kept copies, emits nothing for unknown keys, and continues with updates from the owners', async () => {
     const { edge, device } = await startHome()
     device.cutNetwork(true)
-    const known = device.watch('list:1')[Symbol.asyncIterator]()
+    const known = device.watch(['list', '1'])[Symbol.asyncIterator]()
     const unknown = device.watch('late')[Symbol.asyncIterator]()
     const first = await known.next()
     expect(shown(first)).toEqual(['["milk"]', 'kept'])
@@ -119,7 +119,7 @@ describe('a device that was cut off', () => {
     device.cutNetwork(false)
     expect(shown(await known.next())).toEqual(['["milk"]', 'owners'])
     expect(shown(await firstOfUnknown)).toEqual(['there', 'owners'])
-    await edge.put('list:1', (first.value as WatchChange).context, 'changed')
+    await edge.put(['list', '1'], (first.value as WatchChange).context, 'changed')
     expect(shown(await known.next())).toEqual(['changed', 'owners'])
     device.cutNetwork(true)
     expect(shown(await known.next())).toEqual(['changed', 'kept'])

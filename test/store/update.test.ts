@@ -11,7 +11,7 @@ describe('updates of one key through one peer', () => {
     const peer = await startPeer()
     const counters = peer.collection<number>('n', { codec: json(), merge: all => Math.max(...all) })
     await Promise.all(
-      Array.from({ length: 100 }, (_, index) => (index % 2 === 0 ? counters.update('x', (n = 0) => n + 1) : increment(peer, 'n:x')))
+      Array.from({ length: 100 }, (_, index) => (index % 2 === 0 ? counters.update('x', (n = 0) => n + 1) : increment(peer, ['n', 'x'])))
     )
     expect(await counters.get('x')).toMatchObject({ value: 100, values: [100] })
   })
