@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { requestsInFlightMax } from '../../src/core/limits.ts'
-import { json, type Peer } from '../../src/entry/nodejs.ts'
+import { json, type KeyInput, type Peer } from '../../src/entry/nodejs.ts'
 import { errorOf, startCluster, startPeer } from './peers.ts'
 
 const number = (bytes: Uint8Array | undefined): number => Number(new TextDecoder().decode(bytes ?? new Uint8Array(0)))
-const increment = (peer: Peer, key: string): Promise<unknown> => peer.update(key, ([value]) => String(number(value) + 1))
+const increment = (peer: Peer, key: KeyInput): Promise<unknown> => peer.update(key, ([value]) => String(number(value) + 1))
 
 describe('updates of one key through one peer', () => {
   test('take turns: each increment counts once, whoever makes it', async () => {
