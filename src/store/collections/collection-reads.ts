@@ -36,14 +36,14 @@ export function collectionReads<Value>({ peer }: Host, list: string, format: For
     mapAsync(peer.watchRange(list, { ...options, limit: options?.limit ?? rangeLimitMax }), rangeDecoder(format))
   const entries = async (options?: EntriesOptions): Promise<Entries<Value>> => {
     const pages: Entries<Value>[] = []
-    const isAll = options?.limit === undefined
     let next: Uint8Array | undefined
     do {
       const cursor = next && { [options?.reverse === true ? 'to' : 'from']: next }
       const page = await peer.range(list, { ...options, limit: options?.limit ?? pageEntries, ...cursor })
       pages.push(rangeDecoder(format)(page))
       next = page.next
-    } while (next !== undefined && isAll)
+      if (options?.limit !== undefined) break
+    } while (next !== undefined)
     const from = pages.some(page => page.from === 'kept') ? 'kept' : 'owners'
     return { entries: pages.flatMap(page => page.entries), unreadable: pages.flatMap(page => page.unreadable), next, from }
   }
