@@ -13,7 +13,10 @@ import { defineConfig } from 'vitest/config'
 import { chromiumFlags, findBrowser } from './test/setup/browser.ts'
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
-const entries = ['core', 'simulation', 'conformance'].map(name => ({ find: `dynamesh/${name}`, replacement: at(`src/entry/${name}.ts`) }))
+const entries = ['core', 'react', 'simulation', 'conformance'].map(name => ({
+  find: `dynamesh/${name}`,
+  replacement: at(`src/entry/${name}.ts`)
+}))
 const alias = [...entries, { find: /^dynamesh$/, replacement: at('src/entry/browser.ts') }]
 const executablePath = findBrowser()
 const nodejsTests = [
@@ -48,9 +51,9 @@ export default defineConfig({
           // Many tests wait for other processes. Left to itself, Vitest keeps a core free, which on two cores is half of the machine.
           maxWorkers: Math.max(3, availableParallelism() - 1),
           testTimeout: 30_000,
-// Node.js loads the sources itself, and files share a process: compiling the store for each file took half of the time.
-isolate: false,
-experimental: { viteModuleRunner: false, nodeLoader: false }
+          // Node.js loads the sources itself, and files share a process: compiling the store for each file took half of the time.
+          isolate: false,
+          experimental: { viteModuleRunner: false, nodeLoader: false }
         }
       },
       {

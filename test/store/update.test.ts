@@ -1,17 +1,17 @@
 import { describe, expect, test } from 'vitest'
 import { requestsInFlightMax } from '../../src/core/limits.ts'
-import { json, type Peer } from '../../src/entry/nodejs.ts'
+import { json, type KeyInput, type Peer } from '../../src/entry/nodejs.ts'
 import { errorOf, startCluster, startPeer } from './peers.ts'
 
 const number = (bytes: Uint8Array | undefined): number => Number(new TextDecoder().decode(bytes ?? new Uint8Array(0)))
-const increment = (peer: Peer, key: string): Promise<unknown> => peer.update(key, ([value]) => String(number(value) + 1))
+const increment = (peer: Peer, key: KeyInput): Promise<unknown> => peer.update(key, ([value]) => String(number(value) + 1))
 
 describe('updates of one key through one peer', () => {
   test('take turns: each increment counts once, whoever makes it', async () => {
     const peer = await startPeer()
     const counters = peer.collection<number>('n', { codec: json(), merge: all => Math.max(...all) })
     await Promise.all(
-      Array.from({ length: 100 }, (_, index) => (index % 2 === 0 ? counters.update('x', (n = 0) => n + 1) : increment(peer, 'n:x')))
+      Array.from({ length: 100 }, (_, index) => (index % 2 === 0 ? counters.update('x', (n = 0) => n + 1) : increment(peer, ['n', 'x'])))
     )
     expect(await counters.get('x')).toMatchObject({ value: 100, values: [100] })
   })
