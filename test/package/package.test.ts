@@ -82,7 +82,7 @@ describe('imports', () => {
     expect(typesOf('dynamesh', options)).toBe(types)
   })
 
-  test.each(['core', 'simulation', 'conformance'])('dynamesh/%s can be imported, with types', name => {
+  test.each(['core', 'level', 'simulation', 'conformance'])('dynamesh/%s can be imported, with types', name => {
     const script = `const all = await import('dynamesh/${name}'); console.log(Object.keys(all).length)`
     const { stdout, stderr } = run(project.folder, process.execPath, ['--input-type=module', '-e', script])
     expect(Number(stdout), stderr).toBeGreaterThan(0)
