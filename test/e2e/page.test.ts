@@ -427,3 +427,51 @@ describe('a page that may not be a peer', () => {
     await blocked.close()
   })
 })
+
+describe('the simulator', () => {
+  let page: Page
+  const loaded = (tab: Page): Promise<string> =>
+    tab.evaluate(() =>
+      performance
+        .getEntriesByType('resource')
+        .map(({ name }) => name)
+        .join(' ')
+    )
+  const press = (name: string): Promise<void> => page.getByRole('button', { name, exact: true }).press('Enter')
+
+  beforeAll(async () => {
+    page = await browser.newPage({ viewport: { width: 360, height: 740 }, reducedMotion: 'reduce' })
+    await page.goto(new URL('?seed=7&story=4', demo.url).href)
+    await page.locator('.ring').waitFor(patient)
+  })
+
+  test('runs in a worker, and neither mode loads the code of the other', async () => {
+    expect(page.workers()).toHaveLength(1)
+    expect((await loaded(page)).match(/(app|simulator)-/g)).toEqual(['simulator-'])
+    expect((await loaded(left.page)).match(/(app|simulator|worker)-/g)).toEqual(['app-'])
+  })
+
+  test('tells the story of its address and goes on to the next, with the Enter key alone', async () => {
+    await page.locator('.tour-scene button').focus()
+    for (const words of ['The others suspect', 'with a hint for', 'has handed the cart', 'nobody has a hint']) {
+      await page.keyboard.press('Enter')
+      await page.locator('.tour-scene').getByText(words).waitFor(patient)
+    }
+    expect(new URL(page.url()).search).toBe('?seed=7&story=5')
+  })
+
+  test('takes faults by hand, lets time pass only on Step and Play, and fits a phone', async () => {
+    const time = (): Promise<string> => page.getByRole('timer').innerText()
+    const before = await time()
+    for (const name of ['Crash ben', 'Cut off eve', 'Add a peer', 'Add tea']) await press(name)
+    await page.getByText('waits for replies').waitFor(patient)
+    expect(await page.locator('.peer-row .tone').allTextContents()).toEqual(['up', 'crashed', 'up', 'up', 'up, cut off', 'starting'])
+    expect(await time()).toBe(before)
+    await press('Step')
+    await expect.poll(time, patient).not.toBe(before)
+    await press('Play')
+    await page.locator('.cart-panel').getByText('wrote “milk, tea”').waitFor(patient)
+    await press('Pause')
+    expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(360)
+  })
+})

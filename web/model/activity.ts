@@ -17,6 +17,8 @@ export interface Report {
   readonly parts: readonly ActivityPart[]
   /** Where on the ring, if anywhere. */
   readonly partition?: number
+  /** Shown instead of the time of day. */
+  readonly when?: string
   /** Only a flash on the ring, no line in the list. @default false */
   readonly isQuiet?: boolean
 }
@@ -51,7 +53,8 @@ export class ActivityFeed {
   #lastId = 0
   #isTellingSoon = false
 
-  constructor(peer: Peer) {
+  /** Reports the events of a peer. */
+  follow(peer: Peer): this {
     const on = <Name extends keyof PeerEvents>(name: Name, report: (detail: PeerEvents[Name]) => Report): void =>
       peer.addEventListener(name, event => this.add(report(event.detail)), { signal: this.#ended.signal })
     const about = (key: Uint8Array, kind: ActivityKind, ...parts: readonly ActivityPart[]): Report => ({
@@ -77,6 +80,7 @@ export class ActivityFeed {
     on('connection:closed', ({ peer: other }) => ({ kind: 'connection', parts: ['connection to', { peer: other }, 'ended'] }))
     on('network:cut', ({ cut }) => ({ kind: 'connection', parts: [cut ? 'network cut: this tab is on its own' : 'network restored'] }))
     for (const name of ['join:refused', 'peer:refused', 'storage:full', 'storage:corrupt', 'error'] as const) on(name, trouble)
+    return this
   }
 
   /** Newest first; the same array until something happened. */

@@ -4,7 +4,6 @@
 import type { MemberInfo, Peer, PeerEvents, PeerStatus, RingInfo } from 'dynamesh'
 import { createContext } from 'preact'
 import { useContext, useEffect, useMemo, useState } from 'preact/hooks'
-import type { Activity } from './activity.ts'
 import { ActivityFeed } from './activity.ts'
 import type { Invitation } from './invitation.ts'
 import type { MemberLook } from './member-looks.ts'
@@ -59,7 +58,7 @@ const settleMs = 60
 /** Builds the view of `peer` and keeps it up to date. */
 export function usePeerSnapshot(peer: Peer, invitation: Invitation): PeerView {
   const [snapshot, setSnapshot] = useState(() => takeSnapshot(peer))
-  const feed = useMemo(() => new ActivityFeed(peer), [peer])
+  const feed = useMemo(() => new ActivityFeed().follow(peer), [peer])
   useEffect(() => {
     const ended = new AbortController()
     let soon: ReturnType<typeof setTimeout> | undefined
@@ -92,14 +91,4 @@ function takeSnapshot(peer: Peer, former?: PeerSnapshot): PeerSnapshot {
   const status = peer.status()
   const isSameRing = former !== undefined && former.status.ringDigest === status.ringDigest
   return { members: peer.members(), ring: isSameRing ? former.ring : peer.ring(), status }
-}
-
-/** The newest reports. */
-export function useActivities(feed: ActivityFeed): readonly Activity[] {
-  const [activities, setActivities] = useState(feed.activities)
-  useEffect(() => {
-    setActivities(feed.activities)
-    return feed.subscribe(() => setActivities(feed.activities))
-  }, [feed])
-  return activities
 }

@@ -1,14 +1,14 @@
 /** What this peer reported lately, newest first. Not announced by screen readers: it changes constantly. */
 import type { Activity, ActivityPart } from '../model/activity.ts'
 import { keyOfBytes } from '../model/key-name.ts'
-import { useActivities, usePeerView } from '../model/use-peer.ts'
+import { useActivities, useClusterView } from '../model/cluster-view.ts'
 import { MemberName } from './member-badge.tsx'
 import { PlainText } from './plain-text.tsx'
 
 const linesMax = 14
 
 export function ActivityList() {
-  const { feed } = usePeerView()
+  const { feed } = useClusterView()
   const lines = useActivities(feed)
     .filter(activity => activity.isQuiet !== true)
     .slice(0, linesMax)
@@ -33,7 +33,7 @@ export function ActivityList() {
 function ActivityLine({ activity }: { readonly activity: Activity }) {
   return (
     <li class={`activity-line activity-${activity.kind}`}>
-      <time dateTime={new Date(activity.atMs).toISOString()}>{new Date(activity.atMs).toLocaleTimeString('en-GB')}</time>
+      <time>{activity.when ?? new Date(activity.atMs).toLocaleTimeString('en-GB')}</time>
       <span class='activity-words'>{activity.parts.map(partView)}</span>
     </li>
   )

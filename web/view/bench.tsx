@@ -1,7 +1,8 @@
 /** The page of a running peer. It holds what several panels share: the open key, the highlighted member, R and W. */
 import type { KeyPlacement } from 'dynamesh'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { ActivityPart, Report } from '../model/activity.ts'
+import { ClusterViewProvider } from '../model/cluster-view.ts'
 import type { KeyName } from '../model/key-name.ts'
 import { keyOfText } from '../model/key-name.ts'
 import type { Outcome } from '../model/use-key.ts'
@@ -38,6 +39,7 @@ export function Bench({
   const isCut = view.status.networkCut
   const [quorum, setQuorum] = useQuorum(isCut)
   const open = useKey(peer, key, quorum, isCut)
+  const placement = useMemo(() => peer.place(key.input), [peer, key.id, view.ring])
   const draft = useDraft(key.id, open.reading)
   useEffect(() => {
     const report = reportOf(open.outcome, peer.place(key.input))
@@ -49,27 +51,31 @@ export function Bench({
   }, [view.looks, peer])
   return (
     <PeerViewProvider value={view}>
-      <a class='skip-link' href='#key-panel'>
-        Skip to the open key
-      </a>
-      <TopBar />
-      <main class={isCut ? 'bench is-cut' : 'bench'}>
-        <Notices />
-        <Guide open={open} isFirstKey={key.id === firstKey.id} onOpenFirst={() => setKey(firstKey)} />
-        <div class='columns'>
-          <RingPanel keyName={key} lookedAt={lookedAt} onLook={setLookedAt} />
-          <KeyPanel keyName={key} open={open} draft={draft} quorum={quorum} onQuorum={setQuorum} onOpen={setKey} />
-          <MemberList lookedAt={lookedAt} onLook={setLookedAt} />
-          <div class='column-side'>
-            <KeyBrowser keyName={key} onOpen={setKey} />
-            <PeerPanel onStopped={onStopped} />
-            <ActivityList />
+      <ClusterViewProvider value={view}>
+        <a class='skip-link' href='#key-panel'>
+          Skip to the open key
+        </a>
+        <TopBar />
+        <main class={isCut ? 'bench is-cut' : 'bench'}>
+          <Notices />
+          <Guide open={open} isFirstKey={key.id === firstKey.id} onOpenFirst={() => setKey(firstKey)} />
+          <div class='columns'>
+            <RingPanel placement={placement} lookedAt={lookedAt} onLook={setLookedAt} />
+            <div class='column-middle'>
+              <KeyPanel keyName={key} open={open} draft={draft} quorum={quorum} onQuorum={setQuorum} onOpen={setKey} />
+            </div>
+            <MemberList lookedAt={lookedAt} onLook={setLookedAt} />
+            <div class='column-side'>
+              <KeyBrowser keyName={key} onOpen={setKey} />
+              <PeerPanel onStopped={onStopped} />
+              <ActivityList />
+            </div>
           </div>
-        </div>
-      </main>
-      <footer class='foot'>
-        <p>Amazon’s Dynamo (SOSP 2007) as a peer-to-peer store. Every tab on this page is a peer like any other.</p>
-      </footer>
+        </main>
+        <footer class='foot'>
+          <p>Amazon’s Dynamo (SOSP 2007) as a peer-to-peer store. Every tab on this page is a peer like any other.</p>
+        </footer>
+      </ClusterViewProvider>
     </PeerViewProvider>
   )
 }

@@ -1,7 +1,7 @@
 /** A member as a badge: its colour, its two letters, square for an edge peer and round for a tab. */
 import type { MemberLook } from '../model/member-looks.ts'
 import { lookOf, slotClass } from '../model/member-looks.ts'
-import { usePeerView } from '../model/use-peer.ts'
+import { useClusterView } from '../model/cluster-view.ts'
 
 export function MemberBadge({ look }: { readonly look: MemberLook }) {
   return (
@@ -13,7 +13,7 @@ export function MemberBadge({ look }: { readonly look: MemberLook }) {
 
 /** A peer by id: badge and name. */
 export function MemberName({ peerId }: { readonly peerId: string }) {
-  const look = lookOf(usePeerView().looks, peerId)
+  const look = lookOf(useClusterView().looks, peerId)
   return (
     <span class='member-name' title={peerId}>
       <MemberBadge look={look} />

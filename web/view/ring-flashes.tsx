@@ -2,18 +2,18 @@
  * Activity on the ring: a mark at the partition it happened in, a line to the peer it happened with. Each lives for about a second;
  * with reduced motion it is a still mark.
  */
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import type { Activity } from '../model/activity.ts'
 import { peersOf } from '../model/activity.ts'
 import { arcPath, chordPath, drawing, pointAt } from '../model/ring-geometry.ts'
-import { usePeerView } from '../model/use-peer.ts'
+import { useClusterView } from '../model/cluster-view.ts'
 import type { MemberPlace } from './ring-members.tsx'
 
 const flashMs = 1400
 const flashesMax = 24
 
 export function RingFlashes({ places }: { readonly places: ReadonlyMap<string, MemberPlace> }) {
-  const { ring } = usePeerView()
+  const { ring } = useClusterView()
   const flashes = useFlashes()
   return (
     <g class='flashes' aria-hidden='true'>
@@ -52,10 +52,11 @@ function ripple(flash: Activity, { member, point }: MemberPlace) {
 
 /** Reports of the last moment. Several of one kind, place and peer are one flash. */
 function useFlashes(): readonly Activity[] {
-  const { feed } = usePeerView()
+  const { feed } = useClusterView()
   const [flashes, setFlashes] = useState<readonly Activity[]>([])
-  const lastSeen = useRef(feed.activities[0]?.id ?? 0)
   useEffect(() => {
+    let lastSeen = feed.activities[0]?.id ?? 0
+    setFlashes([])
     let timer: ReturnType<typeof setTimeout> | undefined
     const drop = (): void => {
       timer = undefined
@@ -67,8 +68,8 @@ function useFlashes(): readonly Activity[] {
       })
     }
     const end = feed.subscribe(() => {
-      const fresh = feed.activities.filter(activity => activity.id > lastSeen.current)
-      lastSeen.current = feed.activities[0]?.id ?? lastSeen.current
+      const fresh = feed.activities.filter(activity => activity.id > lastSeen)
+      lastSeen = feed.activities[0]?.id ?? lastSeen
       setFlashes(former => distinct([...fresh, ...former]).slice(0, flashesMax))
       timer ??= setTimeout(drop, flashMs)
     })

@@ -1,10 +1,10 @@
 /** The open key on the ring: its partition in its owners' colours, a pin, a line to each owner, its name in the middle. */
-import { useMemo } from 'preact/hooks'
-import type { KeyName } from '../model/key-name.ts'
+import type { KeyPlacement } from 'dynamesh'
+import { keyOfBytes } from '../model/key-name.ts'
 import { lookOf, slotClass } from '../model/member-looks.ts'
 import { cutText, textPieces } from '../model/plain-text.ts'
 import { arcPath, chordPath, drawing, pointAt } from '../model/ring-geometry.ts'
-import { usePeerView } from '../model/use-peer.ts'
+import { useClusterView } from '../model/cluster-view.ts'
 import type { MemberPlace } from './ring-members.tsx'
 
 /** Characters of the key that fit in the middle. */
@@ -12,9 +12,7 @@ const nameLengthMax = 18
 /** Half the width of the key's partition, in turns: wider than it is, so that it can be seen. */
 const halfTurn = 0.009
 
-export function RingKey({ keyName, places }: { readonly keyName: KeyName; readonly places: ReadonlyMap<string, MemberPlace> }) {
-  const { peer, ring } = usePeerView()
-  const placement = useMemo(() => peer.place(keyName.input), [peer, keyName.id, ring])
+export function RingKey({ placement, places }: { readonly placement: KeyPlacement; readonly places: ReadonlyMap<string, MemberPlace> }) {
   const turn = Number.parseInt(placement.position.slice(0, 8), 16) / 2 ** 32
   const tail = pointAt(turn, drawing.innerRadius - 13)
   return (
@@ -26,7 +24,7 @@ export function RingKey({ keyName, places }: { readonly keyName: KeyName; readon
       <OwnPartition turn={turn} owners={placement.owners} />
       <Pin turn={turn} />
       <text class='key-name' x={drawing.center} y={drawing.center - 4}>
-        {visibleName(keyName.text)}
+        {visibleName(keyOfBytes(placement.key).text)}
       </text>
       <text class='key-place' x={drawing.center} y={drawing.center + 18}>
         partition {placement.partition}
@@ -36,7 +34,7 @@ export function RingKey({ keyName, places }: { readonly keyName: KeyName; readon
 }
 
 function OwnPartition({ turn, owners }: { readonly turn: number; readonly owners: readonly string[] }) {
-  const { looks } = usePeerView()
+  const { looks } = useClusterView()
   const bands = drawing.bands.slice(0, owners.length)
   const inner = (bands.at(-1)?.radius ?? 0) - (bands.at(-1)?.width ?? 0) / 2
   const outer = drawing.outerRadius

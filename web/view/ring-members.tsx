@@ -5,7 +5,7 @@ import { lookOf, slotClass } from '../model/member-looks.ts'
 import { memberState } from '../model/member-state.ts'
 import type { Point } from '../model/ring-geometry.ts'
 import { drawing, pointAt } from '../model/ring-geometry.ts'
-import { usePeerView } from '../model/use-peer.ts'
+import { useClusterView } from '../model/cluster-view.ts'
 import type { LookProps } from './look-props.ts'
 
 export interface MemberPlace {
@@ -29,7 +29,7 @@ export function memberPlaces(members: readonly MemberInfo[], looks: ReadonlyMap<
 }
 
 export function RingMembers({ places, lookedAt, onLook }: LookProps & { readonly places: ReadonlyMap<string, MemberPlace> }) {
-  const size = places.size > 24 ? 9 : 17
+  const size = places.size > 40 ? 4 : places.size > 24 ? 9 : 17
   return (
     <g class='ring-members'>
       {[...places.values()].map(place => (
@@ -55,7 +55,7 @@ interface RingMemberProps {
 }
 
 function RingMember({ place: { member, look, point }, size, isNamed, isLookedAt, onLook }: RingMemberProps) {
-  const { ring } = usePeerView()
+  const { ring } = useClusterView()
   const { tone, words } = memberState(member)
   const label = `${look.name}${member.self ? ', this tab' : ''}: ${words}, owns ${member.partitionsOwned} of ${ring.partitions} partitions`
   return (
@@ -77,7 +77,7 @@ function RingMember({ place: { member, look, point }, size, isNamed, isLookedAt,
         onLook(isLookedAt ? undefined : member.peerId)
       }}
     >
-      <MemberShape kind={look.kind} point={point} size={size + 5} className='member-rim' />
+      <MemberShape kind={look.kind} point={point} size={size + Math.min(5, size / 2)} className='member-rim' />
       <MemberShape kind={look.kind} point={point} size={size} className='member-body' />
       {size > 10 && (
         <text class='member-badge' x={point.x} y={point.y} dy='0.36em'>

@@ -1,27 +1,26 @@
 /** The ring: who owns what, where the open key lives, and what is happening; with the same facts as a table. */
 import { useMemo } from 'preact/hooks'
-import type { KeyName } from '../model/key-name.ts'
 import { lookOf } from '../model/member-looks.ts'
-import { usePeerView } from '../model/use-peer.ts'
+import { useClusterView } from '../model/cluster-view.ts'
 import { MemberName } from './member-badge.tsx'
-import type { LookProps } from './look-props.ts'
-import { RingView } from './ring-view.tsx'
+import { RingView, type RingProps } from './ring-view.tsx'
 
-export function RingPanel({ keyName, lookedAt, onLook }: LookProps & { readonly keyName: KeyName }) {
-  const { ring, looks } = usePeerView()
+export function RingPanel({ title = 'Ring', ...drawn }: RingProps & { readonly title?: string }) {
+  const { lookedAt } = drawn
+  const { ring, looks } = useClusterView()
   const looked = lookedAt === undefined ? undefined : lookOf(looks, lookedAt)
   const owned = lookedAt === undefined ? 0 : ring.owners.filter(owners => owners.includes(lookedAt)).length
   return (
     <section class='panel ring-panel' aria-labelledby='ring-heading'>
       <div class='panel-head'>
-        <h2 id='ring-heading'>Ring</h2>
+        <h2 id='ring-heading'>{title}</h2>
         <p class='fine'>
           {looked === undefined
             ? `${ring.partitions} partitions, ${ring.replicas} owners each`
             : `${looked.name} owns ${owned} of ${ring.partitions} partitions`}
         </p>
       </div>
-      <RingView keyName={keyName} lookedAt={lookedAt} onLook={onLook} />
+      <RingView {...drawn} />
       <details class='fold'>
         <summary>The ring as a table</summary>
         <OwnerTable />
@@ -35,7 +34,7 @@ export function RingPanel({ keyName, lookedAt, onLook }: LookProps & { readonly 
 
 /** How much each member owns, and how often it comes first in the preference list. */
 function OwnerTable() {
-  const { ring } = usePeerView()
+  const { ring } = useClusterView()
   const rows = useMemo(() => ownerShares(ring.owners), [ring])
   return (
     <table class='table'>

@@ -2,18 +2,25 @@
  * The drawing of the ring: bands of arcs coloured by owner, members around it, the open key with its owners, flashes of activity.
  * Looking at a member (pointer or keyboard) leaves only its arcs in colour.
  */
+import type { KeyPlacement } from 'dynamesh'
+import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import type { KeyName } from '../model/key-name.ts'
 import { lookOf, slotClass } from '../model/member-looks.ts'
 import { bandPaths, drawing } from '../model/ring-geometry.ts'
-import { usePeerView } from '../model/use-peer.ts'
+import { useClusterView } from '../model/cluster-view.ts'
 import { RingFlashes } from './ring-flashes.tsx'
 import { RingKey } from './ring-key.tsx'
 import { memberPlaces, RingMembers } from './ring-members.tsx'
 import type { LookProps } from './look-props.ts'
 
-export function RingView({ keyName, lookedAt, onLook }: LookProps & { readonly keyName: KeyName }) {
-  const { members, looks } = usePeerView()
+export interface RingProps extends LookProps {
+  readonly placement: KeyPlacement
+  /** Drawn beneath the members. */
+  readonly children?: ComponentChildren
+}
+
+export function RingView({ placement, lookedAt, onLook, children }: RingProps) {
+  const { members, looks } = useClusterView()
   const places = useMemo(() => memberPlaces(members, looks), [members, looks])
   return (
     <svg
@@ -24,8 +31,9 @@ export function RingView({ keyName, lookedAt, onLook }: LookProps & { readonly k
     >
       <StripePatterns />
       <RingBands lookedAt={lookedAt} />
-      <RingKey keyName={keyName} places={places} />
+      <RingKey placement={placement} places={places} />
       <RingFlashes places={places} />
+      {children}
       <RingMembers places={places} lookedAt={lookedAt} onLook={onLook} />
     </svg>
   )
@@ -33,7 +41,7 @@ export function RingView({ keyName, lookedAt, onLook }: LookProps & { readonly k
 
 /** The arcs, drawn anew only when the ring or the colours change. */
 function RingBands({ lookedAt }: { readonly lookedAt: string | undefined }) {
-  const { ring, looks } = usePeerView()
+  const { ring, looks } = useClusterView()
   const paths = useMemo(() => bandPaths(ring.owners), [ring])
   const { center, bands } = drawing
   const used = bands.slice(0, Math.min(bands.length, ring.replicas))

@@ -31,6 +31,9 @@ export function TopBar() {
       </p>
       <div class='top-actions'>
         <NetworkSwitch />
+        <a class='button' href='?seed=1'>
+          Simulator
+        </a>
         <a class='button' href={location.href} target='_blank' rel='opener'>
           Open another tab
         </a>
