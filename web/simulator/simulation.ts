@@ -6,6 +6,8 @@ import type { ActivityKind, ActivityPart, Report } from '../model/activity.ts'
 import { secondsText, type Command, type PeerAction, type PeerRow, type SentMessage, type Snapshot } from './commands.ts'
 import { cartKey, peersMax, type Setting } from './setting.ts'
 
+/** A hundred peers that join all at once take five times as long to simulate. */
+const joinsAtOnce = 5
 const messagesMax = 8
 const reportsMax = 40
 /** A `run` ends early after this many events, so that a large cluster slows down and still takes commands. */
@@ -14,8 +16,20 @@ const eventsPerRunMax = 2000
 const stepMsMax = 10_000
 
 export async function startSimulation({ seed, peers }: Pick<Setting, 'seed' | 'peers'>): Promise<Simulation> {
-  const network = { delayMinMs: 10, delayMaxMs: 40 }
-  return new Simulation(await simulateCluster({ seed, peers, partitions: peers > 16 ? 256 : 64, network, trace: false }))
+  const network = { delayMinMs: 10, delayMaxMs: 40, gossip: peers > 16 ? 'mesh' : 'flood' } as const
+  const cluster = await simulateCluster({
+    seed,
+    peers: Math.min(peers, joinsAtOnce),
+    partitions: peers > 16 ? 256 : 64,
+    network,
+    trace: false
+  })
+  while (cluster.peers.length < peers) {
+    cluster.add()
+    if (cluster.peers.length % joinsAtOnce === 0) await cluster.run(500)
+  }
+  await cluster.comeUp()
+  return new Simulation(cluster)
 }
 
 export class Simulation {
