@@ -3,6 +3,7 @@
  * every engine. Use it to compute who owns a key, to study the ring, or to merge records outside of a store.
  */
 export { isPartitionCount, type Position, partitionOf, position, positionBytes } from '../core/ring/position.ts'
+export { partsOf } from '../core/ring/two-part-key.ts'
 export { createRing, type Ring, type RingMember, type RingOptions } from '../core/ring/ring.ts'
 export { type PartitionMove, ringChange, type RingChange, type RingHealth, type Spread } from '../core/ring/change-plan.ts'
 

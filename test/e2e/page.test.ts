@@ -176,6 +176,34 @@ describe('keys and values from strangers', () => {
   })
 })
 
+describe('the shared list', () => {
+  const list = (page: Page) => page.getByRole('region', { name: 'Shared list' })
+  const visitors = (page: Page): Promise<number> => list(page).locator('.visitors .member-name').count()
+
+  test('shows who is here, who is typing, and what another tab adds', async () => {
+    for (const page of both()) await expect.poll(() => visitors(page), patient).toBe(2)
+    await left.page.getByLabel('New item').fill('figs')
+    await list(right.page).getByText('is typing').waitFor(patient)
+    await left.page.keyboard.press('Enter')
+    for (const page of both()) await list(page).getByRole('checkbox', { name: 'figs' }).waitFor(patient)
+  })
+
+  test('merges offline edits of one item by itself', async () => {
+    await setCut([right.page], true)
+    for (const page of both()) await list(page).getByLabel('More figs').press('Enter')
+    await list(right.page).getByRole('checkbox').press('Space')
+    await list(right.page).getByRole('checkbox', { name: '2 × figs', checked: true }).waitFor(patient)
+    await list(right.page).getByText('waiting for the network').waitFor(patient)
+    await setCut([right.page], false)
+    for (const page of both()) await list(page).getByRole('checkbox', { name: '3 × figs', checked: true }).waitFor(patient)
+    await list(right.page).getByText('on the server').waitFor(patient)
+    await list(left.page).getByLabel('Remove figs').press('Enter')
+    await list(right.page)
+      .getByRole('checkbox')
+      .waitFor({ state: 'detached', ...patient })
+  })
+})
+
 describe('accessibility', () => {
   test('every control has an accessible name', async () => {
     const session = await context.newCDPSession(left.page)

@@ -1,5 +1,6 @@
 /** The key that is open: as the library takes it, and as text for people. */
 import type { KeyInput } from 'dynamesh'
+import { partsOf } from 'dynamesh/core'
 
 export interface KeyName {
   readonly input: KeyInput
@@ -21,6 +22,13 @@ export function keyOfBytes(key: Uint8Array): KeyName {
     return keyOfText(utf8.decode(key))
   } catch {
     const text = Array.from(key, byte => byte.toString(16).padStart(2, '0')).join(' ')
-    return { input: key, id: `b:${text}`, text }
+    return {
+      input: key,
+      id: `b:${text}`,
+      text:
+        partsOf(key)
+          ?.map(part => keyOfBytes(part).text)
+          .join(' / ') ?? text
+    }
   }
 }

@@ -20,6 +20,7 @@ import { MemberList } from './member-list.tsx'
 import { Notices } from './notices.tsx'
 import { PeerPanel } from './peer-panel.tsx'
 import { RingPanel } from './ring-panel.tsx'
+import { SharedList } from './shared-list.tsx'
 import { TopBar } from './top-bar.tsx'
 
 /** The key that is open at first: the paper's shopping cart. */
@@ -66,6 +67,7 @@ export function Bench({
             </div>
             <MemberList lookedAt={lookedAt} onLook={setLookedAt} />
             <div class='column-side'>
+              <SharedList />
               <KeyBrowser keyName={key} onOpen={setKey} />
               <PeerPanel onStopped={onStopped} />
               <ActivityList />
