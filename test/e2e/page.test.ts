@@ -176,6 +176,34 @@ describe('keys and values from strangers', () => {
   })
 })
 
+describe('the shared list', () => {
+  const list = (page: Page) => page.getByRole('region', { name: 'Shared list' })
+  const visitors = (page: Page): Promise<number> => list(page).locator('.visitors .member-name').count()
+
+  test('shows who is here, who is typing, and what another tab adds', async () => {
+    for (const page of both()) await expect.poll(() => visitors(page), patient).toBe(2)
+    await left.page.getByLabel('New item').fill('figs')
+    await list(right.page).getByText('is typing').waitFor(patient)
+    await left.page.keyboard.press('Enter')
+    for (const page of both()) await list(page).getByRole('checkbox', { name: 'figs' }).waitFor(patient)
+  })
+
+  test('merges offline edits of one item by itself', async () => {
+    await setCut([right.page], true)
+    for (const page of both()) await list(page).getByLabel('More figs').press('Enter')
+    await list(right.page).getByRole('checkbox').press('Space')
+    await list(right.page).getByRole('checkbox', { name: '2 × figs', checked: true }).waitFor(patient)
+    await list(right.page).getByText('waiting for the network').waitFor(patient)
+    await setCut([right.page], false)
+    for (const page of both()) await list(page).getByRole('checkbox', { name: '3 × figs', checked: true }).waitFor(patient)
+    await list(right.page).getByText('on the server').waitFor(patient)
+    await list(left.page).getByLabel('Remove figs').press('Enter')
+    await list(right.page)
+      .getByRole('checkbox')
+      .waitFor({ state: 'detached', ...patient })
+  })
+})
+
 describe('accessibility', () => {
   test('every control has an accessible name', async () => {
     const session = await context.newCDPSession(left.page)
@@ -425,5 +453,53 @@ describe('a page that may not be a peer', () => {
     await openKey(tab.page, 'cart:45')
     await put(tab.page, 'tea')
     await blocked.close()
+  })
+})
+
+describe('the simulator', () => {
+  let page: Page
+  const loaded = (tab: Page): Promise<string> =>
+    tab.evaluate(() =>
+      performance
+        .getEntriesByType('resource')
+        .map(({ name }) => name)
+        .join(' ')
+    )
+  const press = (name: string): Promise<void> => page.getByRole('button', { name, exact: true }).press('Enter')
+
+  beforeAll(async () => {
+    page = await browser.newPage({ viewport: { width: 360, height: 740 }, reducedMotion: 'reduce' })
+    await page.goto(new URL('?seed=7&story=4', demo.url).href)
+    await page.locator('.ring').waitFor(patient)
+  })
+
+  test('runs in a worker, and neither mode loads the code of the other', async () => {
+    expect(page.workers()).toHaveLength(1)
+    expect((await loaded(page)).match(/(app|simulator)-/g)).toEqual(['simulator-'])
+    expect((await loaded(left.page)).match(/(app|simulator|worker)-/g)).toEqual(['app-'])
+  })
+
+  test('tells the story of its address and goes on to the next, with the Enter key alone', async () => {
+    await page.locator('.tour-scene button').focus()
+    for (const words of ['The others suspect', 'with a hint for', 'has handed the cart', 'nobody has a hint']) {
+      await page.keyboard.press('Enter')
+      await page.locator('.tour-scene').getByText(words).waitFor(patient)
+    }
+    expect(new URL(page.url()).search).toBe('?seed=7&story=5')
+  })
+
+  test('takes faults by hand, lets time pass only on Step and Play, and fits a phone', async () => {
+    const time = (): Promise<string> => page.getByRole('timer').innerText()
+    const before = await time()
+    for (const name of ['Crash ben', 'Cut off eve', 'Add a peer', 'Add tea']) await press(name)
+    await page.getByText('waits for replies').waitFor(patient)
+    expect(await page.locator('.peer-row .tone').allTextContents()).toEqual(['up', 'crashed', 'up', 'up', 'up, cut off', 'starting'])
+    expect(await time()).toBe(before)
+    await press('Step')
+    await expect.poll(time, patient).not.toBe(before)
+    await press('Play')
+    await page.locator('.cart-panel').getByText('wrote “milk, tea”').waitFor(patient)
+    await press('Pause')
+    expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(360)
   })
 })

@@ -5,6 +5,7 @@
  * a second, so a page under load stays usable.
  */
 import type { Peer, PeerEvents } from 'dynamesh'
+import { keyOfBytes } from './key-name.ts'
 
 export type ActivityKind = 'write' | 'read' | 'repair' | 'hint' | 'exchange' | 'member' | 'connection' | 'trouble'
 
@@ -17,6 +18,8 @@ export interface Report {
   readonly parts: readonly ActivityPart[]
   /** Where on the ring, if anywhere. */
   readonly partition?: number
+  /** Shown instead of the time of day. */
+  readonly when?: string
   /** Only a flash on the ring, no line in the list. @default false */
   readonly isQuiet?: boolean
 }
@@ -44,6 +47,11 @@ export function peersOf({ parts }: Report): readonly string[] {
   return parts.flatMap(part => (typeof part === 'object' && 'peer' in part ? [part.peer] : []))
 }
 
+/** Presence writes its key every few seconds, which would crowd out everything else. */
+function isHeartbeat(part: ActivityPart): boolean {
+  return typeof part === 'object' && 'key' in part && keyOfBytes(part.key).text.startsWith(':presence:')
+}
+
 export class ActivityFeed {
   readonly #listeners = new Set<() => void>()
   readonly #ended = new AbortController()
@@ -51,7 +59,8 @@ export class ActivityFeed {
   #lastId = 0
   #isTellingSoon = false
 
-  constructor(peer: Peer) {
+  /** Reports the events of a peer. */
+  follow(peer: Peer): this {
     const on = <Name extends keyof PeerEvents>(name: Name, report: (detail: PeerEvents[Name]) => Report): void =>
       peer.addEventListener(name, event => this.add(report(event.detail)), { signal: this.#ended.signal })
     const about = (key: Uint8Array, kind: ActivityKind, ...parts: readonly ActivityPart[]): Report => ({
@@ -77,6 +86,7 @@ export class ActivityFeed {
     on('connection:closed', ({ peer: other }) => ({ kind: 'connection', parts: ['connection to', { peer: other }, 'ended'] }))
     on('network:cut', ({ cut }) => ({ kind: 'connection', parts: [cut ? 'network cut: this tab is on its own' : 'network restored'] }))
     for (const name of ['join:refused', 'peer:refused', 'storage:full', 'storage:corrupt', 'error'] as const) on(name, trouble)
+    return this
   }
 
   /** Newest first; the same array until something happened. */
@@ -97,6 +107,7 @@ export class ActivityFeed {
 
   /** Adds a report of the page's own, e.g. of a request that a person made. */
   add(report: Report): void {
+    if (report.parts.some(isHeartbeat)) return
     const activity: Activity = { ...report, id: ++this.#lastId, atMs: Date.now() }
     this.#activities = [activity, ...this.#activities.slice(0, activitiesMax - 1)]
     if (this.#isTellingSoon) return
