@@ -312,7 +312,7 @@ export class RingPeer implements Routing {
   rolledBack(replica: ReplicaId): void {
     this.operations.mintingId = replica
     this.io.report({ type: 'rolled-back' })
-    this.gaps.doubtAll()
+    this.gaps.doubtAll('rollback')
     this.transfer.unsettle()
   }
 

@@ -29,7 +29,16 @@ export async function* intactRows(
   }
 }
 
-/** Values of `keys` after their read failed. A damaged row is reported to `damaged` and treated as absent; any other failure is thrown. */
+/** Values of `keys`, in order. A damaged row is reported to `damaged` and treated as absent. */
+export function intactValues(
+  storage: Storage,
+  keys: readonly Uint8Array[],
+  damaged: (key: Uint8Array) => void
+): Promise<readonly (Uint8Array | undefined)[]> {
+  return storage.read(keys).catch((failure: unknown) => valuesAfter(failure, storage, keys, damaged))
+}
+
+/** The same after their read failed. A failure other than damage is thrown. */
 export async function valuesAfter(
   failure: unknown,
   storage: Storage,

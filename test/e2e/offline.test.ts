@@ -58,7 +58,7 @@ test('offline writes of a second tab are delivered when only the first tab reope
   await second.cutNetwork(true)
   for (const id of ids) await second.put(`note:${id}`, undefined, new TextEncoder().encode('offline'))
   await second.close()
-  for (const id of ids) expect((await edge.get(`note:${id}`)).values).toEqual([])
+  expect((await edge.keys()).filter(key => key.startsWith('note:'))).toEqual([])
   await tab.reload()
   for (const id of ids) await expect.poll(async () => (await edge.get(`note:${id}`)).values.length, patient).toBe(1)
 })

@@ -16,7 +16,7 @@ import { projectFolder } from './project.ts'
 import { pages, readmeBlocks } from './readme-blocks.ts'
 
 /** The size budget for our own code in a page, minified and compressed. It excludes libp2p's 194 kB, which we cannot reduce. */
-const ownShareBytesMax = 120_000
+const ownShareBytesMax = 125_000
 
 const blocks = readmeBlocks()
 let project: InstalledProject

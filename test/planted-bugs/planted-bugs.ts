@@ -607,8 +607,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'never-evicted',
     breaks: 'a tab that is gone for good keeps its place in the ring',
     file: 'protocol/membership/membership.ts',
-    find: 'this.nowMs - sinceMs < this.#options.evictAfterMs',
-    replace: 'sinceMs < Number.MAX_SAFE_INTEGER'
+    find: 'leftMs <= 0 &&',
+    replace: 'leftMs === Number.MIN_SAFE_INTEGER &&'
   },
   {
     name: 'eviction-not-refuted',

@@ -148,3 +148,16 @@ test('a pending owner stays joining while it lacks copies, even if another newco
     for (const key of keys)
       expect((await cluster.get(reader, key, { quorum: 1 })).values, `${key} at ${reader}`).toEqual([`value of ${key}`])
 })
+
+test.each([1, 3])('%i servers that restart after a tab was closed while it joined say "not found" again', async servers => {
+  const cluster = await filledCluster(servers, keys, { partitions: 64, evictAfterMs: 600_000 })
+  const edges = [...cluster.peers]
+  cluster.withholds = ({ message }) => message.type === 'transfer-done'
+  const tab = cluster.add({ durable: false })
+  await cluster.run(1000)
+  for (const peer of [tab, ...edges]) cluster.crash(peer)
+  cluster.withholds = () => false
+  for (const peer of edges) cluster.start(peer)
+  await cluster.run(8000)
+  for (const key of keys) expect((await cluster.ask(ada, peer => peer.get(`no ${key}`))).values).toEqual([])
+})

@@ -74,7 +74,7 @@ test('a write has reached the owners of both rings when it is acknowledged', asy
   const before = new Map(keys.map(key => [key, cluster.owners(key)[0] ?? ada]))
   const newcomer = cluster.add()
   await cluster.runUntil(() => cluster.peer(newcomer).ringPeer?.ring().members.length === 5)
-  const taken = keys.filter(key => cluster.owners(key).includes(newcomer))
+  const taken = keys.filter(key => cluster.owners(key, newcomer).includes(newcomer))
   const lacking: string[] = []
   let acknowledged = 0
   for (const key of taken)

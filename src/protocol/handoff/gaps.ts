@@ -23,7 +23,7 @@ const askSoonMs = 100
 export interface GapsParts {
   readonly routing: Routing
   readonly membership: Pick<Membership, 'knowsMembers'>
-  readonly detector: Pick<FailureDetector, 'connectedPeers'>
+  readonly detector: Pick<FailureDetector, 'connectedPeers' | 'isAwaited'>
   readonly neighbourhood: Pick<Neighbourhood, 'isGone' | 'isAlone'>
   readonly index: Pick<KeyIndex, 'isSurelyEmpty'>
   readonly absence: { heldBy(peer: PeerId, partitions: readonly number[]): void }
@@ -41,6 +41,8 @@ export class Gaps extends Machine<GapsParts> {
   #before = this.parts.routing.rings()
   readonly #timer = new Timer(this.io, () => this.#query())
   #isWorkedThrough = false
+  /** True at a durable peer from a restart until its gaps have ended. */
+  #isResuming = false
   #changedAtMs = Number.NEGATIVE_INFINITY
 
   /** True for an owner in either ring. Not for a joining peer that knows of others but has compared no view: its ring may be wrong. */
@@ -77,10 +79,11 @@ export class Gaps extends Machine<GapsParts> {
   }
 
   /** Gaps are not stored. So after a restart or a rollback, every owned partition gets one. */
-  doubtAll(): void {
+  doubtAll(reason: 'restart' | 'rollback'): void {
     const { routing } = this.parts
     const rings = routing.rings()
     if (routing.isJoining(routing.self)) return
+    this.#isResuming = reason === 'restart' && routing.isDurable(routing.self)
     for (const partition of rings.next.partitionsOf(routing.self)) this.#lackOwners(partition, ownersInBoth(rings, partition))
     this.#query()
   }
@@ -164,10 +167,22 @@ export class Gaps extends Machine<GapsParts> {
 
   #query(): void {
     const { routing } = this.parts
+    if (this.#isResuming) this.#skipClosedTabs()
     if (this.#lacking.size > 0) this.#timer.after(Math.min(askSoonMs + this.nowMs - this.#changedAtMs, askAgainMs))
     // A joining peer queries all members anyway.
     if (routing.isJoining(routing.self)) return
     for (const to of this.#reachableSources()) this.io.send(to, { type: 'transfer-query', rings: digestOfBoth(routing.rings()), refill: 0 })
+  }
+
+  /** A durable owner has the writes of tabs. After a restart of all servers, none of them could confirm that to another. */
+  #skipClosedTabs(): void {
+    const { routing, detector } = this.parts
+    for (const [partition, peers] of this.#lacking) {
+      for (const peer of peers.keys())
+        if (!routing.isDurable(peer) && !routing.isReachable(peer) && !detector.isAwaited(peer)) peers.delete(peer)
+      if (peers.size === 0) this.#end(partition)
+    }
+    this.#isResuming = this.#lacking.size > 0
   }
 
   /** The partitions with gaps that this peer owns in the next ring. */

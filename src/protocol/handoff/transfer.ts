@@ -79,7 +79,7 @@ export class Transfer extends Machine<TransferParts> {
   start(): void {
     const { isSettled } = this
     if (this.pass.rings === undefined) this.ringChanged()
-    if (!isSettled) this.parts.gaps.doubtAll()
+    if (!isSettled) this.parts.gaps.doubtAll('restart')
   }
 
   ringChanged(): void {
