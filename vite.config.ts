@@ -49,9 +49,10 @@ export default defineConfig({
           environment: 'node',
           include: nodejsTests.map(folder => `test/${folder}/**/*.test.ts`),
           // Many tests wait for other processes. Left to itself, Vitest keeps a core free, which on two cores is half of the machine.
-          maxWorkers: Math.max(3, availableParallelism() - 1),
+          maxWorkers: Math.max(4, availableParallelism() - 1),
           testTimeout: 30_000,
-          // Node.js loads the sources itself, and files share a process: compiling the store for each file took half of the time.
+          restoreMocks: true,
+          // Node.js loads the sources itself, and files share a process: otherwise each would compile the store again.
           isolate: false,
           experimental: { viteModuleRunner: false, nodeLoader: false }
         }

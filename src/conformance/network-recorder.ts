@@ -81,7 +81,7 @@ export class NetworkRecorder {
       const timer = setTimeout(() => {
         finish()
         const seen = this.events.map(event => event.type).slice(-20)
-        reject(new Error(`Waited ${timeoutMs} ms in vain for ${what}; the last events were: ${seen.join(', ') || 'none'}.`))
+        reject(new Error(`Waited ${timeoutMs} ms for ${what}; the last events were: ${seen.join(', ') || 'none'}.`))
       }, timeoutMs)
       this.#waiting.add(look)
       look()

@@ -147,7 +147,7 @@ const contact: Record<string, (run: Run) => Promise<void>> = {
     expectSame(sendTo(b, a, new Uint8Array([1])), false, 'the result of a send')
   },
 
-  'who dials and is refused never sees the hello of the other': async run => {
+  'a dialling peer that is refused never sees the hello of the other': async run => {
     const a = await run('a', [], { admit: () => ({ admit: false, code: 'ERR_NOT_ADMITTED', message: 'no' }) })
     const b = await run('b', [a])
     await Promise.all([a.seen.seen('refused'), b.seen.seen('refused')])

@@ -65,7 +65,7 @@ export function lifecycle(check: RegisterCase): void {
 /** Locations that are removed while the storage is open. */
 export function disappearance(check: RegisterCase): void {
   check(
-    'a place that is gone takes no write and answers no read, and the storage begins anew when it is opened again',
+    'a storage that was deleted takes no write and answers no read, and the storage begins anew when it is opened again',
     async (storage, place) => {
       if (place.vanish === undefined) return
       await storage.write([put('a', '1')])

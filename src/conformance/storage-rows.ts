@@ -221,7 +221,7 @@ export function scanning(check: RegisterCase): void {
     await storage.write([put('after', '1')])
     expectSame(await readOne(storage, 'after'), '1', 'a write after the scan')
   })
-  check('giving space back comes to its end, and leaves every row as it is', async storage => {
+  check('compaction ends, and leaves every row as it is', async storage => {
     await fill(storage)
     const before = await collect(storage, { prefix: bytesOf('') })
     let after = await storage.reclaim?.(undefined, 2)

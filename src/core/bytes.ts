@@ -133,5 +133,5 @@ export function toMapKey(bytes: Uint8Array): string {
     return String.fromCharCode.apply(undefined, codes)
   }
   if (bytes.length <= charactersAtOnceMax) return String.fromCharCode.apply(undefined, bytes as unknown as number[])
-  return toMapKey(bytes.subarray(0, charactersAtOnceMax)) + toMapKey(bytes.subarray(charactersAtOnceMax))
+  return toMapKey(bytes.subarray(0, bytes.length >> 1)) + toMapKey(bytes.subarray(bytes.length >> 1))
 }

@@ -6,7 +6,7 @@
  * ascending order of number, varints in their shortest form, default values are left out, unknown fields are refused.
  * `wire.proto` in `protocol/` describes the messages for implementers in other languages.
  */
-import { partAsHex } from './bytes.ts'
+import { partAsHex, toMapKey } from './bytes.ts'
 import { StoreError } from './errors.ts'
 
 /** Protobuf wire types that the format uses. */
@@ -312,6 +312,9 @@ export class Reader {
 
 /** Text of UTF-8 bytes, or `undefined` when they are not well formed (overlong forms and surrogates included). */
 export function decodeUtf8(bytes: Uint8Array): string | undefined {
+  let ascii = 0
+  while (ascii < bytes.length && (bytes[ascii] as number) < 0x80) ascii++
+  if (ascii === bytes.length) return toMapKey(bytes)
   let text = ''
   // Appending single characters to a string takes seconds per megabyte.
   const points: number[] = []

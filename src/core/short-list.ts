@@ -4,17 +4,11 @@ export const none: readonly never[] = []
 
 /** A copy with one more item. */
 export function appended<Item>(list: readonly Item[], item: Item): readonly Item[] {
-  const longer = new Array<Item>(list.length + 1)
-  for (let index = 0; index < list.length; index++) longer[index] = list[index] as Item
-  longer[list.length] = item
-  return longer
+  return list.length === 0 ? [item] : list.toSpliced(list.length, 0, item)
 }
 
 /** A copy without the item, or the list itself if it lacks it. */
 export function without<Item>(list: readonly Item[], item: Item): readonly Item[] {
   const at = list.indexOf(item)
-  if (at < 0) return list
-  const shorter = new Array<Item>(list.length - 1)
-  for (let index = 0; index < shorter.length; index++) shorter[index] = list[index < at ? index : index + 1] as Item
-  return shorter
+  return at < 0 ? list : list.toSpliced(at, 1)
 }

@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 import './nodejs-version.ts'
-import { clusterKey } from '../adapters/identity/cluster-key.ts'
+import { nodejsClusterKey } from '../adapters/identity/cluster-key.nodejs.ts'
 import { ed25519Identity } from '../adapters/identity/ed25519-identity.ts'
 import { nodejsVerifier } from '../adapters/identity/ed25519-verifier.nodejs.ts'
 import { filesystemStorage } from '../adapters/filesystem/filesystem-storage.ts'
@@ -45,7 +45,7 @@ export function nodejsPlatform(): Platform {
       return name === 'memory' ? memoryStorage(limits) : filesystemStorage(name, limits)
     },
     network: settings => libp2pNetwork({ ...settings, transports: nodejsTransports, clock, random }),
-    clusterKey,
+    clusterKey: nodejsClusterKey,
     isLocal,
     checkAddress,
     onGoodbye: () => () => undefined

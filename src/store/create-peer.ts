@@ -158,8 +158,8 @@ async function startOn(
   const kept = new KeptCopies(storage, platform.clock, options.keptBytesMax)
   const index = indexRead(platform)
   const report = (event: ProtocolEvent): void => (event.type === 'indexed' ? index.done() : tell(event))
-  const broke = (error: StoreError): void => {
-    inspection?.broke(error)
+  const threw = (error: StoreError): void => {
+    inspection?.threw(error)
     logger.warn('something inside dynamesh failed', {
       code: error.code,
       message: error.message,
@@ -175,7 +175,7 @@ async function startOn(
     clock: platform.clock,
     metrics,
     report,
-    broke,
+    threw,
     storageGone: gone.resolve,
     settle: (call, outcome) => calls.settle(call, outcome),
     inspection

@@ -32,7 +32,7 @@ export interface DriverParts {
   settle(call: number, outcome: CallOutcome): void
   report(event: ProtocolEvent): void
   /** Reports an internal error. Must not throw. */
-  broke(error: StoreError): void
+  threw(error: StoreError): void
   /** The storage is unusable until it is reopened. Must not throw. */
   storageGone(error: StoreError): void
   readonly inspection: Inspection | undefined
@@ -115,7 +115,7 @@ export class Driver {
     try {
       answer = step()
     } catch (error) {
-      this.#broke(error)
+      this.#threw(error)
     }
     for (const effect of effects) this.#perform(effect)
     return answer
@@ -125,7 +125,7 @@ export class Driver {
     try {
       this.#performOrThrow(effect)
     } catch (error) {
-      this.#broke(error)
+      this.#threw(error)
     }
   }
 
@@ -161,7 +161,7 @@ export class Driver {
     try {
       sent = network.send(to, lane, out => writeMessage(out, message))
     } catch (error) {
-      this.#broke(error)
+      this.#threw(error)
     }
     if (sent) return
     metrics.count('network.unsent')
@@ -220,10 +220,14 @@ export class Driver {
   }
 
   /** Not async, which would allocate three times as much for each row. */
-  #callStorage<Result>(call: (storage: Storage) => Promise<Result>, done: (result: Result) => void, fail: (error: unknown) => void): void {
+  #callStorage<Result>(
+    call: (storage: Storage) => Promise<Result>,
+    succeed: (result: Result) => void,
+    fail: (error: unknown) => void
+  ): void {
     this.#storageCalls += 1
     try {
-      call(this.#parts.storage).then(done, fail)
+      call(this.#parts.storage).then(succeed, fail)
     } catch (error) {
       fail(error)
     }
@@ -267,9 +271,9 @@ export class Driver {
     })
   }
 
-  #broke(error: unknown): void {
+  #threw(error: unknown): void {
     this.#parts.metrics.count('internal.errors')
-    this.#parts.broke(internalError(error))
+    this.#parts.threw(internalError(error))
   }
 }
 

@@ -64,7 +64,7 @@ export interface Inspection extends Pick<RingPeerOptions, 'ringOf' | 'recordOf'>
   /** True for a write that its peer must not serve from memory, so that reads show what the replicas hold. */
   hides(request: RequestId): boolean
   /** Something inside the peer failed. */
-  broke(error: StoreError): void
+  threw(error: StoreError): void
 }
 
 export interface Platform {

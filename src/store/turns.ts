@@ -8,7 +8,7 @@ import type { Clock } from '../ports/clock.ts'
 import { aborted } from './calls.ts'
 
 /** Limits on the wait for a turn. */
-export interface TurnPatience {
+export interface WaitLimits {
   readonly signal: AbortSignal | undefined
   /** `undefined` waits until all earlier updates have ended. */
   readonly timeoutMs: number | undefined
@@ -31,11 +31,11 @@ export class Turns {
    *
    * @throws `ERR_ABORTED`, or `ERR_OVERLOADED` when the turn did not come in time; then `action` was not begun
    */
-  async run<Result>(key: Uint8Array, patience: TurnPatience, action: () => Promise<Result>): Promise<Result> {
+  async run<Result>(key: Uint8Array, limits: WaitLimits, action: () => Promise<Result>): Promise<Result> {
     const mapKey = toMapKey(key)
     const queue = this.#queues.get(mapKey)
     if (queue === undefined) this.#queues.set(mapKey, new Map())
-    else await this.#turn(queue, patience)
+    else await this.#turn(queue, limits)
     try {
       return await action()
     } finally {
@@ -58,7 +58,7 @@ export class Turns {
     return false
   }
 
-  async #turn(queue: Queue, { signal, timeoutMs }: TurnPatience): Promise<void> {
+  async #turn(queue: Queue, { signal, timeoutMs }: WaitLimits): Promise<void> {
     if (signal?.aborted === true) throw aborted(undefined, signal)
     const over = new AbortController()
     try {

@@ -11,13 +11,14 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createServer, type ViteDevServer } from 'vite'
 import { prng } from '../../src/core/prng.ts'
 import { chromiumFlags, findBrowser } from '../setup/browser.ts'
+import { sample } from '../setup/sample.ts'
 import type { CrashPage } from './crash-page.ts'
 
 declare const crashPage: CrashPage
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 const PAGE = '<!doctype html><title>crash test</title><script type="module" src="/test/adapters/crash-page.ts"></script>'
-const ROUNDS = Number(process.env['DYNAMESH_BROWSER_CRASH_ROUNDS'] ?? 3)
+const ROUNDS = Number(process.env['DYNAMESH_BROWSER_CRASH_ROUNDS'] ?? sample(8))
 
 let place: string
 let server: ViteDevServer

@@ -211,7 +211,10 @@ describe('a stranger', () => {
     '/webrtc-signaling/0.0.1'
   ])('receives no bytes through %s', async protocol => {
     const { clock, expire } = clockOfHellos()
-    const [target, stranger] = [await openTarget({ clock, relay: true }), await openStranger()]
+    const [target, stranger] = [
+      await openTarget({ clock, relay: true, listen: ['/ip4/127.0.0.1/tcp/0/ws', '/webrtc'] }),
+      await openStranger()
+    ]
     const stream = await dial(stranger, target, protocol)
     let bytes = 0
     stream.addEventListener('message', ({ data }) => void (bytes += data.byteLength))

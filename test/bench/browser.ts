@@ -1,7 +1,9 @@
 /**
  * `npm run bench -- browser [--ms 4000]`: puts and gets of a tab that makes a ring with two edge processes, and of one among three tabs
- * that reach each other over WebRTC. The baselines are a raw data channel and IndexedDB alone. The share is relative to the slower
- * baseline.
+ * that reach each other over WebRTC. The baselines are a raw data channel and IndexedDB alone.
+ *
+ * `of the slower part` compares with one row in one database. `of the limit` compares a put with its own rows in IndexedDB alone: a record
+ * and an index row in each tab, and the tabs of one machine share a disk.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -63,15 +65,21 @@ async function openTabs(browser: BrowserContext, url: string, count: number): Pr
 
 /** The parts alone: a data channel between two tabs, and the database of one. */
 async function parts(browser: BrowserContext, url: string): Promise<void> {
-  const [one, other] = (await openTabs(browser, url, 2)) as [Page, Page]
+  const tabs = await openTabs(browser, url, 3)
+  const [one, other] = tabs as [Page, Page]
   let answer: RTCSessionDescriptionInit | undefined = await call(other, 'echo', await call(one, 'offer'))
   await measured('data channel alone', async number => {
     const rate = await call(one, 'dataChannel', answer, number, durationMs)
     answer = undefined
     return rate
   })
-  await measured('IndexedDB alone', number => call(one, 'indexedDb', number, durationMs))
-  await Promise.all([one.close(), other.close()])
+  await measured('IndexedDB alone', number => call(one, 'indexedDb', number, durationMs, false))
+  await measured('rows of a put, a tab and two edges', number => call(one, 'indexedDb', number, durationMs, true))
+  await measured('rows of a put, three tabs', async number => {
+    const each = await Promise.all(tabs.map(tab => call(tab, 'indexedDb', number, durationMs, true)))
+    return each.reduce((fastest, rate) => (rate.perSecond > fastest.perSecond ? rate : fastest))
+  })
+  await Promise.all(tabs.map(tab => tab.close()))
 }
 
 async function edgesAndTab(browser: BrowserContext, url: string): Promise<void> {
@@ -125,8 +133,12 @@ try {
   await parts(browser, page.url)
   await edgesAndTab(browser, page.url)
   await threeTabs(browser, page.url)
-  const alone = (number: number): number =>
-    Math.min(...rates.filter(({ name, number: other }) => name.endsWith('alone') && other === number).map(({ rate }) => rate.perSecond))
+  const slowest = (number: number, of = ''): number =>
+    Math.min(
+      ...rates
+        .filter(({ name, number: other }) => (name.endsWith('alone') || name === `rows of a ${of}`) && other === number)
+        .map(({ rate }) => rate.perSecond)
+    )
   console.table(
     rates.map(({ name, number, rate }) => ({
       '': name,
@@ -134,7 +146,8 @@ try {
       'per second': Math.round(rate.perSecond),
       'p50 ms': rate.p50Ms.toFixed(1),
       'p99 ms': rate.p99Ms.toFixed(1),
-      'of the slower part': (rate.perSecond / alone(number)).toFixed(2)
+      'of the slower part': (rate.perSecond / slowest(number)).toFixed(2),
+      'of the limit': (rate.perSecond / slowest(number, name)).toFixed(2)
     }))
   )
 } finally {

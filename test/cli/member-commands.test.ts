@@ -54,8 +54,8 @@ warning   It gets worse.
 members that store data                         1        2
 owners, least and mean                    1, 1.00  1, 1.00
 durable owners, least and mean            1, 1.00  1, 1.00
-partitions with owners crowded in a zone        0        0
-largest load for its weight, by the mean    1.000    1.000
+partitions with too many owners in one zone        0        0
+highest load per weight, relative to the mean    1.000    1.000
 `)
     for (const line of text.split('\n')) expect(line.length).toBeLessThanOrEqual(80)
   })

@@ -7,11 +7,14 @@ import { keyBytes } from '../../src/store/key-input.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { StoreError } from '../../src/core/errors.ts'
 import { decodeUtf8 } from '../../src/cli/terminal/escape.ts'
-import { noMoves, type MoveProgress } from '../../src/protocol/machine/move-progress.ts'
+import type { MoveProgress } from '../../src/protocol/machine/move-progress.ts'
 import type { ControlledPeer } from '../../src/cli/access/control/server.ts'
 import type { ChangePlan, MemberInfo } from '../../src/store/member-api.ts'
 import type { RingHealth } from '../../src/core/ring/change-plan.ts'
 import type { Context, ContextInput, GetResult, KeyInfo, KeyInput, PeerStatus, SiblingInfo, ValueInput } from '../../src/store/api.ts'
+
+const nothing = { partitions: 0, partitionsDone: 0, bytes: 0, bytesDone: 0 }
+const noMoves: MoveProgress = { give: nothing, take: nothing }
 
 const WRITER = '12D3KooWSmallStoreWriterPeerId000000000000000000000001'
 

@@ -4,6 +4,7 @@ import { md5, sha256 } from '../../src/core/hash.ts'
 import { MerkleTrie } from '../../src/core/merkle/merkle-trie.ts'
 import { prefixOf } from '../../src/core/ring/position.ts'
 import type { TrieSum } from '../../src/core/merkle/trie-sum.ts'
+import { sample } from '../setup/sample.ts'
 
 const partitions = 16
 
@@ -77,7 +78,7 @@ describe('a Merkle trie', () => {
           }
         }
       }),
-      { numRuns: 40 }
+      { numRuns: sample(40) }
     )
   })
 
@@ -107,7 +108,7 @@ describe('a Merkle trie', () => {
           }
         }
       ),
-      { numRuns: 40 }
+      { numRuns: sample(40) }
     )
   })
 
@@ -164,7 +165,7 @@ describe('a Merkle trie', () => {
         }
         expect(trie.entriesHeld).toBe(held)
       }),
-      { numRuns: 60 }
+      { numRuns: sample(60) }
     )
   })
 

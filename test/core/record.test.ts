@@ -18,6 +18,7 @@ import {
   writeOf
 } from '../../src/core/versions/record.ts'
 import { encodeRecord } from '../../src/core/versions/record-codec.ts'
+import { sample } from '../setup/sample.ts'
 import type { Operation, SystemOptions } from './causal-history-model.ts'
 import { operations, ReplicatedKey, requestId } from './causal-history-model.ts'
 
@@ -49,21 +50,21 @@ describe('records against the model of true causal histories', () => {
   test('siblings are the maximal events of the true history, whatever is interleaved', () => {
     fc.assert(
       fc.property(operations, steps => followsModel(steps)),
-      { numRuns: 10_000 }
+      { numRuns: sample(10_000) }
     )
   })
 
   test('the same holds on a single replica and on six', () => {
     fc.assert(
       fc.property(operations, fc.constantFrom(1, 2, 6), (steps, replicas) => followsModel(steps, { replicas })),
-      { numRuns: 2500 }
+      { numRuns: sample(2500) }
     )
   })
 
   test('the model catches an actor that goes on numbering after its copy was lost', () => {
     const reused = fc.check(
       fc.property(operations, steps => followsModel(steps, { reusesEpochs: true })),
-      { numRuns: 8000 }
+      { numRuns: sample(8000) }
     )
     expect(reused.failed).toBe(true)
   })
@@ -78,7 +79,7 @@ describe('merging', () => {
         expect(mergeRecords(a, a)).toBe(a)
         expect(mergeRecords(mergeRecords(a, b), b)).toEqual(mergeRecords(a, b))
       }),
-      { numRuns: 1000 }
+      { numRuns: sample(1000) }
     )
   })
 
@@ -89,7 +90,7 @@ describe('merging', () => {
         expect(mergeRecords(both, a)).toBe(both)
         expect(mergeRecords(emptyRecord, both)).toBe(compareRecords(emptyRecord, both) === 'equal' ? emptyRecord : both)
       }),
-      { numRuns: 500 }
+      { numRuns: sample(500) }
     )
   })
 
@@ -101,7 +102,7 @@ describe('merging', () => {
         expect(compareRecords(a, b)).toBe(isA && isB ? 'equal' : isA ? 'newer' : isB ? 'older' : 'concurrent')
         expect(recordHash(a) === recordHash(b)).toBe(isA && isB)
       }),
-      { numRuns: 1000 }
+      { numRuns: sample(1000) }
     )
   })
 
@@ -113,7 +114,7 @@ describe('merging', () => {
           expect([...siblings].sort((a, b) => compareDots(a.dot, b.dot))).toEqual(siblings)
         }
       }),
-      { numRuns: 500 }
+      { numRuns: sample(500) }
     )
   })
 })

@@ -11,6 +11,7 @@ import { contextActorsMax, siblingsMax } from '../../src/core/limits.ts'
 import { prng } from '../../src/core/prng.ts'
 import { contextSeal, sealContext } from '../../src/core/versions/context-token.ts'
 import { deltaOf, emptyRecord, mergeRecords, recordHash, seenOf, type StoredRecord } from '../../src/core/versions/record.ts'
+import { sample } from '../setup/sample.ts'
 import { operations, ReplicatedKey, requestId } from './causal-history-model.ts'
 
 /** Replicas, and actors remembered. */
@@ -33,7 +34,7 @@ describe('a context that forgets actors', () => {
           if (lacking(key, replica).length > 0) expect(lacking(key, replica)).toEqual([])
         }
       }),
-      { numRuns: 10_000 }
+      { numRuns: sample(10_000) }
     )
   })
 
@@ -51,7 +52,7 @@ describe('a context that forgets actors', () => {
         key.converge()
         expect(hashes(key)).toEqual(settled)
       }),
-      { numRuns: 5000 }
+      { numRuns: sample(5000) }
     )
   })
 })
@@ -66,13 +67,13 @@ const writesOf = (record: StoredRecord): readonly number[] => record.siblings.ma
 
 describe('a key written by a new actor each time, each superseding the last', () => {
   test(
-    'has one value after 100,000 of them, and a context under 1.5 kB, though replicas miss half of the writes',
+    `has one value after ${sample(100_000)} of them, and a context under 1.5 kB, though replicas miss half of the writes`,
     { timeout: 120_000 },
     () => {
       const random = prng(1)
       const copies: StoredRecord[] = [emptyRecord, emptyRecord, emptyRecord]
       let record: StoredRecord = emptyRecord
-      for (let write = 1; write <= 100_000; write++) {
+      for (let write = 1; write <= sample(100_000); write++) {
         // Each writer reads the replica of the writer before, and another one.
         const [before, coordinator] = [(write - 1) % 3, write % 3]
         record = mergeRecords(copies[before] ?? emptyRecord, copies[coordinator] ?? emptyRecord)

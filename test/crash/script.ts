@@ -48,7 +48,7 @@ export class Script {
       reported: (_peer, event) => {
         if (event.type === 'key-changed') this.#checks.sawRecord(event.key, event.record)
       },
-      broke: (peer, error) => this.#problems.push(`${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
+      threw: (peer, error) => this.#problems.push(`${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
     }
   }
 

@@ -32,7 +32,7 @@ const checkers: readonly (readonly [pattern: RegExp, name: string])[] = [
   [/was answered "not found"/, 'not found by fallbacks alone'],
   [/found no quorum of/, 'no quorum though enough were there'],
   [/went back to an older record/, 'view goes back'],
-  [/two things of itself under version/, 'one version says two things'],
+  [/two different records under version/, 'two records under one version'],
   [/durably before it does/, 'told before it is durable'],
   [/still holds \d+ tombstones/, 'deletes not reaped'],
   [/than may be in flight/, 'more writes waiting than may'],

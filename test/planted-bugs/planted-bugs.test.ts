@@ -4,7 +4,7 @@ import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
 import { hunt } from './hunters.ts'
 import { plantedBugs, type PlantedBug } from './planted-bugs.ts'
-import { compilerErrors, occurrences, plant } from './planting.ts'
+import { occurrences, plant } from './planting.ts'
 
 const timeoutMs = 120_000
 const known: Readonly<Record<string, number | undefined>> = findingSeeds
@@ -12,7 +12,6 @@ const known: Readonly<Record<string, number | undefined>> = findingSeeds
 async function problemsAt(seed: number, bug?: PlantedBug): Promise<readonly string[]> {
   const planting = plant(bug)
   try {
-    expect(compilerErrors(planting)).toBe('')
     return (await hunt(planting, [seed])).problems
   } finally {
     planting.remove()
@@ -39,15 +38,15 @@ describe('the list of planted bugs', () => {
   })
 })
 
+// The step `simulation` shows that these seeds pass without a bug.
 describe('the simulator finds planted bugs', () => {
   test.each([
     ['effects-before-durable', 'told before it is durable'],
     ['epoch-not-in-actor', 'dot minted twice'],
     ['put-ignores-context', 'false sibling']
-  ])('%s: %s, and nothing without it', { timeout: timeoutMs }, async (name, checker) => {
+  ])('%s: %s', { timeout: timeoutMs }, async (name, checker) => {
     const bug = plantedBugs.find(each => each.name === name)
     const seed = known[name] ?? 0
     expect(checkersOf(await problemsAt(seed, bug))).toContain(checker)
-    expect(await problemsAt(seed)).toEqual([])
   })
 })

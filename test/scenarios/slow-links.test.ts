@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { ReplyTimes } from '../../src/protocol/membership/reply-times.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
-import type { Line } from '../../src/simulation/cluster/lines.ts'
+import type { Uplink } from '../../src/simulation/cluster/uplinks.ts'
 import { ada, addTab, ben, clusterOf, cyd, hintsLeft } from './cast.ts'
 
 const megabyte = 'm'.repeat(1024 * 1024)
@@ -10,11 +10,11 @@ const bothOf: unknown = expect.arrayContaining([ada, ben])
 const patient = { quorum: 2, timeoutMs: 60_000 }
 
 /** A link with the given Mbit/s and round-trip time, such as a home uplink or a satellite link. */
-function lineOf(megabits: number, roundTripMs = 0): Line {
+function lineOf(megabits: number, roundTripMs = 0): Uplink {
   return { bytesPerMs: megabits * 125, distanceMs: roundTripMs / 2 }
 }
 
-async function clusterWith(peers: number, line: Line): Promise<Cluster> {
+async function clusterWith(peers: number, line: Uplink): Promise<Cluster> {
   const cluster = await clusterOf(peers)
   cluster.network.lines.set(ada, line)
   return cluster

@@ -37,8 +37,11 @@ function candidates(environment: Environment): string[] {
   const only = environment['DYNAMESH_TEST_BROWSERS']
   if (only !== undefined) return only.split(delimiter)
   const named = [environment['CHROME_PATH'], environment['CHROMIUM_PATH']]
-  const onPath = (environment['PATH'] ?? '').split(delimiter).flatMap(folder => systemNames.map(name => join(folder, name)))
-  return [...named, ...systemPaths, ...onPath, chromium.executablePath()].filter(
+  const folders = (environment['PATH'] ?? '').split(delimiter)
+  const onPath = folders.flatMap(folder => systemNames.map(name => join(folder, name)))
+  // Chromium without its user interface, which takes four tenths of a test's processor time.
+  const shells = folders.map(folder => join(folder, 'chromium-headless-shell'))
+  return [...named, ...shells, ...systemPaths, ...onPath, chromium.executablePath()].filter(
     (path): path is string => path !== undefined && path !== ''
   )
 }
@@ -63,7 +66,7 @@ export function installCommands(userId: number | undefined, hasSudo: boolean, ha
   const mayUseApt = hasApt && (userId === 0 || hasSudo)
   const viaApt = [
     [...apt, 'apt-get', 'update'],
-    [...apt, 'apt-get', 'install', '-y', '--no-install-recommends', 'chromium']
+    [...apt, 'apt-get', 'install', '-y', '--no-install-recommends', '^chromium(-headless-shell)?$']
   ]
   return [...(mayUseApt ? viaApt : []), ['npx', 'playwright', 'install', 'chromium']]
 }

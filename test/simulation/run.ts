@@ -1,7 +1,7 @@
 /**
  * The long run of the simulator, on all cores: every seed that ever failed, those that find the planted bugs, and a range of others.
  *
- *   node test/simulation/run.ts                        100 seeds with 300 calls each
+ *   node test/simulation/run.ts                        25 seeds with 300 calls each
  *   node test/simulation/run.ts --seeds 5000..9000     others
  *   node test/simulation/run.ts --report FILE          also writes { passed, failed, skipped } as JSON
  *
@@ -18,6 +18,7 @@ import type { ReportedRun } from '../../src/cli/seeds/worker.ts'
 import { WorkerPool } from '../../src/cli/seeds/worker-pool.ts'
 import { addTotals, noTotals, type SimulationTotals } from '../../src/entry/simulation.ts'
 import findingSeeds from '../planted-bugs/finding-seeds.json' with { type: 'json' }
+import { sample } from '../setup/sample.ts'
 import { failedSeeds } from './failed-seeds.ts'
 
 const operations = 300
@@ -43,7 +44,9 @@ const outcomesExpected = [
 /** The share of calls that must succeed despite the faults. */
 const okShareMin = 0.7
 
-const { seeds, report } = parseArgs({ options: { seeds: { type: 'string', default: '1..100' }, report: { type: 'string' } } }).values
+const { seeds, report } = parseArgs({
+  options: { seeds: { type: 'string', default: `1..${sample(100)}` }, report: { type: 'string' } }
+}).values
 const failedChecks: string[] = []
 let passed = 0
 

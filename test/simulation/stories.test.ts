@@ -2,10 +2,11 @@
 import { describe, expect, test } from 'vitest'
 import type { Step } from '../../src/simulation/stories/steps.ts'
 import { runStory } from '../../src/simulation/stories/story.ts'
+import { sample } from '../setup/sample.ts'
 
 /** Stories 41 and 44 have found bugs. */
-const firstSeed = 26
-const seeds = 20
+const firstSeed = 41
+const seeds = sample(20)
 const seedsPerTest = 5
 const timeoutMs = 120_000
 

@@ -9,7 +9,9 @@ import { ed25519Identity } from './ed25519-identity.ts'
  */
 const cost = { N: 2 ** 14, r: 8, p: 1, dkLen: 32, asyncTick: 10 }
 
+type Scrypt = (password: string, salt: string, options: typeof cost) => Promise<Uint8Array>
+
 /** The same secret and cluster name give the same key everywhere. Spaces around the secret do not count. */
-export async function clusterKey(secret: string, cluster: string): Promise<Identity> {
-  return ed25519Identity(await scryptAsync(secret.trim().normalize('NFC'), `dynamesh cluster key 1 of ${cluster}`, cost))
+export async function clusterKey(secret: string, cluster: string, scrypt: Scrypt = scryptAsync): Promise<Identity> {
+  return ed25519Identity(await scrypt(secret.trim().normalize('NFC'), `dynamesh cluster key 1 of ${cluster}`, cost))
 }

@@ -25,6 +25,8 @@ import { handshakeMs } from './strangers.ts'
 import type { Entrance, TransportSet } from './transport-set.ts'
 
 export interface HostOptions {
+  /** The addresses that it will listen on. They decide which transports are loaded at the start. */
+  readonly listen: readonly string[]
   readonly seed: Uint8Array
   readonly announce: readonly string[]
   readonly relay: boolean
@@ -139,7 +141,7 @@ async function settings(options: HostOptions): Promise<Libp2pOptions> {
   return {
     privateKey: await generateKeyPairFromSeed('Ed25519', options.seed),
     addresses: { listen: [], announce: [...options.announce] },
-    transports: [...(await transports.load(options.logger, entrance))],
+    transports: [...(await transports.load(options.logger, entrance, options.listen))],
     connectionEncrypters: [joiningNoise(transports.noiseCrypto === undefined ? {} : { crypto: transports.noiseCrypto })],
     streamMuxers: [sturdyYamux()],
     // The network enforces its own limits: libp2p's would refuse members while strangers hold the slots.

@@ -132,7 +132,17 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     const isAdmitted = (peer: PeerId): boolean => this.#table.current(peer) !== undefined
     const admission = async ({ id }: Connection): Promise<void> => this.#sessions.get(id)?.ready ?? Promise.reject(notInUse())
     const judges = { isCut, isAdmitted, admission, entrance: this.#entrance() }
-    const host = await startHost({ seed, announce, relay, transports, logger, connectionsMax, topic: this.#topic, ...judges })
+    const host = await startHost({
+      seed,
+      listen: this.#options.listen,
+      announce,
+      relay,
+      transports,
+      logger,
+      connectionsMax,
+      topic: this.#topic,
+      ...judges
+    })
     this.#host = host
     try {
       if (this.#stopping !== undefined) throw new StoreError('ERR_CLOSED', 'The network was stopped while it started.')

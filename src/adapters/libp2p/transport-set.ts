@@ -20,7 +20,7 @@ export interface Entrance {
 export interface TransportSet {
   readonly platform: 'nodejs' | 'browser'
   /** Loads the transports that work here; one that is missing is logged and left out. */
-  load(logger: Logger | undefined, entrance: Entrance): Promise<readonly TransportFactory[]>
+  load(logger: Logger | undefined, entrance: Entrance, listen: readonly string[]): Promise<readonly TransportFactory[]>
   /** Ciphers for the connections that are not encrypted by the platform. @default libp2p's own */
   readonly noiseCrypto?: ICryptoInterface
   /** False for addresses that this platform cannot or must not dial. `isLocal`: the cluster was joined within this network. */

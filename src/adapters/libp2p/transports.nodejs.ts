@@ -2,7 +2,9 @@
  * The transports of a Node.js peer: TCP, WebSockets, relays, and WebRTC where its native module is installed.
  */
 import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
+import { transportSymbol, type Transport } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
+import { StoreError } from '../../core/errors.ts'
 import { connectionsMaxNodejs } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'
 import { guarded, guardedWebRtc } from './guards.nodejs.ts'
@@ -17,11 +19,11 @@ export const nodejsTransports: TransportSet = {
   connectionsMax: connectionsMaxNodejs,
   mayDial: () => true,
   afterTurn: run => void setImmediate(run),
-  load: async (logger, entrance) => [
+  load: async (logger, entrance, listen) => [
     guarded(sturdyWebSockets(), entrance),
     guarded(tcp(), entrance),
     circuitRelayTransport({ discoveryFilter: noDiscovery }),
-    ...(await loadWebRtc(logger, entrance))
+    ...(listen.some(isWebRtc) ? await loadWebRtc(logger, entrance) : [webRtcOnDemand(logger, entrance)])
   ]
 }
 
@@ -33,5 +35,31 @@ async function loadWebRtc(logger: Logger | undefined, entrance: Entrance): Promi
   } catch (error) {
     logger?.warn('WebRTC is not available here; TCP, WebSockets and relays are', { reason: String(error) })
     return []
+  }
+}
+
+function isWebRtc(address: string): boolean {
+  return /\/webrtc(-direct)?(\/|$)/.test(address)
+}
+
+/** For a peer that only dials. Loading WebRTC takes a third of a start, and most edge peers never need it. */
+function webRtcOnDemand(logger: Logger | undefined, entrance: Entrance): TransportFactory {
+  return components => {
+    let transports: Promise<readonly Transport[]> | undefined
+    return {
+      [transportSymbol]: true,
+      [Symbol.toStringTag]: 'dynamesh/webrtc-on-demand',
+      dialFilter: addresses => addresses.filter(address => isWebRtc(address.toString())),
+      listenFilter: () => [],
+      createListener: () => {
+        throw new StoreError('ERR_LISTEN', 'This peer was not started with a WebRTC address.')
+      },
+      dial: async (address, options) => {
+        transports ??= loadWebRtc(logger, entrance).then(factories => factories.map(create => create(components)))
+        const transport = (await transports).find(each => each.dialFilter([address]).length > 0)
+        if (transport === undefined) throw new StoreError('ERR_CONFIG', 'WebRTC cannot dial this address here.')
+        return transport.dial(address, options)
+      }
+    }
   }
 }

@@ -40,7 +40,7 @@ export class CommitPlan {
   /** Admits `batch`, or says why it does not fit. A batch that does not grow the storage always fits. */
   admit(batch: readonly StorageOperation[]): StoreError | undefined {
     const texts = batch.map(({ key }) => keyText(key))
-    const sizes = new Array<number>(batch.length)
+    const sizes = batch.map(() => 0)
     let growth = 0
     for (let index = 0; index < batch.length; index++) {
       const operation = batch[index] as StorageOperation

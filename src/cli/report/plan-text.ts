@@ -48,8 +48,8 @@ function healthRows({ before, after }: ChangePlan): readonly (readonly string[])
     row('members that store data', health => String(health.members)),
     row('owners, least and mean', health => spreadText(health.owners)),
     row('durable owners, least and mean', health => spreadText(health.durableOwners)),
-    row('partitions with owners crowded in a zone', health => String(health.zoneViolations)),
-    row('largest load for its weight, by the mean', health => health.loadMaxToMean.toFixed(3))
+    row('partitions with too many owners in one zone', health => String(health.zoneViolations)),
+    row('highest load per weight, relative to the mean', health => health.loadMaxToMean.toFixed(3))
   ]
 }
 

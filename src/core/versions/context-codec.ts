@@ -6,7 +6,7 @@ import { compareDots, type Dot } from './dot.ts'
 import { StoreError } from '../errors.ts'
 import { identifierBytes, type Actor } from '../identifiers.ts'
 import { counterMax, frameBytesMax } from '../limits.ts'
-import { type VectorEntry, type VersionVector } from './version-vector.ts'
+import type { VectorEntry, VersionVector } from './version-vector.ts'
 
 const REPEATED_LOOSE = [4] as const
 /** Most bytes of a dot. */

@@ -1,5 +1,5 @@
 /**
- * The simulated cluster for scripts and the REPL of Node.js: a scenario reads line by line, without `await`.
+ * The simulated cluster for scripts and the REPL of Node.js: a scenario reads channel by channel, without `await`.
  *
  *     import { Cluster } from 'dynamesh/simulation'
  *
@@ -29,7 +29,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import type { Cluster as AwaitedCluster, ClusterOptions } from '../../simulation/cluster/cluster.ts'
 import type { Peer } from '../../store/api.ts'
 import type { ThreadData } from './cluster-thread.ts'
-import { isEnded, Line, newSignals, toScript, type Signals } from './line.ts'
+import { isEnded, Channel, newSignals, toScript, type Signals } from './channel.ts'
 import { RemoteObjects } from './remote-objects.ts'
 import type { FromClusters, FromScript } from './requests.ts'
 import { siblingFile } from './sibling-file.ts'
@@ -66,9 +66,9 @@ export interface Cluster extends Omit<Blocking<AwaitedCluster>, 'ask'> {
 /** The members implemented in the script's thread. */
 class LocalMembers {
   constructor(options: ClusterOptions = {}) {
-    const line: Line<FromScript, FromClusters> = openLine()
-    const objects = new RemoteObjects(line)
-    unreachable.register(objects, line)
+    const channel: Channel<FromScript, FromClusters> = openChannel()
+    const objects = new RemoteObjects(channel)
+    unreachable.register(objects, channel)
     objects.ask('create', 0, options)
     Object.defineProperty(this, 'close', { configurable: true, value: () => objects.close() })
     return objects.standIn(this, { kind: 'object', id: 0 }) as this
@@ -90,16 +90,16 @@ class LocalMembers {
 export const Cluster: new (options?: ClusterOptions) => Cluster = LocalMembers as unknown as new (options?: ClusterOptions) => Cluster
 
 /** Frees clusters that nobody can reach any more. */
-const unreachable = new FinalizationRegistry<Line<FromScript, FromClusters>>(line => line.close({ type: 'closing' }))
+const unreachable = new FinalizationRegistry<Channel<FromScript, FromClusters>>(channel => channel.close({ type: 'closing' }))
 
 /** The thread of all clusters, and the way to hand it a port. */
 let thread: { readonly door: MessagePort; readonly signals: Signals } | undefined
 
-function openLine(): Line<FromScript, FromClusters> {
+function openChannel(): Channel<FromScript, FromClusters> {
   if (thread === undefined || isEnded(thread.signals)) thread = startThread()
   const { port1, port2 } = new MessageChannel()
   thread.door.postMessage(port2, [port2])
-  return new Line(port1, thread.signals, toScript)
+  return new Channel(port1, thread.signals, toScript)
 }
 
 function startThread(): NonNullable<typeof thread> {

@@ -4,7 +4,7 @@ import { assert } from '../../core/errors.ts'
 import { Cluster, type ClusterOptions } from '../../simulation/cluster/cluster.ts'
 import { promisesSettled } from '../../simulation/cluster/promises-settled.ts'
 import type { SimulatedPeer } from '../../simulation/cluster/simulated-peer.ts'
-import { Line, toClusters, type Signals } from './line.ts'
+import { Channel, toClusters, type Signals } from './channel.ts'
 import { ServedObjects } from './served-objects.ts'
 
 /** Virtual time that a call of a single peer may take. */
@@ -22,7 +22,7 @@ export interface ThreadData {
 
 function serve(port: MessagePort, signals: Signals): void {
   let cluster: Cluster | undefined
-  const objects = new ServedObjects(new Line(port, signals, toClusters), {
+  const objects = new ServedObjects(new Channel(port, signals, toClusters), {
     create: async options => {
       cluster = new Cluster(options as ClusterOptions)
       await cluster.comeUp()

@@ -7,7 +7,7 @@
 import { inspect, types, type InspectOptions } from 'node:util'
 import { assert, StoreError } from '../../core/errors.ts'
 import { pack, unpack, type Reference } from './carried-values.ts'
-import type { Line } from './line.ts'
+import type { Channel } from './channel.ts'
 import { methodMark, type Act, type Callback, type FromClusters, type FromScript } from './requests.ts'
 
 type AnyFunction = (...args: readonly unknown[]) => unknown
@@ -22,15 +22,15 @@ const references = new WeakMap<object, { readonly owner: RemoteObjects; readonly
 const shownInRepl = { [inspect.custom]: (): string => 'in another thread' }
 
 export class RemoteObjects {
-  readonly #line: Line<FromScript, FromClusters>
+  readonly #channel: Channel<FromScript, FromClusters>
   readonly #known = new Map<number, object>()
   readonly #callbacks = new Map<number, { readonly call: AnyFunction; readonly owner: object | undefined }>()
   #lastCallback = 0
   /** What a function of the script threw. */
   #thrown: { readonly error: unknown } | undefined
 
-  constructor(line: Line<FromScript, FromClusters>) {
-    this.#line = line
+  constructor(channel: Channel<FromScript, FromClusters>) {
+    this.#channel = channel
   }
 
   /** Asks for something and waits for the answer. */
@@ -38,9 +38,9 @@ export class RemoteObjects {
     const inside = waitedFor.at(-1)
     if (inside !== undefined && inside !== this)
       throw new StoreError('ERR_USAGE', 'A function that one simulated cluster waits for cannot call another cluster.')
-    this.#line.send({ type: 'request', act, target, args: args.map(value => this.#pack(value)) })
+    this.#channel.send({ type: 'request', act, target, args: args.map(value => this.#pack(value)) })
     for (;;) {
-      const message = this.#line.receive()
+      const message = this.#channel.receive()
       if (message.type === 'callback') this.#callBack(message)
       else if (message.type === 'forgotten') this.#callbacks.delete(message.id)
       else {
@@ -55,7 +55,7 @@ export class RemoteObjects {
   close(): void {
     if (waitedFor.length > 0)
       throw new StoreError('ERR_USAGE', 'A simulated cluster cannot be closed inside a function that a cluster waits for.')
-    this.#line.close({ type: 'closing' })
+    this.#channel.close({ type: 'closing' })
   }
 
   /** Makes `shown` a proxy for an object of the other thread. Its own members stay local. */
@@ -136,11 +136,11 @@ export class RemoteObjects {
     try {
       const given = args.map(value => this.#unpack(value))
       const value: unknown = Reflect.apply(callback.call, callback.owner, given)
-      this.#line.send({ type: 'answer', value: this.#pack(value) })
+      this.#channel.send({ type: 'answer', value: this.#pack(value) })
     } catch (error) {
       // The simulation continues as if the callback had returned nothing. The error is rethrown when the script's call returns.
       this.#thrown ??= { error }
-      this.#line.send({ type: 'answer', value: undefined })
+      this.#channel.send({ type: 'answer', value: undefined })
     } finally {
       waitedFor.pop()
     }

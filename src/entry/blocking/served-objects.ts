@@ -1,7 +1,7 @@
 /** The other side of `remote-objects.ts`: objects that a script in another thread reads, calls and changes, one request at a time. */
 import { inspect, types, type InspectOptions } from 'node:util'
 import { isPlain, pack, unpack, type Reference } from './carried-values.ts'
-import type { Line } from './line.ts'
+import type { Channel } from './channel.ts'
 import { methodMark, type Answer, type Failure, type FromClusters, type FromScript, type Request } from './requests.ts'
 
 /** Hooks for creating the served objects and awaiting their work. */
@@ -21,31 +21,34 @@ interface Served {
 }
 
 export class ServedObjects {
-  readonly #line: Line<FromClusters, FromScript>
+  readonly #channel: Channel<FromClusters, FromScript>
   readonly #host: Host
   readonly #served: Served[] = []
+  /** Promises that a callback asked for and could not await. They end before the answer, or they would call back a script that has gone on. */
+  readonly #abandoned: (() => Promise<unknown>)[] = []
   readonly #references = new WeakMap<object, Reference>()
   readonly #unused = new FinalizationRegistry<number>(id => {
-    if (!this.#line.isClosed) this.#line.send({ type: 'forgotten', id })
+    if (!this.#channel.isClosed) this.#channel.send({ type: 'forgotten', id })
   })
 
-  constructor(line: Line<FromClusters, FromScript>, host: Host) {
-    this.#line = line
+  constructor(channel: Channel<FromClusters, FromScript>, host: Host) {
+    this.#channel = channel
     this.#host = host
   }
 
   /** Serves requests until the channel closes. */
   serve(): void {
-    this.#line.port.on('message', (message: FromScript) => {
+    this.#channel.port.on('message', (message: FromScript) => {
       if (message.type === 'request') void this.#answer(message)
-      if (message.type === 'closing') this.#line.close()
+      if (message.type === 'closing') this.#channel.close()
     })
   }
 
   async #answer(request: Request): Promise<void> {
     const answer = await this.#answerTo(request)
+    while (this.#abandoned.length > 0) await this.#abandoned.shift()?.()
     if (!reads.has(request.act)) await this.#host.settled()
-    this.#line.send(answer)
+    this.#channel.send(answer)
   }
 
   async #answerTo(request: Request): Promise<Answer | Failure> {
@@ -64,7 +67,12 @@ export class ServedObjects {
   /** Serves a request made from inside a callback. This thread is blocked then, so it cannot await. */
   #answerAtOnce(request: Request): Answer | Failure {
     try {
-      return { type: 'answer', value: this.#packAnswer(request, this.#perform(request)) }
+      const value = this.#perform(request)
+      if (types.isPromise(value)) {
+        const ended = value.catch(() => undefined)
+        this.#abandoned.push(() => this.#host.wait(this.#served[request.target]?.value, ended).catch(() => undefined))
+      }
+      return { type: 'answer', value: this.#packAnswer(request, value) }
     } catch (error) {
       return { type: 'failure', error: this.#pack(error) }
     }
@@ -144,10 +152,10 @@ export class ServedObjects {
   /** A function of the script: this thread waits for it, and serves what it asks for meanwhile. */
   #callback(id: number): AnyFunction {
     const call: AnyFunction = (...args) => {
-      this.#line.send({ type: 'callback', id, args: args.map(value => this.#pack(value)) })
+      this.#channel.send({ type: 'callback', id, args: args.map(value => this.#pack(value)) })
       for (;;) {
-        const message = this.#line.receive()
-        if (message.type === 'request') this.#line.send(this.#answerAtOnce(message))
+        const message = this.#channel.receive()
+        if (message.type === 'request') this.#channel.send(this.#answerAtOnce(message))
         if (message.type === 'answer') return this.#unpack(message.value)
       }
     }

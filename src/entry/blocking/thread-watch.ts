@@ -5,7 +5,7 @@ import { writeSync } from 'node:fs'
 import { inspect } from 'node:util'
 import { Worker, workerData } from 'node:worker_threads'
 import type { ThreadData } from './cluster-thread.ts'
-import { tellEnd } from './line.ts'
+import { tellEnd } from './channel.ts'
 import { siblingFile } from './sibling-file.ts'
 
 const data = workerData as ThreadData

@@ -21,7 +21,3 @@ export interface MoveProgress {
   readonly give: MoveCount
   readonly take: MoveCount
 }
-
-const nothing: MoveCount = { partitions: 0, partitionsDone: 0, bytes: 0, bytesDone: 0 }
-
-export const noMoves: MoveProgress = { give: nothing, take: nothing }

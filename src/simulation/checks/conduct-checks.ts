@@ -15,7 +15,7 @@ import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
 import { partitionOfKey } from '../../protocol/partition/routing.ts'
-import type { Line } from '../cluster/lines.ts'
+import type { Uplink } from '../cluster/uplinks.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { keyOfRow, parseHintKey, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { bytesOfKey } from '../run/client-keys.ts'
@@ -39,7 +39,7 @@ const forgetful: ReadonlySet<FaultKind> = new Set<FaultKind>([...damagingKinds, 
 
 export interface CalmRun {
   readonly isCalm: boolean
-  readonly lines: readonly Line[]
+  readonly lines: readonly Uplink[]
   readonly kinds: readonly FaultKind[]
 }
 
@@ -60,7 +60,7 @@ export class ConductChecks {
     this.#cluster = cluster
     this.#run = run
     this.#found = found
-    this.#readRepair = new ReadRepairChecks({ cluster, patienceMs: this.#patienceMs, steadyMs: peer => this.#steadyMs(peer), found })
+    this.#readRepair = new ReadRepairChecks({ cluster, replyWaitMs: this.#replyWaitMs, steadyMs: peer => this.#steadyMs(peer), found })
   }
 
   /** A peer sends a message. */
@@ -153,10 +153,10 @@ export class ConductChecks {
 
   /** True for a peer that runs and whose ring has not changed for a while. */
   #isSteady(peer: PeerId): boolean {
-    return this.#steadyMs(peer) > this.#patienceMs
+    return this.#steadyMs(peer) > this.#replyWaitMs
   }
 
-  get #patienceMs(): number {
+  get #replyWaitMs(): number {
     const { usual, throttled } = steadyAfterMs
     return this.#run.kinds.includes('throttled-timers') ? throttled : usual
   }
@@ -239,7 +239,7 @@ export class ConductChecks {
     const known = this.#said.get(version)
     this.#said.set(version, said)
     if (known !== undefined && known !== said && record.status !== 'evicted' && this.#run.kinds.every(kind => !forgetful.has(kind)))
-      this.#found(`${member} said two things of itself under version ${record.incarnation}.${record.sequence}`)
+      this.#found(`${member} signed two different records under version ${record.incarnation}.${record.sequence}`)
   }
 
   #saidItsStatus(peer: PeerId): void {

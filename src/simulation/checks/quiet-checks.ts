@@ -66,9 +66,7 @@ async function watched(cluster: Cluster): Promise<readonly string[]> {
       }
     }
   }
-  const endless = [...busy]
-    .filter(([name]) => !ended.has(name))
-    .map(([name, count]) => `${count} never come to their end without traffic at ${name}`)
+  const endless = [...busy].filter(([name]) => !ended.has(name)).map(([name, count]) => `${count} never end without traffic at ${name}`)
   const waiting = cluster.time.waiting
   const crowd = waiting > eventsPerPeerMax * cluster.peers.length ? [`${waiting} events wait in a quiet cluster`] : []
   return [...endless, ...crowd, ...new Set(full)]

@@ -15,7 +15,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 export interface ReadRepairParts {
   readonly cluster: Cluster
   /** Time within which every read has ended. */
-  readonly patienceMs: number
+  readonly replyWaitMs: number
   /** How long a peer has run with the ring that it has. */
   steadyMs(peer: PeerId): number
   found(problem: string): void
@@ -73,7 +73,7 @@ export class ReadRepairChecks {
   }
 
   #judge(reader: PeerId, owner: PeerId, key: string, siblings: StoredRecord['siblings']): void {
-    const { cluster, patienceMs, steadyMs, found } = this.#parts
+    const { cluster, replyWaitMs, steadyMs, found } = this.#parts
     const name = `${reader} ${owner} ${toMapKey(bytesOfKey(key))}`
     const hasTold = (): boolean => {
       const told = this.#toldBy(reader, owner, key)
@@ -83,9 +83,9 @@ export class ReadRepairChecks {
     const sinceMs = cluster.time.nowMs
     const peer = cluster.peer(reader)
     const { startedAtMs } = peer
-    cluster.time.after(patienceMs, () => {
+    cluster.time.after(replyWaitMs, () => {
       // A peer that lost ownership while the read still listened is not repaired, so check only under a stable ring.
-      if (steadyMs(reader) < patienceMs) return
+      if (steadyMs(reader) < replyWaitMs) return
       // On a slow link the read may still be fetching a value for the repair.
       if ([...(peer.ringPeer?.reads.byCall.values() ?? [])].some(read => read.isSettled)) return
       const isRepaired = (this.#repairedMs.get(name) ?? Number.NEGATIVE_INFINITY) >= sinceMs

@@ -85,7 +85,7 @@ export interface ClusterObserver {
   becameDurable?(peer: PeerId, batch: readonly BatchOperation[]): void
   got?(call: AskedCall, answer: GetAnswer, record: WholeRecord | undefined): void
   wrote?(call: AskedCall, answer: PutAnswer): void
-  broke?(peer: PeerId, error: unknown): void
+  threw?(peer: PeerId, error: unknown): void
 }
 
 /** A cluster whose peers are all up. */
@@ -470,10 +470,10 @@ export class Cluster {
         this.observer.reported?.(peer, event)
       },
       noted: note,
-      broke: (peer, error) => {
+      threw: (peer, error) => {
         note(peer, `BROKE: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`)
-        assert(this.observer.broke !== undefined, `peer ${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
-        this.observer.broke(peer, error)
+        assert(this.observer.threw !== undefined, `peer ${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
+        this.observer.threw(peer, error)
       }
     }
   }

@@ -30,7 +30,7 @@ export interface PeerObserver {
   reported(peer: PeerId, event: ProtocolEvent): void
   noted(peer: PeerId, what: string): void
   /** Something inside the peer threw, or broke an invariant of its own. */
-  broke(peer: PeerId, error: unknown): void
+  threw(peer: PeerId, error: unknown): void
 }
 
 export interface SimulatedPeerParts {

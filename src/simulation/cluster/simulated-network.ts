@@ -9,7 +9,7 @@ import { connectionsMaxNodejs, distantIdleMs, parcelsMax } from '../../core/limi
 import type { Prng } from '../../core/prng.ts'
 import { link, LinkFaults } from '../faults/link-faults.ts'
 import { GossipMesh, type GossipStatistics } from './gossip-mesh.ts'
-import { Lines } from './lines.ts'
+import { Uplinks } from './uplinks.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
 /** A peer as the network sees it. */
@@ -100,7 +100,7 @@ export class SimulatedNetwork {
   readonly #gossipLosses: Prng
   readonly #faults = new LinkFaults()
   /** The peers' links. By default only {@link NetworkQuality} limits them. */
-  readonly lines: Lines = new Lines()
+  readonly lines: Uplinks = new Uplinks()
   readonly #dialling = new Set<string>()
   readonly statistics: NetworkStatistics = { sent: 0, sentBytes: 0, lost: 0, repeated: 0, late: 0, refused: 0, dials: 0, displaced: 0 }
   quality: NetworkQuality

@@ -1,5 +1,5 @@
 /**
- * One peer of a simulated cluster: its storage, its clock, and one run of the store's peer after the other (`peer-life.ts`). It can crash
+ * One peer of a simulated cluster: its storage, its clock, and one run of the store's peer after the other (`peer-run.ts`). It can crash
  * at any effect or pause, and its timers may fire late.
  */
 import { isStoreError } from '../../core/errors.ts'
@@ -8,7 +8,7 @@ import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { Peer } from '../../store/api.ts'
 import { PeerClock, throttled } from './peer-clock.ts'
-import { PeerLife, type LifeHost } from './peer-life.ts'
+import { PeerRun, type RunHost } from './peer-run.ts'
 import type { SimulatedPeerParts } from './peer-parts.ts'
 import type { SimulatedStorage, Unsynced } from './simulated-storage.ts'
 
@@ -22,15 +22,15 @@ interface Timer {
   readonly fire: () => void
 }
 
-export class SimulatedPeer implements LifeHost {
+export class SimulatedPeer implements RunHost {
   readonly peer: PeerId
   readonly storage: SimulatedStorage
   readonly parts: SimulatedPeerParts
   readonly clock: PeerClock
   readonly entrances: () => readonly PeerId[]
   readonly #timers = new Set<Timer>()
-  #life: PeerLife | undefined
-  #lives = 0
+  #run: PeerRun | undefined
+  #runs = 0
   #startsAfterStop = false
   #isStopping = false
   #effectsUntilCrash = Number.POSITIVE_INFINITY
@@ -48,16 +48,16 @@ export class SimulatedPeer implements LifeHost {
     this.storage = parts.storage
     this.clock = new PeerClock(parts.time, parts.profile.wallSkewMs ?? 0)
     this.entrances = entrances
-    parts.storage.deliver = answer => (this.#life === undefined ? answer() : this.#life.input(answer))
+    parts.storage.deliver = answer => (this.#run === undefined ? answer() : this.#run.input(answer))
   }
 
   get isRunning(): boolean {
-    return this.#life !== undefined
+    return this.#run !== undefined
   }
 
   /** True until its users can call it. */
   get isStarting(): boolean {
-    return this.#life?.isStarting === true
+    return this.#run?.isStarting === true
   }
 
   /** True if its storage may be restored from an older snapshot. */
@@ -67,7 +67,7 @@ export class SimulatedPeer implements LifeHost {
 
   /** Virtual time of its last start, while it runs. */
   get startedAtMs(): number | undefined {
-    return this.#life?.startedAtMs
+    return this.#run?.startedAtMs
   }
 
   get isPaused(): boolean {
@@ -76,24 +76,24 @@ export class SimulatedPeer implements LifeHost {
 
   /** The protocol's state while the peer runs, from the moment at which it has read its storage. */
   get ringPeer(): RingPeer | undefined {
-    return this.#life?.ringPeer
+    return this.#run?.ringPeer
   }
 
   /** Starts with what the storage holds; one that is about to stop starts again after that. */
   start(): void {
     if (this.#isStopping) this.#startsAfterStop = true
-    if (this.#life !== undefined) return
-    this.#lives += 1
-    this.parts.observer.noted(this.peer, `starts, life ${this.#lives}`)
-    const life = new PeerLife(this, this.parts.random.fork(`${this.peer}/${this.#lives}`))
-    this.#life = life
-    life.created.catch((error: unknown) => this.#couldNotStart(life, error))
+    if (this.#run !== undefined) return
+    this.#runs += 1
+    this.parts.observer.noted(this.peer, `starts, run ${this.#runs}`)
+    const run = new PeerRun(this, this.parts.random.fork(`${this.peer}/${this.#runs}`))
+    this.#run = run
+    run.created.catch((error: unknown) => this.#couldNotStart(run, error))
   }
 
-  #couldNotStart(life: PeerLife, error: unknown): void {
-    if (this.#life !== life) return
+  #couldNotStart(run: PeerRun, error: unknown): void {
+    if (this.#run !== run) return
     // Invalid options would fail every restart.
-    if (isStoreError(error) && error.name === 'InvalidArgumentError') return this.parts.observer.broke(this.peer, error)
+    if (isStoreError(error) && error.name === 'InvalidArgumentError') return this.parts.observer.threw(this.peer, error)
     this.parts.observer.noted(this.peer, `cannot start: ${error instanceof Error ? error.message : 'unknown'}`)
     this.#end(false)
     // Its operator does what the message says: moves the damaged storage away.
@@ -103,7 +103,7 @@ export class SimulatedPeer implements LifeHost {
 
   /** Ends at once, as if the power went. */
   crash(unsynced: Unsynced = 'some'): void {
-    if (this.#life === undefined) return
+    if (this.#run === undefined) return
     this.parts.observer.noted(this.peer, 'crashes')
     this.#end(false)
     this.storage.crash(unsynced)
@@ -111,26 +111,26 @@ export class SimulatedPeer implements LifeHost {
 
   /** Stops gracefully as soon as possible: writes are kept and other peers are told. Resolves when the peer has stopped or crashed. */
   async stop(): Promise<void> {
-    const life = this.#life
-    if (life === undefined || this.#isStopping) return
+    const run = this.#run
+    if (run === undefined || this.#isStopping) return
     this.parts.observer.noted(this.peer, 'stops')
     this.#isStopping = true
-    await this.#ask(life, peer => peer.stop())
+    await this.#ask(run, peer => peer.stop())
   }
 
   /** Asks the peer to end; it may end before it answers, and refuse. */
-  async #ask(life: PeerLife, ask: (peer: Peer) => Promise<unknown>): Promise<void> {
+  async #ask(run: PeerRun, ask: (peer: Peer) => Promise<unknown>): Promise<void> {
     try {
-      await life.call(ask)
-      this.#stopped(life)
+      await run.call(ask)
+      this.#stopped(run)
     } catch (error) {
       this.parts.observer.noted(this.peer, error instanceof Error ? error.message : 'refuses')
     }
   }
 
-  #stopped(life: PeerLife): void {
+  #stopped(run: PeerRun): void {
     // A crash may have come first.
-    if (this.#life !== life) return
+    if (this.#run !== run) return
     this.#end(true)
     if (this.#startsAfterStop) this.start()
   }
@@ -155,14 +155,14 @@ export class SimulatedPeer implements LifeHost {
     if (how === 'asleep') this.clock.sleep(forMs)
     this.#pausedUntilMs = Math.max(this.#pausedUntilMs, time.nowMs + forMs)
     observer.noted(this.peer, `pauses for ${forMs} ms, ${how}`)
-    const life = this.#life
-    time.after(forMs, () => (this.isPaused || life === undefined ? undefined : life.catchUp()))
+    const run = this.#run
+    time.after(forMs, () => (this.isPaused || run === undefined ? undefined : run.catchUp()))
   }
 
   /** Ends a pause before its time. */
   resume(): void {
     this.#pausedUntilMs = 0
-    this.#life?.catchUp()
+    this.#run?.catchUp()
   }
 
   /** Timers are on time again, those that wait included. */
@@ -192,61 +192,61 @@ export class SimulatedPeer implements LifeHost {
 
   /** Calls the peer as its users do, once it has started; `undefined` when it ends, or does not run. */
   async call<Answer>(ask: (peer: Peer) => Promise<Answer>): Promise<Answer | undefined> {
-    return this.#life?.call(ask)
+    return this.#run?.call(ask)
   }
 
   /** Removes and returns the protocol's outcome of a write made through this peer. */
   outcomeOf(request: string): PutOutcome | undefined {
-    return this.#life?.outcomeOf(request)
+    return this.#run?.outcomeOf(request)
   }
 
   leave(): void {
     this.parts.observer.noted(this.peer, 'leaves')
-    if (this.#life !== undefined) void this.#ask(this.#life, peer => peer.leave())
+    if (this.#run !== undefined) void this.#ask(this.#run, peer => peer.leave())
   }
 
   evict(member: PeerId): void {
     this.parts.observer.noted(this.peer, `evicts ${member}`)
     // A member that this peer has not heard of yet cannot be evicted by it.
-    this.#life?.call(peer => peer.evict(member, { force: true })).catch(() => undefined)
+    this.#run?.call(peer => peer.evict(member, { force: true })).catch(() => undefined)
   }
 
   hello(): Uint8Array {
-    return this.#life?.handlers?.hello() ?? new Uint8Array(0)
+    return this.#run?.handlers?.hello() ?? new Uint8Array(0)
   }
 
   admit(peer: PeerId, hello: Uint8Array): boolean {
-    const admission = this.#life?.handlers?.admit(peer, hello)
+    const admission = this.#run?.handlers?.admit(peer, hello)
     if (admission?.admit === false) this.parts.observer.noted(this.peer, `refuses ${peer}: ${admission.message}`)
     return admission?.admit === true
   }
 
   connected(peer: PeerId): void {
-    this.#life?.input(() => this.#life?.handlers?.connected(peer))
+    this.#run?.input(() => this.#run?.handlers?.connected(peer))
   }
 
   disconnected(peer: PeerId): void {
-    this.#life?.input(() => this.#life?.handlers?.disconnected(peer))
+    this.#run?.input(() => this.#run?.handlers?.disconnected(peer))
   }
 
   frame(from: PeerId, frame: Uint8Array): void {
-    this.#life?.input(() => {
+    this.#run?.input(() => {
       try {
-        this.#life?.handlers?.frame(from, 'request', frame)
+        this.#run?.handlers?.frame(from, 'request', frame)
       } catch (error) {
         // A simulated peer encoded the frame, so a decoding error is a codec bug.
-        this.parts.observer.broke(this.peer, error)
+        this.parts.observer.threw(this.peer, error)
       }
     })
   }
 
   partMoved(peer: PeerId): void {
-    this.#life?.input(() => this.#life?.handlers?.partMoved(peer))
+    this.#run?.input(() => this.#run?.handlers?.partMoved(peer))
   }
 
   gossip(from: PeerId, bytes: Uint8Array, accepted: () => void): void {
-    this.#life?.input(() => {
-      if (this.#life?.handlers?.gossip(from, bytes) === 'accept') accepted()
+    this.#run?.input(() => {
+      if (this.#run?.handlers?.gossip(from, bytes) === 'accept') accepted()
     })
   }
 
@@ -255,17 +255,17 @@ export class SimulatedPeer implements LifeHost {
   }
 
   unreachable(peer: PeerId): void {
-    this.#life?.input(() => this.#life?.handlers?.unreachable(peer))
+    this.#run?.input(() => this.#run?.handlers?.unreachable(peer))
   }
 
   #end(goodbye: boolean): void {
-    const life = this.#life
-    this.#life = undefined
+    const run = this.#run
+    this.#run = undefined
     this.#isStopping = false
     this.#effectsUntilCrash = Number.POSITIVE_INFINITY
     this.#pausedUntilMs = 0
     this.#timers.clear()
-    life?.end()
+    run?.end()
     this.parts.network.detach(this.peer, goodbye)
   }
 }

@@ -6,7 +6,7 @@ import { calmKinds } from '../checks/conduct-checks.ts'
 import { drawSkew } from '../faults/peer-faults.ts'
 import { drawForgetting, drawGrace, drawOrderLoss, faultPause, forgettingWorkload, isBearable, type Forgetting } from './forgetting.ts'
 import { curable, drawHealing, type Healing } from './healing.ts'
-import type { Line } from '../cluster/lines.ts'
+import type { Uplink } from '../cluster/uplinks.ts'
 import type { PeerProfile } from '../cluster/peer-parts.ts'
 import type { NetworkQuality } from '../cluster/simulated-network.ts'
 import type { DiskDelays } from '../cluster/simulated-storage.ts'
@@ -56,7 +56,7 @@ export interface RunProfile {
   /** Bytes of values in one part of a record, and the largest value; `undefined` where all records are small. */
   readonly partBytesMax: number | undefined
   /** Slow links of the first peers, in some calm runs: large values then take as long as their callers are willing to wait. */
-  readonly lines: readonly Line[]
+  readonly lines: readonly Uplink[]
   /** What the peer with this number says about itself. */
   peer(index: number): PeerProfile
 }
@@ -73,14 +73,14 @@ export function drawRun(random: Prng, input: RunInput): RunProfile {
   if (!profile.isCalm || input.faults !== undefined) return profile
   const visitors = drawVisitors(random.fork('visitors'))
   if (visitors > 0) return withVisitors(profile, visitors, 1 + 8 * random.fork('visited keys').below(6))
-  const lines = drawLines(random.fork('lines'), profile.peers)
-  if (lines.length > 0) return withLines(profile, lines)
+  const lines = drawUplinks(random.fork('lines'), profile.peers)
+  if (lines.length > 0) return withUplinks(profile, lines)
   const onlyMoves = profile.kinds.length > 0 && profile.kinds.every(kind => movingKinds.includes(kind))
   return onlyMoves ? withMoves(profile, random.fork('moves')) : profile
 }
 
 /** In a third of the calm runs some peers have home, mobile or long-distance links. */
-function drawLines(random: Prng, peers: number): readonly Line[] {
+function drawUplinks(random: Prng, peers: number): readonly Uplink[] {
   if (random.below(3) > 0) return []
   return Array.from({ length: 1 + random.below(peers) }, () => ({ bytesPerMs: 10 + random.below(40), distanceMs: random.below(400) }))
 }
@@ -106,7 +106,7 @@ function withMoves(profile: RunProfile, random: Prng): RunProfile {
 }
 
 /** A run with slow links and no faults. Values are scaled to match a megabyte on a real link. */
-function withLines(profile: RunProfile, lines: readonly Line[]): RunProfile {
+function withUplinks(profile: RunProfile, lines: readonly Uplink[]): RunProfile {
   const { workload, set } = profile
   return {
     ...profile,

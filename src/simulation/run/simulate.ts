@@ -277,7 +277,7 @@ class Simulation {
         this.#movedReads?.wrote(call, answer)
         this.#lastWrites?.wrote(call, answer)
       },
-      broke: (peer, error) => this.#problems.push(`${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
+      threw: (peer, error) => this.#problems.push(`${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
     }
     return cluster
   }

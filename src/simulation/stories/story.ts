@@ -40,7 +40,7 @@ export async function runStory({ seed, steps: asked }: StoryOptions): Promise<St
   const writes = new AcknowledgedWrites(setting.tombstoneGraceMs)
   const { problems } = writes
   cluster.observer = {
-    broke: (peer, error) => problems.push(`BROKE: ${peer}: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`)
+    threw: (peer, error) => problems.push(`BROKE: ${peer}: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`)
   }
   const scene = new Scene(cluster, setting, random.fork('scene'), writes)
   scene.tell(describeSetting(setting))

@@ -5,7 +5,7 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 
-export interface Line {
+export interface Uplink {
   /** Bandwidth in each direction; 125 is 1 Mbit/s. */
   readonly bytesPerMs: number
   /** One-way latency. */
@@ -15,13 +15,13 @@ export interface Line {
 /** Messages up to this size do not wait for larger ones. */
 const smallBytes = 2048
 
-export class Lines {
-  readonly #lines = new Map<PeerId, Line>()
+export class Uplinks {
+  readonly #lines = new Map<PeerId, Uplink>()
   /** When each direction of a link is free again, by message size class. */
   readonly #freeAtMs = new Map<string, number>()
 
   /** Sets a peer's link. Without one, its messages get no extra delay. */
-  set(peer: PeerId, line: Line | undefined): void {
+  set(peer: PeerId, line: Uplink | undefined): void {
     if (line === undefined) this.#lines.delete(peer)
     else this.#lines.set(peer, line)
   }

@@ -1,7 +1,7 @@
 /**
  * One run of a simulated peer, from its start to its end: the store's own peer, on a platform whose clock, disk and network are simulated.
  *
- * Everything that reaches the peer goes through {@link PeerLife.input}: at once, after a pause, or never, once the run has ended. Then
+ * Everything that reaches the peer goes through {@link PeerRun.input}: at once, after a pause, or never, once the run has ended. Then
  * nothing that its code still does has any effect, as if the process were gone.
  */
 import { Writer } from '../../core/codec.ts'
@@ -21,7 +21,7 @@ import type { Endpoint } from './simulated-network.ts'
 import type { SimulatedPeerParts } from './peer-parts.ts'
 
 /** The simulated peer that a run belongs to, with its fault hooks. */
-export interface LifeHost extends Endpoint {
+export interface RunHost extends Endpoint {
   readonly parts: SimulatedPeerParts
   readonly clock: Omit<Clock, 'schedule'>
   /** Peers to join by. */
@@ -36,8 +36,8 @@ export interface LifeHost extends Endpoint {
 /** Limit on write outcomes that callers have not collected. */
 const outcomesMax = 10_000
 
-export class PeerLife {
-  readonly #host: LifeHost
+export class PeerRun {
+  readonly #host: RunHost
   readonly #random: Prng
   /** What reached the peer while it was paused. */
   readonly #deferred: (() => void)[] = []
@@ -54,7 +54,7 @@ export class PeerLife {
   /** The peer as its users have it. Rejects when it could not start. */
   readonly created: Promise<Peer>
 
-  constructor(host: LifeHost, random: Prng) {
+  constructor(host: RunHost, random: Prng) {
     this.#host = host
     this.#random = random
     this.startedAtMs = host.parts.time.nowMs
@@ -165,7 +165,7 @@ export class PeerLife {
         this.ringPeer = ringPeer
       },
       performs: effect => !this.isOver && this.#host.survives() && this.#performs(effect),
-      broke: error => observer.broke(peer, error)
+      threw: error => observer.threw(peer, error)
     }
   }
 

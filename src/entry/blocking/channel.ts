@@ -27,7 +27,7 @@ export function tellEnd(signals: Signals): void {
 export const isEnded = (signals: Signals): boolean => Atomics.load(signals, hasEnded) === 1
 
 /** One end of a channel. */
-export class Line<Sent, Received> {
+export class Channel<Sent, Received> {
   readonly port: MessagePort
   #isClosed = false
   readonly #signals: Signals

@@ -1,0 +1,15 @@
+/** The key of a cluster by OpenSSL, in a thread: a fifth of the time that JavaScript takes at a start. */
+import { scrypt } from 'node:crypto'
+import type { Identity } from '../../ports/identity.ts'
+import { clusterKey } from './cluster-key.ts'
+
+export function nodejsClusterKey(secret: string, cluster: string): Promise<Identity> {
+  return clusterKey(
+    secret,
+    cluster,
+    (password, salt, { N, r, p, dkLen }) =>
+      new Promise((resolve, reject) =>
+        scrypt(password, salt, dkLen, { N, r, p }, (error, key) => (error === null ? resolve(new Uint8Array(key)) : reject(error)))
+      )
+  )
+}

@@ -1,0 +1,7 @@
+/** `npm test` runs a part of each random sample, to stay within eight minutes. `npm run test:long` runs all of it. */
+const isLong = process.env['npm_lifecycle_event'] === 'test:long'
+
+/** How many of `count` cases this run tries. */
+export function sample(count: number): number {
+  return isLong ? count : Math.ceil(count / 4)
+}
