@@ -314,7 +314,10 @@ export class Reader {
 export function decodeUtf8(bytes: Uint8Array): string | undefined {
   let ascii = 0
   while (ascii < bytes.length && (bytes[ascii] as number) < 0x80) ascii++
-  if (ascii === bytes.length) return toMapKey(bytes)
+  return ascii === bytes.length ? toMapKey(bytes) : decodeBeyondAscii(bytes)
+}
+
+function decodeBeyondAscii(bytes: Uint8Array): string | undefined {
   let text = ''
   // Appending single characters to a string takes seconds per megabyte.
   const points: number[] = []

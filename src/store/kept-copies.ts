@@ -8,6 +8,7 @@
 import { concatBytes, equalBytes, toMapKey } from '../core/bytes.ts'
 import { encodeUtf8, Reader, Writer } from '../core/codec.ts'
 import { isStoreError } from '../core/errors.ts'
+import { InFlightMap } from '../core/in-flight-map.ts'
 import { commitBytesMax, keptRowBytesMin } from '../core/limits.ts'
 import { itemKey, listPrefix, partsOf } from '../core/ring/two-part-key.ts'
 import { emptyRecord, isDeleted, mergeRecords, recordHash, type WholeRecord } from '../core/versions/record.ts'
@@ -45,6 +46,8 @@ export class KeptCopies {
   readonly #lists = new Map<string, Map<string, Uint8Array>>()
   #bytes = 0
   readonly #unwritten = new Map<string, Unwritten>()
+  /** The latest change of each row among the batches that may be retried once there is room. */
+  readonly #latest = new InFlightMap<string, StorageOperation>()
   #writing: Promise<void> | undefined
   #loading: Promise<void> | undefined
   #isLoaded = false
@@ -149,7 +152,9 @@ export class KeptCopies {
       scan: range => storage.scan(range),
       status: () => storage.status(),
       write: batch =>
-        this.#isLoaded && this.#entries.size === 0 && this.#writing === undefined ? storage.write(batch) : this.#writeWithRoom(batch)
+        this.#isLoaded && this.#entries.size + this.#latest.size === 0 && this.#writing === undefined
+          ? storage.write(batch)
+          : this.#writeWithRoom(batch)
     }
   }
 
@@ -160,6 +165,17 @@ export class KeptCopies {
   }
 
   async #writeWithRoom(batch: readonly StorageOperation[]): Promise<void> {
+    const changes = new Map(batch.map(operation => [toMapKey(operation.key), operation]))
+    for (const [name, operation] of changes) this.#latest.set(name, operation)
+    try {
+      await this.#writeEvicting(batch, () => [...changes].some(([name, operation]) => !isSameChange(operation, this.#latest.get(name))))
+    } finally {
+      for (const [name, operation] of changes) if (this.#latest.get(name) === operation) this.#latest.delete(name)
+    }
+  }
+
+  /** Rows must change in the order of their batches, so a batch that `isOvertaken` by a later one is not retried. */
+  async #writeEvicting(batch: readonly StorageOperation[], isOvertaken: () => boolean): Promise<void> {
     // First as much as the batch needs, then everything.
     for (const bytes of [bytesOf(batch), Number.POSITIVE_INFINITY]) {
       try {
@@ -171,6 +187,7 @@ export class KeptCopies {
         if (this.#entries.size === 0 && this.#writing === undefined) throw error
         this.#evict(bytes)
         await this.#writing
+        if (isOvertaken()) throw error
       }
     }
     return this.#storage.write(batch)
@@ -307,6 +324,10 @@ function listOf(entry: Entry): string | undefined {
 
 function operationOf({ key, value }: Unwritten): StorageOperation {
   return value === undefined ? { type: 'delete', key: keptKey(key) } : { type: 'put', key: keptKey(key), value }
+}
+
+function isSameChange(a: StorageOperation, b: StorageOperation | undefined): boolean {
+  return a.type === 'put' && b?.type === 'put' ? equalBytes(a.value, b.value) : a.type === b?.type
 }
 
 function bytesOf(batch: readonly StorageOperation[]): number {

@@ -50,11 +50,11 @@ at least  10 would move in any ring (this is 1.10 times that)
 quorums   most owners change at once in 2 partitions
 warning   It gets worse.
 
-                                              NOW     THEN
-members that store data                         1        2
-owners, least and mean                    1, 1.00  1, 1.00
-durable owners, least and mean            1, 1.00  1, 1.00
-partitions with too many owners in one zone        0        0
+                                                   NOW     THEN
+members that store data                              1        2
+owners, least and mean                         1, 1.00  1, 1.00
+durable owners, least and mean                 1, 1.00  1, 1.00
+partitions with too many owners in one zone          0        0
 highest load per weight, relative to the mean    1.000    1.000
 `)
     for (const line of text.split('\n')) expect(line.length).toBeLessThanOrEqual(80)

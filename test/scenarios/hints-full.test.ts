@@ -19,7 +19,7 @@ test('B073: a hint beyond the byte limit is refused and does not count, and earl
   const refused = await cluster.put(ada, second, value, { quorum: 3 })
   expect(refused.status).not.toBe('ok')
   expect(refused.acknowledged.toSorted()).toEqual([ada, ben])
-  expect(cluster.hintCount(dee)).toBe(2)
+  expect(cluster.hintCount(dee)).toBe(1)
   cluster.start(cyd)
   expect(await cluster.settle()).toBe(true)
   expect(cluster.copyValues(cyd, first)).toEqual([value])

@@ -1,15 +1,22 @@
 /** The hooks on a server. `e2e/shopping-list.test.ts` has them in a browser, under StrictMode and Suspense. */
+import { registerHooks } from 'node:module'
+import { setImmediate } from 'node:timers/promises'
 import { createElement, Suspense } from 'react'
 import { renderToString } from 'react-dom/server'
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { text } from '../../src/entry/public.ts'
 import { useEntries, useEntry, usePeer, usePresence, useSyncState } from '../../src/entry/react.ts'
 import { ada, clusterOf } from '../scenarios/cast.ts'
 
-const loaded = vi.hoisted(() => vi.fn(() => ({})))
-vi.mock('../../src/entry/browser.ts', loaded)
-
 test('server rendering shows that nothing is known, and does not even load a peer', async () => {
+  const imported: string[] = []
+  const hooks = registerHooks({
+    resolve: (specifier, context, next) => {
+      imported.push(specifier)
+      return next(specifier, context)
+    }
+  })
+  onTestFinished(() => hooks.deregister())
   function App(): string {
     const peer = usePeer({ cluster: 'shop', storage: 'memory' })
     const notes = peer?.collection('notes', { of: text() })
@@ -21,8 +28,8 @@ test('server rendering shows that nothing is known, and does not even load a pee
     ])
   }
   expect(renderToString(createElement(App))).toBe('[false,false,[],null]')
-  await vi.dynamicImportSettled()
-  expect(loaded).not.toHaveBeenCalled()
+  await setImmediate()
+  expect(imported).not.toContain('./browser.ts')
 })
 
 test('a component suspends until its first read', async () => {

@@ -3,7 +3,8 @@
  * vouches for. The other owners then refill it.
  *
  * Copies with a hint are kept. So are writes that were coordinated here just before the absence, and may have no hints yet; they get them
- * now. So no acknowledged write goes before its owners have it, though such a write may bring a deleted value back.
+ * now. So no acknowledged write goes before its owners have it, though such a write may bring a deleted value back. So may
+ * a put that a closed peer coordinates because no other can: a hint stands for the whole copy.
  *
  * The extent stays in storage until the peer is refilled, so a discard goes on after a crash.
  */

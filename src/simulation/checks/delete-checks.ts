@@ -3,7 +3,8 @@
  * every owner has confirmed that exact record. A reaped tombstone is not accepted again, and no value that it deleted exists at the end.
  *
  * Two cases are exempt, write by write: a write still held as a hint when the tombstone was reaped, and a write that a peer keeps after a
- * long absence because it may be the last copy. An acknowledged write outranks a delete.
+ * long absence because it may be the last copy, or because a put that no other peer could take was stored beside it.
+ * An acknowledged write outranks a delete.
  *
  * Peers that have never met the others have their own cluster time. To the others, their deletes look older by the difference.
  */
@@ -90,6 +91,7 @@ export class DeleteChecks {
     if (event.type === 'tombstone-reaped') this.#reaped(peer, event.key, event.record)
     else if (event.type === 'key-discarded') this.counts.discarded += 1
     else if (event.type === 'key-kept') this.#excuse(peer, event.key)
+    else if (event.type === 'hint-stored' && this.#parts.cluster.peer(peer).ringPeer?.isClosed() === true) this.#excuse(peer, event.key)
     else if (event.type === 'counted' && event.name === 'absence.kept')
       for (const { key } of this.#parts.cluster.peer(peer).storage.rows(prefixes.row)) this.#excuse(peer, keyOfRow(key))
   }
