@@ -3,7 +3,7 @@
  *
  * nodejs    everything that runs in one Node.js process
  * chromium  the same parts in a real browser
- * package   the packed tarball, the tools and the repository's own rules: slow, beside nothing else
+ * package   the packed tarball, the tools and the repository's own rules: one file at a time
  * e2e       real processes and real tabs: two files at a time, each with its own
  */
 import { availableParallelism } from 'node:os'

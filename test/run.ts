@@ -19,7 +19,7 @@ import { ensureBrowser } from './setup/browser.ts'
 interface Step {
   readonly name: string
   readonly run: () => Promise<Tally>
-  /** It runs beside the later steps, in the processor time that they leave: for what does not depend on real time. */
+  /** It runs beside the later steps. */
   readonly isBackground?: boolean
 }
 
@@ -28,7 +28,7 @@ const failures: string[] = []
 const projectFolder = fileURLToPath(new URL('..', import.meta.url))
 
 /** The tests start hundreds of processes, each of which would compile the same modules. */
-const env = { NODE_COMPILE_CACHE: join(projectFolder, 'node_modules', '.cache', 'compiled'), ...process.env }
+const env: NodeJS.ProcessEnv = { NODE_COMPILE_CACHE: join(projectFolder, 'node_modules', '.cache', 'compiled'), ...process.env }
 
 /** Runs a command with its output shown, and answers its exit code. */
 function run(command: string, args: readonly string[], isBackground = false): Promise<number> {
@@ -84,6 +84,14 @@ async function readReport(file: string): Promise<unknown> {
   }
 }
 
+const build: Step = {
+  name: 'build',
+  run: async () => {
+    env['DYNAMESH_TEST_BUILT'] = 'true'
+    return toolTally(await run('npm', ['run', '--silent', 'build']))
+  }
+}
+
 const browser: Step = {
   name: 'browser',
   run: () => {
@@ -97,13 +105,14 @@ const steps: readonly Step[] = [
   tool('lint', 'npm', 'run', '--silent', 'lint'),
   tool('typecheck', 'npm', 'run', '--silent', 'typecheck'),
   tool('unused', 'knip'),
-  tool('build', 'npm', 'run', '--silent', 'build'),
+  build,
   browser,
   counted('simulation', 'test/simulation/run.ts'),
   project('nodejs'),
-  project('chromium'),
+  // These wait more than they work.
+  { ...project('e2e'), isBackground: true },
   project('package'),
-  project('e2e')
+  project('chromium')
 ]
 
 async function runStep(step: Step): Promise<Tally> {
@@ -130,7 +139,7 @@ async function runAll(names: readonly string[]): Promise<void> {
   }
   const background: Promise<void>[] = []
   for (const step of steps.filter(each => names.length === 0 || names.includes(each.name))) {
-    if (step.isBackground === true) background.push(take(step))
+    if (step.isBackground === true && names.length === 0) background.push(take(step))
     else await take(step)
   }
   await Promise.all(background)

@@ -62,7 +62,8 @@ export class Reads {
   /** `known` holds values that the caller has already read; they are not transferred again. */
   async read(key: Uint8Array, asked: CheckedRequestOptions, known?: WholeRecord): Promise<Reading> {
     const isFirm = mustBeMet(asked, 'r')
-    const request = isFirm ? asked : { ...asked, r: this.quorum(key, asked.r) }
+    const r = isFirm ? asked.r : this.quorum(key, asked.r)
+    const request = r === asked.r ? asked : { ...asked, r }
     if (request.signal?.aborted === true) throw aborted(undefined, request.signal)
     if (!(await this.canAsk(key, request.r, isFirm))) {
       const unasked = this.#unasked(key, request.r)
@@ -75,7 +76,7 @@ export class Reads {
     const record = this.withOwn(key, outcome.record, owed)
     const from = this.sourceOf(key)
     if (outcome.status === 'ok' && from === 'owners') this.#keep(key, record, outcome.isHere)
-    const reading: Reading = { ...outcome, record, from }
+    const reading: Reading = { from, ...outcome, record }
     if (outcome.status === 'ok' || outcome.status === 'too-large' || isFirm) return reading
     // If some values of a large key did not arrive, ignore the partial remote result.
     return (await this.kept(key, outcome.status === 'unfinished' ? this.#unasked(key, request.r) : reading)) ?? reading
@@ -162,17 +163,13 @@ export class Reads {
     }
   }
 
-  async #ask(
-    key: Uint8Array,
-    { r, timeoutMs, sloppy, signal }: CheckedRequestOptions,
-    known: WholeRecord | undefined
-  ): Promise<GetOutcome> {
+  #ask(key: Uint8Array, { r, timeoutMs, sloppy, signal }: CheckedRequestOptions, known: WholeRecord | undefined): Promise<GetOutcome> {
     const { calls, driver, ringPeer, metrics } = this.#parts
     metrics.count('get.started')
-    const outcome = await calls.run({ kind: 'read', signal, bytes: 0, timeoutMs }, (call, failed, leftMs) =>
+    const outcome = calls.run({ kind: 'read', signal, bytes: 0, timeoutMs }, (call, failed, leftMs) =>
       driver.begin(() => ringPeer.reads.start(call, { key, r, timeoutMs: leftMs, sloppy, known }), failed)
     )
-    return outcome as GetOutcome
+    return outcome as Promise<GetOutcome>
   }
 
   /** Merges the records with this peer's recent writes. */

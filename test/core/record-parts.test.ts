@@ -5,6 +5,7 @@ import { formatDot } from '../../src/core/versions/dot.ts'
 import { emptyRecord, mergeRecords, recordHash, type Sibling, type StoredRecord } from '../../src/core/versions/record.ts'
 import { mergeHeld, missingParts } from '../../src/core/versions/record-parts.ts'
 import { isWhole } from '../../src/core/versions/record-values.ts'
+import { sample } from '../setup/sample.ts'
 import { operations, ReplicatedKey, type Operation } from './causal-history-model.ts'
 
 /** Parts of one byte: one for each sibling. */
@@ -44,7 +45,7 @@ describe('a record in parts', () => {
         expect(isWhole(held)).toBe(true)
         expect(missingParts(whole, held, smallest)).toEqual([])
       }),
-      { numRuns: 3000 }
+      { numRuns: sample(3000) }
     )
   })
 
@@ -63,7 +64,7 @@ describe('a record in parts', () => {
         const isAll = recordHash(held) === recordHash(mergeRecords(other, whole))
         for (const { dot } of other.siblings) if (!isAll) expect(known).toContain(formatDot(dot))
       }),
-      { numRuns: 3000 }
+      { numRuns: sample(3000) }
     )
   })
 
@@ -90,7 +91,7 @@ describe('a record in parts', () => {
         }
         expect(recordHash(held)).toBe(recordHash(withAll(other, whole, held)))
       }),
-      { numRuns: 2000 }
+      { numRuns: sample(2000) }
     )
   })
 })

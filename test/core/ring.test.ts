@@ -2,6 +2,7 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { createRing, type RingMember } from '../../src/core/ring/ring.ts'
+import { sample } from '../setup/sample.ts'
 import { golden, listsDigest, loads, options, partitionsOf, peers, zonesOf } from './ring-fixtures.ts'
 
 const member = fc.record({
@@ -17,7 +18,7 @@ const someOptions = fc
     durable: fc.integer({ min: 0, max: 5 })
   })
   .map(({ partitions, replicas, durable }) => ({ cluster: 'any', partitions, replicas, durableOwners: Math.min(durable, replicas) }))
-const runs = { numRuns: 400 }
+const runs = { numRuns: sample(400) }
 
 /** Each member's fair share by weight. A share is capped at all partitions, and the excess goes to the others. */
 function fairLoads(members: readonly RingMember[], replicas: number, partitions: number): Map<PeerId, number> {
@@ -92,7 +93,7 @@ describe('any ring', () => {
           expect(partitionsOf(ring).filter(partition => ring.isOwner(peerId, partition))).toEqual(owned)
         }
       }),
-      { numRuns: 100 }
+      { numRuns: sample(100) }
     )
   })
 

@@ -10,12 +10,14 @@ import { promisify } from 'node:util'
 import type { Browser, BrowserContext, Page } from 'playwright'
 import { chromium } from 'playwright'
 import { chromiumFlags, findBrowser } from '../setup/browser.ts'
+import { isBuilt } from '../setup/built.ts'
 
 const project = fileURLToPath(new URL('../..', import.meta.url))
 const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => name !== 'VITEST' && name !== 'NODE_ENV'))
 
 /** Builds `dist/web` from the sources as they are. */
 export async function buildPage(): Promise<void> {
+  if (isBuilt) return
   const vite = join(project, 'node_modules/vite/bin/vite.js')
   await promisify(execFile)(process.execPath, [vite, 'build', '--logLevel', 'warn'], { cwd: project, env: environment })
 }

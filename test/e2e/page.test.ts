@@ -17,7 +17,8 @@ beforeAll(async () => {
   await buildPage()
   demo = await startDemo()
   browser = await startBrowser()
-  context = await browser.newContext({ viewport: { width: 1440, height: 900 } })
+  // Without a graphics card, animations take more processor time than the peers.
+  context = await browser.newContext({ viewport: { width: 1440, height: 900 }, reducedMotion: 'reduce' })
   left = await openTab(context, demo.url)
   right = await openTab(context, demo.url)
 })
@@ -278,7 +279,6 @@ describe('accessibility', () => {
 
   test('with reduced motion, activity is shown without animation', async () => {
     const { page } = left
-    await page.emulateMedia({ reducedMotion: 'reduce' })
     await openKey(page, 'cart:still')
     const moving = page.evaluate(async () => {
       const flashes = document.querySelector('.flashes')
@@ -290,7 +290,6 @@ describe('accessibility', () => {
     })
     await put(page, 'tea')
     expect(await moving).toBe(0)
-    await page.emulateMedia({ reducedMotion: null })
   })
 
   test.each([

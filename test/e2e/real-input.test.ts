@@ -7,6 +7,7 @@ import { partitionOf, position } from '../../src/core/ring/position.ts'
 import { maximalSiblings } from '../../src/core/versions/record.ts'
 import { decodeRecord, encodeRecord } from '../../src/core/versions/record-codec.ts'
 import { decodeRow, keyOfRow, prefixes } from '../../src/protocol/machine/storage-layout.ts'
+import { sample } from '../setup/sample.ts'
 import { cartCodec, itemNamed, mergeCarts, sampleCarts, withItem, type Cart } from './fixture/cart.ts'
 import { startCluster, type TestCluster } from './fixture/cluster.ts'
 import type { TestPeer } from './fixture/test-peer.ts'
@@ -132,8 +133,8 @@ describe('five peers', () => {
     }
   })
 
-  test('500 carts are written through all and read byte for byte through all others', async () => {
-    const carts = sampleCarts(500, 'carts')
+  test(`${sample(500)} carts are written through all and read byte for byte through all others`, async () => {
+    const carts = sampleCarts(sample(500), 'carts')
     const numbered = carts.map((cart, index) => ({ id: `sample-${index}`, cart, writer: cluster.peers[index % 5] as TestPeer }))
     await forEachOf(numbered, async ({ id, cart, writer }) => void (await writer.putCart(id, cart)))
     const different = async (reader: TestPeer): Promise<readonly string[]> => {
@@ -316,7 +317,7 @@ describe('when all is done', () => {
       const copy = records.get(key)?.values().next().value
       if (copy !== undefined && !isOnly(valuesOf(copy), value)) unequal.push(`${key}: was interrupted, and is neither there nor absent`)
     }
-    expect(records.size).toBeGreaterThan(600)
+    expect(records.size).toBeGreaterThan(sample(500) + 100)
     expect(unequal).toEqual([])
   })
 })

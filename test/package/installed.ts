@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { isBuilt } from '../setup/built.ts'
 import { projectFolder } from './project.ts'
 
 export interface Ran {
@@ -49,7 +50,7 @@ export function installProject(): InstalledProject {
   const root = mkdtempSync(join(tmpdir(), 'dynamesh-package-'))
   const folder = join(root, 'project')
   mkdirSync(folder)
-  const packing = succeed(run(projectFolder, 'npm', ['pack', '--json', '--pack-destination', root]))
+  const packing = succeed(run(projectFolder, 'npm', ['pack', `--ignore-scripts=${isBuilt}`, '--json', '--pack-destination', root]))
   const tarball = join(root, readdirSync(root).find(name => name.endsWith('.tgz')) ?? '')
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ name: 'empty', private: true }))
   succeed(run(folder, 'npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', tarball]))

@@ -16,14 +16,17 @@ const noBytes = new Uint8Array(0)
 /** What two sides hold: per key, the version at each, 0 for nothing. */
 type Versions = readonly (readonly [mine: number, theirs: number])[]
 
+const positions: Uint8Array[] = []
+const places: number[] = []
+
 function positionOf(index: number): Uint8Array {
-  return md5(Uint8Array.of(index >> 8, index))
+  return (positions[index] ??= md5(Uint8Array.of(index >> 8, index)))
 }
 
 function placeOf(index: number): number {
-  return positionOf(index)
+  return (places[index] ??= positionOf(index)
     .subarray(0, placeBits / 8)
-    .reduce((place, byte) => place * 256 + byte, 0)
+    .reduce((place, byte) => place * 256 + byte, 0))
 }
 
 class Pair {

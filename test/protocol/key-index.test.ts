@@ -10,6 +10,7 @@ import { indexOperation } from '../../src/protocol/partition/index-rows.ts'
 import { KeyIndex } from '../../src/protocol/partition/key-index.ts'
 import { quietMs, sumKey, sumOfRow } from '../../src/protocol/partition/partition-sums.ts'
 import { prefixes } from '../../src/protocol/machine/storage-layout.ts'
+import { sample } from '../setup/sample.ts'
 import { IndexHarness, nothingStored, rowOf, wordsOf } from './index-harness.ts'
 
 const partitions = 8
@@ -85,7 +86,7 @@ const anyHistory = fc.property(fc.array(act, { maxLength: 250, size: 'max' }), a
 
 describe('the index', () => {
   test("never has a wrong sum on disk, and converges to the disk's contents, despite failures and crashes at any moment", () => {
-    fc.assert(anyHistory, { numRuns: 500 })
+    fc.assert(anyHistory, { numRuns: sample(500) })
   })
 
   test('stays correct when a sum was saved twice, and a write began between the two answers', () => {

@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { encodeUtf8, Writer } from '../../src/core/codec.ts'
 import { isStoreError } from '../../src/core/errors.ts'
 import { fetchOf, readMessage, type Message } from '../../src/protocol/wire/messages.ts'
+import { sample } from '../setup/sample.ts'
 import { anyMessage, bytesOf, messagesByType } from './message-arbitraries.ts'
 
 const described = protobuf
@@ -39,7 +40,7 @@ describe.each(types)('%s', type => {
       fc.property(messages, message => {
         expect(readMessage(bytesOf(message))).toEqual(message)
       }),
-      { numRuns: 200 }
+      { numRuns: sample(200) }
     )
   })
 
@@ -49,7 +50,7 @@ describe.each(types)('%s', type => {
         const bytes = bytesOf(message)
         expect(new Uint8Array(described.encode(described.decode(bytes)).finish())).toEqual(new Uint8Array(bytes))
       }),
-      { numRuns: 100 }
+      { numRuns: sample(100) }
     )
   })
 
@@ -71,7 +72,7 @@ describe.each(types)('%s', type => {
         bytes[index] = (bytes[index] ?? 0) ^ (1 << bit)
         if (codeOf(bytes) === undefined) expect(bytesOf(readMessage(bytes))).toEqual(bytes)
       }),
-      { numRuns: 500 }
+      { numRuns: sample(500) }
     )
   })
 
@@ -112,7 +113,7 @@ describe('random bytes', () => {
       fc.property(fc.uint8Array({ maxLength: 200 }), bytes => {
         if (codeOf(bytes) === undefined) expect(bytesOf(readMessage(bytes))).toEqual(new Uint8Array(bytes))
       }),
-      { numRuns: 3000 }
+      { numRuns: sample(3000) }
     )
   })
 
@@ -123,7 +124,7 @@ describe('random bytes', () => {
         bytes.set(noise.subarray(0, bytes.length), Math.min(position % bytes.length, Math.max(bytes.length - noise.length, 0)))
         if (codeOf(bytes) === undefined) expect(bytesOf(readMessage(bytes))).toEqual(bytes)
       }),
-      { numRuns: 3000 }
+      { numRuns: sample(3000) }
     )
   })
 })

@@ -6,13 +6,14 @@ import { siblingsAlone } from '../../src/core/versions/record-values.ts'
 import { asContext, memoryStorage, type Peer, type Storage } from '../../src/entry/nodejs.ts'
 import { withValueRows } from '../../src/protocol/replica/value-rows.ts'
 import { encodeRow, rowKey, type LocalRow } from '../../src/protocol/machine/storage-layout.ts'
+import { sample } from '../setup/sample.ts'
 import { bytes, errorOf, startCluster, startPeer, temporaryFolder, until } from './peers.ts'
 
-const valuesOfPeer = 7
+const valuesOfPeer = sample(7)
 const names = (values: readonly Uint8Array[]): readonly string[] => values.map(value => `${value[0]}.${value[1]} ${value.length}`).sort()
 const owes = (peer: Peer): boolean => peer.status().hints.length > 0
 
-/** Siblings of 35 MiB, over libp2p and from LevelDB folders: more than a message, a row and a queue take. */
+/** Siblings over libp2p and from LevelDB folders: more than a message and a row take, and in the long run (35 MiB) a queue. */
 test(
   'siblings that peers wrote while partitioned are all read after they meet, and by an owner alone after its restart',
   { timeout: 180_000 },

@@ -19,7 +19,7 @@
 import { statfs } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
-import { damagedRowsMax, diskReserveBytesDefault, scanPageBytes, scanPageRows } from '../../core/limits.ts'
+import { damagedRowsMax, diskReserveBytesDefault, rowSizesMax, scanPageBytes, scanPageRows } from '../../core/limits.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
 import { AbsentRows } from '../rows/absent-rows.ts'
 import { CommitPlan, refuseBeyond } from '../rows/commit-plan.ts'
@@ -72,7 +72,8 @@ class FilesystemStorage implements Storage {
   })
   /** Rows found damaged, by key text: to be kept aside when they are overwritten. */
   readonly #damaged = new Map<string, Uint8Array>()
-  readonly #sizes = new RowSizes()
+  /** Only for the rows in flight: a larger map costs every read more than it saves. */
+  readonly #sizes = new RowSizes(rowSizesMax / 8)
   readonly #absent = new AbsentRows(this)
   readonly #reads = new Set<Promise<unknown>>()
   #claim: FolderClaim | undefined

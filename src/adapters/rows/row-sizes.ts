@@ -12,6 +12,12 @@ export class RowSizes {
   #young = new Map<string, number>()
   #old = new Map<string, number>()
 
+  readonly #rowsMax: number
+
+  constructor(rowsMax: number = rowSizesMax) {
+    this.#rowsMax = rowsMax
+  }
+
   /** Accounted bytes of a row, or `undefined` when not remembered. */
   get(text: string): number | undefined {
     return this.#young.get(text) ?? this.#old.get(text)
@@ -20,7 +26,7 @@ export class RowSizes {
   /** Remembers what a row counts from now on. */
   set(text: string, bytes: number): void {
     this.#young.set(text, bytes)
-    if (this.#young.size < rowSizesMax / 2) return
+    if (this.#young.size < this.#rowsMax / 2) return
     this.#old = this.#young
     this.#young = new Map()
   }

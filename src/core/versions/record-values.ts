@@ -30,6 +30,7 @@ export function sizesOnly({ context, siblings }: StoredRecord): StoredRecord {
 /** The siblings from `from` on whose values have together at most `bytesMax`; at least one, if any. */
 export function siblingsFrom(record: StoredRecord, from: Dot | undefined, bytesMax: number): readonly Sibling[] {
   const { siblings } = record
+  if (from === undefined && siblings.length < 2) return siblings
   const start = from === undefined ? 0 : siblings.findIndex(({ dot }) => compareDots(dot, from) >= 0)
   if (start < 0) return []
   let bytes = 0

@@ -124,11 +124,12 @@ export function deltaOf<Value extends ValueSize>(
   { context, writes }: Seen,
   write: NewWrite<Value>
 ): StoredRecord<Value> {
-  const { dot, request } = write
+  const { dot, request, wallTime, clusterMs, value, expiresAtMs = 0 } = write
   assert(!covers(record.context, dot) && !covers(context, dot), 'a write event was minted twice')
   const dropped = supersededBy(record.siblings, context, writes)
   const seen = [...dropped.map(held => held.dot), dot]
-  const sibling = { ...write, superseded: namesOf(dropped, writes).filter(earlier => earlier.request !== request) }
+  const superseded = namesOf(dropped, writes).filter(earlier => earlier.request !== request)
+  const sibling = { dot, request, wallTime, clusterMs, value, superseded, ...expiring(expiresAtMs) }
   return { context: withDots(context, seen, nextStamp(record.context, context)), siblings: [sibling] }
 }
 

@@ -197,7 +197,7 @@ export class Gaps extends Machine<GapsParts> {
 
   get #isNew(): boolean {
     const { routing, membership } = this.parts
-    return routing.isJoining(routing.self) && !membership.knowsMembers
+    return !membership.knowsMembers && routing.isJoining(routing.self)
   }
 
   #of(partition: number): readonly PeerId[] {

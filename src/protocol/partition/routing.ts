@@ -5,6 +5,7 @@
  * walk order.
  */
 import { concatBytes } from '../../core/bytes.ts'
+import { crc32 } from '../../core/crc32.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { partitionOf, position, type Position } from '../../core/ring/position.ts'
 import type { Ring } from '../../core/ring/ring.ts'
@@ -28,12 +29,17 @@ export interface Routing {
   isClosed(): boolean
 }
 
-let last: { readonly key: Uint8Array; readonly position: Position } | undefined
+const placedKeys: (Uint8Array | undefined)[] = Array.from({ length: 512 }, () => undefined)
+const positions: (Position | undefined)[] = [...placedKeys]
 
-/** Caches the last position by object identity. That is safe because a peer copies its keys and never changes them. */
+/** Caches the positions of keys in flight by object identity. That is safe because a peer copies its keys and never changes them. */
 export function positionOf(key: Uint8Array): Position {
-  if (last?.key !== key) last = { key, position: position(key) }
-  return last.position
+  // The cache must not keep a large message alive, of which the key may be a view.
+  if (key.byteOffset > 0 && key.buffer.byteLength > 4096) return position(key)
+  const at = crc32(key) & 511
+  if (placedKeys[at] !== key) positions[at] = position(key)
+  placedKeys[at] = key
+  return positions[at] as Position
 }
 
 export function partitionOfKey(ring: Ring, key: Uint8Array): number {

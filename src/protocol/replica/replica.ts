@@ -323,12 +323,12 @@ export class Replica extends Machine<ReplicaParts> {
     this.#cachedBytes += slot.valueBytes
   }
 
-  /** Marks a row as the most recently used, if it is idle. One that is not wanted stays only while the cache is half empty. */
+  /** Marks a row as the most recently used, if it is idle. One that is not wanted stays only while the cache is nearly empty. */
   #rest(slot: Slot, isWanted = true): void {
     if (slot.isResting) this.#resting.delete(slot)
     slot.isResting = !slot.loading && slot.writing === undefined && slot.waiting.length === 0
     if (!slot.isResting) return
-    if (isWanted || this.#slots.size <= rowCacheMax / 2) this.#resting.add(slot)
+    if (isWanted || this.#slots.size <= rowCacheMax / 16) this.#resting.add(slot)
     else this.#forget(slot)
   }
 

@@ -64,11 +64,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
 
   protected request(id: number, peer: PeerId): Message {
     const { key, known } = this.asked
-    return {
-      ...fetchOf(id, key),
-      known: known && recordHashBytes(known),
-      isDigest: peer !== this.#valuesFrom && this.owners.includes(peer)
-    }
+    return fetchOf(id, key, known && recordHashBytes(known), peer !== this.#valuesFrom && this.owners.includes(peer))
   }
 
   protected take(from: PeerId, { record }: Pick<MessageOf<'fetched'>, 'record'>): void {
@@ -139,6 +135,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
 
   /** The first sibling of the answer whose value has not come. A sibling that no peer holds any more is left out. */
   #firstMissing(): Dot | undefined {
+    if (isWhole(this.#merged)) return undefined
     const dot = siblingsFrom(this.#merged, undefined, readBytesMax).find(sibling => !isAtHand(sibling))?.dot
     if (dot === undefined || this.#holdersOf(dot).length > 0) return dot
     this.#merged = withoutEvent(this.#merged, dot)

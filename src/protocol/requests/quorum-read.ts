@@ -160,7 +160,8 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
     const isLate = this.nowMs >= this.waitUntilMs
     const isAwaited = !isLate && owners.some(owner => this.#isAwaited(owner))
     const countedIn = (ring: Ring): number =>
-      [...this.#standings].filter(([peer, standing]) => {
+      [...this.#standings.keys()].filter(peer => {
+        const standing = this.#standings.get(peer)
         if (ring.isOwner(peer, partition)) return standing === 'complete' || (standing === 'gaps' && ring !== serving)
         return standing === 'fallback' && !owners.includes(peer) && !isAwaited && this.holdsValue(peer)
       }).length

@@ -13,12 +13,12 @@ export function readRepairs(
   partBytesMax: number
 ): readonly { readonly target: PeerId; readonly records: readonly StoredRecord[] }[] {
   if (merged === emptyRecord) return []
-  return owners.flatMap(target => {
+  const stale = owners.filter(owner => replies.has(owner) && compareRecords(replies.get(owner) ?? emptyRecord, merged) !== 'equal')
+  return stale.map(target => {
     const known = replies.get(target) ?? emptyRecord
-    if (!replies.has(target) || compareRecords(known, merged) === 'equal') return []
     const parts = missingParts(merged, known, partBytesMax, repairBytesMax)
     // Anti-entropy brings what is left of a large record.
     const ready = parts.filter(({ record, hasValues }) => !hasValues || isWhole(record))
-    return [{ target, records: ready.map(({ record }) => record) }]
+    return { target, records: ready.map(({ record }) => record) }
   })
 }

@@ -36,7 +36,9 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     const fail = (failure: ReplicaFailure): void => this.io.send(from, refusalOf(fetch, failure))
     if (!isRetry && !replica.takesNew(from)) return fail('overloaded')
     const partition = partitionOfKey(routing.ring(), key)
-    const [asked, wasOwner, hadGaps] = [this.io.now, gaps.isOwner(partition), gaps.isIn(partition)]
+    const asked = this.io.now
+    const wasOwner = gaps.isOwner(partition)
+    const hadGaps = gaps.isIn(partition)
     const reply = (record: StoredRecord | undefined): void => {
       // A reply from memory says nothing about the load.
       if (this.io.now !== asked) admission.served(this.nowMs - asked.ms)
@@ -53,7 +55,8 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     }
     const done = (row: LocalRow | undefined): void => {
       if (row === undefined) return reply(undefined)
-      const [copy, { partBytesMax }] = [row.record, replica]
+      const copy = row.record
+      const { partBytesMax } = replica
       const isLarge =
         fetch.from === undefined && from !== routing.self && valueBytes(copy) > firstReplyBytesMax(partBytesMax, fetch.isDigest)
       if (isLarge || (known !== undefined && equalBytes(recordHashBytes(copy), known))) return reply(sizesOnly(copy))

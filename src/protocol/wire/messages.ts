@@ -326,8 +326,8 @@ for (const [type, { number, fields, isSound }] of Object.entries(messages as unk
 }
 
 /** A plain read of a key. */
-export function fetchOf(id: number, key: Uint8Array): MessageOf<'fetch'> {
-  return { type: 'fetch', id, key, from: undefined, known: undefined, isDigest: false, waitMs: 0, version: 0, isList: false }
+export function fetchOf(id: number, key: Uint8Array, known?: Uint8Array, isDigest = false): MessageOf<'fetch'> {
+  return { type: 'fetch', id, key, from: undefined, known, isDigest, waitMs: 0, version: 0, isList: false }
 }
 
 export function isReply(message: Message): message is Reply {
