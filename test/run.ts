@@ -10,7 +10,7 @@
  */
 import { spawn } from 'node:child_process'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { constants, setPriority, tmpdir } from 'node:os'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { addTallies, commandTally, failuresOf, type Report, type Tally, toolTally, vitestTally } from './setup/tally.ts'
@@ -31,10 +31,9 @@ const projectFolder = fileURLToPath(new URL('..', import.meta.url))
 const env: NodeJS.ProcessEnv = { NODE_COMPILE_CACHE: join(projectFolder, 'node_modules', '.cache', 'compiled'), ...process.env }
 
 /** Runs a command with its output shown, and answers its exit code. */
-function run(command: string, args: readonly string[], isBackground = false): Promise<number> {
+function run(command: string, args: readonly string[]): Promise<number> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, { cwd: projectFolder, stdio: 'inherit', shell: process.platform === 'win32', env })
-    if (isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
     child.once('error', reject)
     child.once('exit', (code, signal) => resolve(code ?? (signal === null ? 1 : 128)))
   })
@@ -62,7 +61,7 @@ const counted = (name: string, script: string): Step => ({
   isBackground: true,
   run: () =>
     withReport(async reportFile => {
-      const exitCode = await run('node', [script, '--report', reportFile], true)
+      const exitCode = await run('node', [script, '--report', reportFile])
       return commandTally(exitCode, (await readReport(reportFile)) as Tally | undefined)
     })
 })

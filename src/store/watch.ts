@@ -1,5 +1,5 @@
 /**
- * Watches one key. Local changes are seen at once, and remote changes when an owner sends a notification. If no owner can, the key is
+ * Watches a key or a range. Local changes are seen at once, and remote changes when an owner sends a notification. If no owner can, it is
  * polled once a second.
  *
  * A slow reader always gets the latest state: changes are coalesced while it is busy. Each read is merged into the state already shown, so

@@ -10,10 +10,11 @@ import { textOf } from '../../src/conformance/storage-tools.ts'
 import { equalBytes } from '../../src/core/bytes.ts'
 import { prng } from '../../src/core/prng.ts'
 import type { Storage } from '../../src/ports/storage.ts'
+import { sample } from '../setup/sample.ts'
 import { pairOf } from './crash-rows.ts'
 
 const WRITER = fileURLToPath(new URL('crash-writer.ts', import.meta.url))
-const ROUNDS = Number(process.env['DYNAMESH_CRASH_ROUNDS'] ?? 10)
+const ROUNDS = Number(process.env['DYNAMESH_CRASH_ROUNDS'] ?? sample(12))
 const SEED = process.env['DYNAMESH_CRASH_SEED'] ?? 'crash'
 
 /** What killed processes had acknowledged, over all rounds. */

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { ChangePlan } from '../../src/store/member-api.ts'
-import { runProcess, RunningPeer, type EventLine, type ProcessResult } from './program-process.ts'
+import { runProcess, RunningPeer, type EventLine } from './program-process.ts'
+import { runCommand, type ProgramResult } from './test-terminal.ts'
 
 // Dozens of processes, possibly on a slow machine.
 vi.setConfig({ testTimeout: 180_000 })
@@ -22,8 +23,8 @@ let peers: RunningPeer[]
 let joinAddress: string
 
 const start = (name: string, ...words: readonly string[]): RunningPeer => new RunningPeer(join(root, name), [...cluster, ...words])
-const ask = (peer: RunningPeer | undefined, ...words: readonly string[]): Promise<ProcessResult> =>
-  runProcess([...words, '--data', peer?.data ?? ''])
+const ask = (peer: RunningPeer | undefined, ...words: readonly string[]): Promise<ProgramResult> =>
+  runCommand([...words, '--data', peer?.data ?? ''])
 const idOf = async (peer: RunningPeer | undefined): Promise<string> => String((await peer?.ready())?.['peerId'])
 
 async function json<Answer>(peer: RunningPeer | undefined, ...words: readonly string[]): Promise<Answer> {

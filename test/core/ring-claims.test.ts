@@ -1,11 +1,11 @@
 /** Riak's claim problems: the limits that the ring keeps to, for several sets of peer ids. `npm run bench -- claim` prints the figures. */
 import { describe, expect, test } from 'vitest'
 import { createRing } from '../../src/core/ring/ring.ts'
-import { sample } from '../setup/sample.ts'
+import { sampleOf } from '../setup/sample.ts'
 import { claimChanges, claimProblems, type ClaimChange, type RingFunction } from './claim-problems.ts'
 import { options, partitionsOf } from './ring-fixtures.ts'
 
-const seeds = ['red', 'green', 'blue', 'claim', 's5'].slice(0, sample(5))
+const seeds = sampleOf(['red', 'green', 'blue', 'claim', 's5'])
 const owners: RingFunction = members => {
   const ring = createRing(members, options)
   return partitionsOf(ring).map(partition => ring.owners(partition))

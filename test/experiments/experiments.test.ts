@@ -1,5 +1,6 @@
 /** What the published experiments show, asserted; `npm run experiments` prints the numbers. */
 import { describe, expect, test } from 'vitest'
+import { sampleOf } from '../setup/sample.ts'
 import { joinsAndLeaves, updatesPerSecond } from './joins-and-leaves.ts'
 import { oneKeySet } from './one-key-set.ts'
 import { shoppingCart } from './shopping-cart.ts'
@@ -10,22 +11,26 @@ import { shareOf, versionDivergence } from './version-divergence.ts'
 const timeout = 120_000
 
 describe("Jepsen's one-key set", { timeout }, () => {
-  test.each([
-    { quorum: 1, partition: false },
-    { quorum: 1, partition: true },
-    { quorum: 2, partition: false },
-    { quorum: 2, partition: true }
-  ])('siblings joined by union lose none of 300 adds, R = W = $quorum, partition: $partition', async setting => {
+  test.each(
+    sampleOf([
+      { quorum: 1, partition: true },
+      { quorum: 2, partition: true },
+      { quorum: 1, partition: false },
+      { quorum: 2, partition: false }
+    ])
+  )('siblings joined by union lose none of 300 adds, R = W = $quorum, partition: $partition', async setting => {
     const outcome = await oneKeySet({ ...setting, merge: 'union', adds: 300 })
     expect(outcome).toMatchObject({ acknowledged: 300, lost: 0, bothSidesWrote: setting.partition })
     expect(outcome.siblingsMost).toBeGreaterThan(2)
   })
 
-  test.each([
-    { quorum: 1, partition: false },
-    { quorum: 2, partition: false },
-    { quorum: 2, partition: true }
-  ])('last-write-wins loses more than a third of 500 adds, R = W = $quorum, partition: $partition', async setting => {
+  test.each(
+    sampleOf([
+      { quorum: 2, partition: true },
+      { quorum: 1, partition: false },
+      { quorum: 2, partition: false }
+    ])
+  )('last-write-wins loses more than a third of 500 adds, R = W = $quorum, partition: $partition', async setting => {
     const { acknowledged, lost } = await oneKeySet({ ...setting, merge: 'last-write-wins', adds: 500 })
     expect(acknowledged).toBe(500)
     expect(lost / acknowledged).toBeGreaterThan(1 / 3)
@@ -33,10 +38,12 @@ describe("Jepsen's one-key set", { timeout }, () => {
 })
 
 describe('joins and leaves under causal read-modify-write load', { timeout }, () => {
-  test.each([
-    { rounds: 1, calmMs: 20_000, clients: 40 },
-    { rounds: 10, calmMs: 300, clients: 40 }
-  ])('lose no acknowledged update, $rounds times two joins and two leaves', async setting => {
+  test.each(
+    sampleOf([
+      { rounds: 10, calmMs: 300, clients: 40 },
+      { rounds: 1, calmMs: 20_000, clients: 40 }
+    ])
+  )('lose no acknowledged update, $rounds times two joins and two leaves', async setting => {
     const outcome = await joinsAndLeaves(setting)
     expect(outcome).toMatchObject({ lost: 0, joined: setting.rounds * 2, left: setting.rounds * 2, divergences: [] })
     const updatesOfUnhindered = (setting.clients * updatesPerSecond * outcome.loadMs) / 1000
@@ -57,7 +64,7 @@ describe('two clients that write in turn', { timeout }, () => {
 })
 
 describe('the shopping cart', { timeout }, () => {
-  test.each([{ quorum: 1 }, { quorum: 2 }])(
+  test.each(sampleOf([{ quorum: 1 }, { quorum: 2 }]))(
     'loses no added item through partitions, and removed ones resurface, R = W = $quorum',
     async setting => {
       const outcome = await shoppingCart({ ...setting, carts: 20, changes: 25, partitions: true })

@@ -1,5 +1,6 @@
 /** The list of planted bugs fits the sources, and the simulator finds bugs; `npm run planted-bugs` goes through the whole list. */
 import { describe, expect, test } from 'vitest'
+import { sampleOf } from '../setup/sample.ts'
 import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
 import { hunt } from './hunters.ts'
@@ -40,11 +41,13 @@ describe('the list of planted bugs', () => {
 
 // The step `simulation` shows that these seeds pass without a bug.
 describe('the simulator finds planted bugs', () => {
-  test.each([
-    ['effects-before-durable', 'told before it is durable'],
-    ['epoch-not-in-actor', 'dot minted twice'],
-    ['put-ignores-context', 'false sibling']
-  ])('%s: %s', { timeout: timeoutMs }, async (name, checker) => {
+  test.each(
+    sampleOf<[string, string]>([
+      ['effects-before-durable', 'told before it is durable'],
+      ['epoch-not-in-actor', 'dot minted twice'],
+      ['put-ignores-context', 'false sibling']
+    ])
+  )('%s: %s', { timeout: timeoutMs }, async (name, checker) => {
     const bug = plantedBugs.find(each => each.name === name)
     const seed = known[name] ?? 0
     expect(checkersOf(await problemsAt(seed, bug))).toContain(checker)

@@ -301,8 +301,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'reads-repair-fallbacks',
     breaks: 'a read repairs fallbacks too, which own nothing',
     file: 'protocol/requests/read-repair.ts',
-    find: 'return owners.flatMap(target =>',
-    replace: 'return [...replies.keys(), ...owners.slice(0, 0)].flatMap(target =>'
+    find: 'const stale = owners.filter(',
+    replace: 'const stale = [...replies.keys(), ...owners.slice(0, 0)].filter('
   },
   {
     name: 'differences-not-given',

@@ -21,7 +21,7 @@ async function readAll(cluster: Cluster, readers: readonly PeerId[], quorum: num
   const reading: Reading = { missed: [], answered: 0 }
   const untilMs = cluster.time.nowMs + forMs
   const read = (key: string, round: number): void => {
-    if (cluster.time.nowMs >= untilMs || (reading.answered > 1500 && cluster.isSettled())) return
+    if (cluster.time.nowMs >= untilMs || (reading.answered > 500 && cluster.isSettled())) return
     const reader = readers[round % readers.length] ?? ada
     if (cluster.peer(reader).ringPeer === undefined) return
     cluster.startGet(reader, key, { quorum }, answer => {

@@ -5,3 +5,8 @@ const isLong = process.env['npm_lifecycle_event'] === 'test:long'
 export function sample(count: number): number {
   return isLong ? count : Math.ceil(count / 4)
 }
+
+/** The cases that this run tries: the first ones. */
+export function sampleOf<Case>(cases: readonly Case[]): readonly Case[] {
+  return cases.slice(0, sample(cases.length))
+}

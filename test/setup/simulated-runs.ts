@@ -2,6 +2,7 @@
 import type { TestProject } from 'vitest/node'
 import { simulate } from '../../src/entry/simulation.ts'
 import { inTurn } from './in-turn.ts'
+import { sampleOf } from './sample.ts'
 
 declare module 'vitest' {
   export interface ProvidedContext {
@@ -12,7 +13,7 @@ declare module 'vitest' {
 
 export default async function setup(project: TestProject): Promise<void> {
   const runs = await inTurn(
-    [1, 2, 3, 4, 5],
+    sampleOf([1, 2, 3, 4, 5]),
     async seed => [seed, (await simulate({ seed, operations: 100, trace: true })).fingerprint] as const
   )
   project.provide('simulatedRuns', runs)
