@@ -168,6 +168,7 @@ describe('an eviction', () => {
 describe('warnings', () => {
   test('about too few members and zones are printed by start, status, ring and plan, and block nothing', async () => {
     const alone = start('alone', '--zone', 'a')
+    await alone.ready()
     const warned = await alone.event(line => line.event === 'ring:warning')
     expect(JSON.stringify(warned)).toContain('Only 1 member stores data')
     expect((await ask(alone, 'put', 'a', '--value', 'b')).code).toBe(0)
