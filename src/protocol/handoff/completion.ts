@@ -18,7 +18,7 @@ import type { MessageOf } from '../wire/messages.ts'
 import type { Transfer, TransferParts } from './transfer.ts'
 
 /** Time between two checks, time until a query is retried, and time that a member has for its first connection. */
-const completionMs = { look: 500, repeat: 2000, meet: 2000 } as const
+const completionMs = { look: 500, repeat: 500, meet: 2000 } as const
 
 export interface CompletionParts extends TransferParts {
   readonly transfer: Transfer

@@ -18,7 +18,7 @@ import type { MessageOf } from '../wire/messages.ts'
 
 const askAgainMs = 1000
 /** The same just after a ring change, and when a reply names further peers to query. Replies that come together share one round. */
-const askSoonMs = 100
+const askSoonMs = 30
 
 export interface GapsParts {
   readonly routing: Routing

@@ -95,6 +95,7 @@ export class Replica extends Machine<ReplicaParts> {
   readonly #stalled = new Set<Slot>()
   #cachedBytes = 0
   #reads = 0
+  #unwanted = 0
 
   constructor(parts: ReplicaParts, partBytesMax: number = partBytesMaxDefault) {
     super(parts)
@@ -323,12 +324,13 @@ export class Replica extends Machine<ReplicaParts> {
     this.#cachedBytes += slot.valueBytes
   }
 
-  /** Marks a row as the most recently used, if it is idle. One that is not wanted stays only while the cache is nearly empty. */
+  /** Marks a row as the most recently used, if it is idle. Of those not wanted, every other stays until the cache is half full. */
   #rest(slot: Slot, isWanted = true): void {
     if (slot.isResting) this.#resting.delete(slot)
     slot.isResting = !slot.loading && slot.writing === undefined && slot.waiting.length === 0
     if (!slot.isResting) return
-    if (isWanted || this.#slots.size <= rowCacheMax / 16) this.#resting.add(slot)
+    // If all stayed until then, V8 would take rows for long-lived, and allocate them in the old generation for good.
+    if (isWanted || this.#slots.size <= rowCacheMax / (++this.#unwanted % 2 === 0 ? 2 : 16)) this.#resting.add(slot)
     else this.#forget(slot)
   }
 
