@@ -413,7 +413,7 @@ export interface CollectionOptions<Value> {
   readonly schema?: StandardSchemaV1 | undefined
   /** Stored with each entry. It never goes down when an older client edits the entry. @default 1 */
   readonly version?: number | undefined
-  /** Fills in an entry of an older version when it is read. Several devices may do so at once, so it must leave counters alone. */
+  /** Fills in an entry of an older version when it is read. Equal results on several devices count once; different counts add up. */
   readonly upgrade?: ((value: NoInfer<Value>, version: number) => NoInfer<Value>) | undefined
 }
 

@@ -1,14 +1,13 @@
 /**
  * Deletes values whose `expiresAt` has come. One owner decides, by its own clock: the first durable one that it can reach.
  *
- * An expiry is an ordinary delete of the expired siblings. So all peers agree whatever their clocks say, watchers are told, a clock that
+ * An expiry is an ordinary delete, once all siblings are due. So all peers agree whatever their clocks say, watchers are told, a clock that
  * is set back revives nothing, and the tombstone is reaped like any other. A device that is offline shows the value until it is back.
  */
 import { toHex } from '../core/bytes.ts'
 import { requestOf, type RequestId } from '../core/identifiers.ts'
 import { expiryBatchMax } from '../core/limits.ts'
-import { siblingsAlone } from '../core/versions/record-values.ts'
-import { firstExpiryMs, seenOf, type StoredRecord } from '../core/versions/record.ts'
+import { recordExpiryMs, seenOf, type StoredRecord } from '../core/versions/record.ts'
 import type { Random } from '../ports/random.ts'
 import { decodeRow, prefixes, rowKey } from '../protocol/machine/storage-layout.ts'
 import { ownersOf } from '../protocol/partition/routing.ts'
@@ -41,7 +40,7 @@ export class Expiry {
   }
 
   stored(record: StoredRecord): void {
-    const atMs = firstExpiryMs(record)
+    const atMs = recordExpiryMs(record)
     if (atMs !== undefined && atMs < this.#dueMs) this.#wakeAt(atMs)
   }
 
@@ -114,11 +113,8 @@ export class Expiry {
     const { storage, calls, driver, ringPeer, random, options } = this.#parts
     const [row] = await storage.read([rowKey(key)])
     const record = row && decodeRow(row).record
-    if (record === undefined || firstExpiryMs(record) !== atMs) return this.#dropIfStale(key, atMs, rowName)
-    const nowMs = Math.max(this.#nowMs(), atMs)
-    const ended = record.siblings.filter(({ value, expiresAtMs = Infinity }) => value === undefined || expiresAtMs <= nowMs)
-    // Cover all that the expired values superseded, but no concurrent value.
-    const seen = seenOf(ended.length === record.siblings.length ? record : siblingsAlone(ended.filter(({ value }) => value !== undefined)))
+    if (record === undefined || recordExpiryMs(record) !== atMs) return this.#dropIfStale(key, atMs, rowName)
+    const seen = seenOf(record)
     const request = requestOf(toHex(random.bytes(16)) as RequestId, undefined)
     const put = { key, seen, value: undefined, request, w: 1, sloppy: true, isUpdate: false, expiresAtMs: atMs }
     await calls.run({ kind: 'write', signal: undefined, bytes: key.length, timeoutMs: options.timeoutMs }, (call, failed, timeoutMs) =>
@@ -134,7 +130,7 @@ export class Expiry {
         from: undefined,
         apply: row => ({
           row,
-          operations: row !== undefined && firstExpiryMs(row.record) === atMs ? [] : [{ type: 'delete', key: rowName }]
+          operations: row !== undefined && recordExpiryMs(row.record) === atMs ? [] : [{ type: 'delete', key: rowName }]
         }),
         fail: () => undefined
       })

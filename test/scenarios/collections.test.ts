@@ -4,7 +4,7 @@ import { Doc } from 'yjs'
 import { z } from 'zod'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { prng } from '../../src/core/prng.ts'
-import { counter, flag, json, record, register, set, text, type Peer, type StoreError } from '../../src/entry/public.ts'
+import { counter, flag, json, map, record, register, set, text, type Peer, type StoreError } from '../../src/entry/public.ts'
 import { syncDoc } from '../../src/entry/yjs.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import { decodeStore } from '../../src/store/data-types/dot-store.ts'
@@ -273,4 +273,46 @@ test('a Yjs text has the edits of both sides of a partition', async () => {
   await cluster.run(3000)
   await heal(cluster)
   expect([left, right].map(doc => doc.getText().toJSON())).toEqual(['oat milk, tea', 'oat milk, tea'])
+})
+
+test('two devices that upgrade an entry count once, and undo no removal', async () => {
+  const cluster = await clusterOf(2)
+  const tab = await addTab(cluster, 1)
+  const of = record({ ...fields, amount: counter(), shops: set() })
+  const newer = (peer: Peer) => peer.collection('items', { of, version: 2, upgrade: item => ({ ...item, amount: 10, shops: ['market'] }) })
+  await cluster.ask(tab, peer => items(peer).put('a', milk))
+  await cutOff(cluster, tab)
+  await cluster.ask(tab, peer => newer(peer).update('a', item => item && { ...item, done: true }))
+  await cluster.ask(ada, peer => newer(peer).update('a', item => item && { ...item, shops: [] }))
+  await heal(cluster)
+  expect((await cluster.ask(ben, peer => newer(peer).get('a'))).value).toEqual({ ...milk, done: true, amount: 10, shops: [] })
+})
+
+test('a map entry that an old client edits outlasts its removal with all fields; reordered fields are no edit', async () => {
+  const cluster = await clusterOf(2)
+  const tab = await addTab(cluster, 1)
+  const older = (peer: Peer) => peer.collection('carts', { of: map(record(fields)) })
+  const newer = (peer: Peer) => peer.collection('carts', { of: map(record({ ...fields, note: text() })) })
+  const noted = { ...milk, note: 'cold' }
+  await cluster.ask(tab, peer => newer(peer).put('a', { edited: noted, reordered: noted }))
+  await cutOff(cluster, tab)
+  await cluster.ask(tab, peer => older(peer).put('a', { edited: { ...milk, done: true }, reordered: { done: false, title: 'milk' } }))
+  await cluster.ask(ada, peer => newer(peer).put('a', {}))
+  await heal(cluster)
+  expect((await cluster.ask(ben, peer => newer(peer).get('a'))).value).toEqual({ edited: { ...noted, done: true } })
+})
+
+test('visitors that have left do not pile up in their room', async () => {
+  const cluster = await clusterOf(3, { trace: false })
+  const enter = async (at: PeerId): Promise<() => void> => {
+    const room = await cluster.ask(at, async peer => peer.presence('hall'))
+    room.set({ name: at })
+    const leave = room.subscribe(() => undefined)
+    await cluster.run(3100)
+    return leave
+  }
+  for (const resident of [ada, ben]) await enter(resident)
+  for (let visit = 0; visit < 25; visit++) (await enter(cyd))()
+  const { values } = await cluster.get(ada, ':presence:hall')
+  expect((JSON.parse(values[0] ?? '') as unknown[]).length).toBeLessThan(8)
 })

@@ -92,13 +92,15 @@ test.each([
   expect(stored(cluster)).toEqual([left, left, left])
 })
 
-test('a concurrent value stays, also under last-write-wins', async () => {
+test('concurrent values expire together, so the loser of last-write-wins never comes back', async () => {
   const { cluster, expiresAt, runTo } = await start()
   const notes = await cluster.ask(ada, async peer => peer.collection('notes', { codec: json<string>(), merge: 'last-write-wins' }))
-  await cluster.ask(ada, () => notes.put('a', null, 'lasting'))
+  await cluster.ask(ada, () => notes.put('a', null, 'lasting', { expiresAt: expiresAt + 20_000 }))
   await cluster.ask(ada, () => notes.put('a', null, 'brief', { expiresAt }))
   await runTo(5000)
-  expect(await cluster.ask(ada, () => notes.get('a'))).toMatchObject({ value: 'lasting', values: ['lasting'] })
+  expect(await cluster.ask(ada, () => notes.get('a'))).toMatchObject({ value: 'brief' })
+  await runTo(25_000)
+  expect((await cluster.ask(ada, () => notes.get('a'))).values).toEqual([])
 })
 
 test('a time in seconds is refused', async () => {

@@ -495,7 +495,7 @@ test.each([1000, 3000, 10_000])(
   }
 )
 
-test.each([1, 6])('a tab resurrects no deleted value, however many others come and go before it is closed (seed %i)', async seed => {
+test.each([1, 6])('a tab resurrects no deleted value if a server can still vouch after many others came and went (seed %i)', async seed => {
   const profile = (index: number): PeerProfile => ({ durable: index !== 2 && index < 4 })
   const cluster = await clusterOf(4, { seed, partitions: 64, tombstoneGraceMs: graceMs, evictAfterMs: 20_000, trace: false, profile })
   const keys = Array.from({ length: 60 }, (_, index) => `key ${index}`)

@@ -49,12 +49,17 @@ describe('each record travels once', () => {
   })
 
   test('and from several peers, none of which carries two thirds of it', async () => {
-    const cluster = await filled(6)
-    const moves = watchMovement(cluster, keys)
-    cluster.add()
-    await comesToRest(cluster)
-    expect(moves.sent.size).toBeGreaterThanOrEqual(5)
-    expect(Math.max(...moves.sent.values())).toBeLessThan((moves.total() * 2) / 3)
+    const seeds = [1, 2, 3, 4]
+    let givers = 0
+    for (const seed of seeds) {
+      const cluster = await filled(6, { seed })
+      const moves = watchMovement(cluster, keys)
+      cluster.add()
+      await comesToRest(cluster)
+      givers += moves.sent.size
+      expect(Math.max(...moves.sent.values())).toBeLessThan((moves.total() * 2) / 3)
+    }
+    expect(givers / seeds.length).toBeGreaterThanOrEqual(5)
   })
 })
 

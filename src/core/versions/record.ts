@@ -210,12 +210,15 @@ export function expiring(expiresAtMs: number): Pick<Sibling, 'expiresAtMs'> | un
   return expiresAtMs > 0 ? { expiresAtMs } : undefined
 }
 
-/** When the first value of a record expires, if any does. */
-export function firstExpiryMs(record: StoredRecord | undefined): number | undefined {
-  let firstMs: number | undefined
-  for (const { value, expiresAtMs } of record?.siblings ?? [])
-    if (value !== undefined && expiresAtMs !== undefined) firstMs = Math.min(firstMs ?? expiresAtMs, expiresAtMs)
-  return firstMs
+/** When all values of a record have expired, if ever. Siblings expire together: readers merge them, and would see an edit undone. */
+export function recordExpiryMs(record: StoredRecord | undefined): number | undefined {
+  let lastMs: number | undefined
+  for (const { value, expiresAtMs } of record?.siblings ?? []) {
+    if (value === undefined) continue
+    if (expiresAtMs === undefined) return undefined
+    lastMs = Math.max(lastMs ?? 0, expiresAtMs)
+  }
+  return lastMs
 }
 
 /** Bytes of all values of a record. */

@@ -41,8 +41,8 @@ export class Gaps extends Machine<GapsParts> {
   #before = this.parts.routing.rings()
   readonly #timer = new Timer(this.io, () => this.#query())
   #isWorkedThrough = false
-  /** True at a durable peer from a restart until its gaps have ended. */
-  #isResuming = false
+  /** At a durable peer: the partitions whose gaps are from its restart. */
+  readonly #resumed = new Set<number>()
   #changedAtMs = Number.NEGATIVE_INFINITY
 
   /** True for an owner in either ring. Not for a joining peer that knows of others but has compared no view: its ring may be wrong. */
@@ -83,7 +83,9 @@ export class Gaps extends Machine<GapsParts> {
     const { routing } = this.parts
     const rings = routing.rings()
     if (routing.isJoining(routing.self)) return
-    this.#isResuming = reason === 'restart' && routing.isDurable(routing.self)
+    this.#resumed.clear()
+    if (reason === 'restart' && routing.isDurable(routing.self))
+      for (const partition of rings.serving.partitionsOf(routing.self)) this.#resumed.add(partition)
     for (const partition of rings.next.partitionsOf(routing.self)) this.#lackOwners(partition, ownersInBoth(rings, partition))
     this.#query()
   }
@@ -167,7 +169,7 @@ export class Gaps extends Machine<GapsParts> {
 
   #query(): void {
     const { routing } = this.parts
-    if (this.#isResuming) this.#skipClosedTabs()
+    this.#skipClosedTabs()
     if (this.#lacking.size > 0) this.#timer.after(Math.min(askSoonMs + this.nowMs - this.#changedAtMs, askAgainMs))
     // A joining peer queries all members anyway.
     if (routing.isJoining(routing.self)) return
@@ -177,12 +179,12 @@ export class Gaps extends Machine<GapsParts> {
   /** A durable owner has the writes of tabs. After a restart of all servers, none of them could confirm that to another. */
   #skipClosedTabs(): void {
     const { routing, detector } = this.parts
-    for (const [partition, peers] of this.#lacking) {
+    for (const partition of this.#resumed) {
+      const peers = this.#lacking.get(partition) ?? new Map<PeerId, boolean>()
       for (const peer of peers.keys())
         if (!routing.isDurable(peer) && !routing.isReachable(peer) && !detector.isAwaited(peer)) peers.delete(peer)
       if (peers.size === 0) this.#end(partition)
     }
-    this.#isResuming = this.#lacking.size > 0
   }
 
   /** The partitions with gaps that this peer owns in the next ring. */
@@ -225,6 +227,7 @@ export class Gaps extends Machine<GapsParts> {
 
   #end(partition: number): void {
     this.#lacking.delete(partition)
+    this.#resumed.delete(partition)
     this.#given.delete(partition)
     this.#empty.delete(partition)
   }

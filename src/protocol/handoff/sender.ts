@@ -19,7 +19,7 @@ import type { MoveTally } from './move-tally.ts'
 const senderMs = {
   /** Delay of a comparison, so that all givers start together. Peers often join in groups, so a joining target waits longer. */
   delay: 20,
-  delayJoining: 80,
+  delayJoining: 100,
   /** A target that gives no useful reply for this long gets a hint for every copy, so that nothing else has to wait for it. */
   giveUp: 300_000,
   /** Pauses after the target was busy or refused (half of the time so far, up to `busyMax`), or was unreachable. */

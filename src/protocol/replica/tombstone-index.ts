@@ -5,7 +5,7 @@
  * was cut off are undated. Their rows sort first, and hold the time at which they began to age here.
  */
 import { concatBytes } from '../../core/bytes.ts'
-import { firstExpiryMs, isDeleted, type StoredRecord } from '../../core/versions/record.ts'
+import { recordExpiryMs, isDeleted, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { decodeRow, encodeNumber, keyOfRow, metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
 
@@ -51,7 +51,7 @@ export function tombstoneOperations(key: Uint8Array, before: LocalRow | undefine
   const was = before === undefined ? undefined : deletedAtMs(before.record)
   const is = after === undefined ? undefined : deletedAtMs(after.record)
   const operations: BatchOperation[] = []
-  const [wasDue, isDue] = [firstExpiryMs(before?.record), firstExpiryMs(after?.record)]
+  const [wasDue, isDue] = [recordExpiryMs(before?.record), recordExpiryMs(after?.record)]
   if (wasDue !== undefined && wasDue !== isDue) operations.push({ type: 'delete', key: tombstoneKey(wasDue, key, prefixes.expiry) })
   if (isDue !== undefined) operations.push(expiryMark, { type: 'put', key: tombstoneKey(isDue, key, prefixes.expiry), value: MARK })
   // An undated delete ages from zero again when a newer delete arrives.

@@ -1,13 +1,15 @@
 /** The two ways from siblings to one value and back: a data type, or the application's codec and merge. */
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
+import { sha256 } from '../../core/hash.ts'
 import type { CodecCollectionOptions, CollectionOptions, Item, SiblingInfo } from '../api.ts'
-import { compare, decodeStore, emptyNode, encodeStore, mergeStores, type DotStore } from '../data-types/dot-store.ts'
+import type { DataType } from '../data-types/data-types.ts'
+import { decodeStore, emptyNode, encodeStore, mergeStores, sortedJson, type DotNode, type DotStore } from '../data-types/dot-store.ts'
 import { validated } from '../data-types/schema.ts'
 import type { EditDot } from '../edit-dots.ts'
 import { json } from '../json-codec.ts'
 import { lastWritten } from '../last-write-wins.ts'
-import { kindOf, textOf } from '../text.ts'
+import { textOf, utf8 } from '../text.ts'
 
 export type Decoded<Value> = Pick<Item<Value>, 'value' | 'values' | 'error'>
 
@@ -47,8 +49,7 @@ export function dataTypeFormat<Value>({ of, schema, version = 1, upgrade }: Coll
       const dot = of.needsDots ? await nextDot(seen) : { actor: '', counter: 0 }
       if (of.needsDots) seen.set(dot.actor, dot.counter)
       const edit = { ...dot, wallMs, isNew: held === undefined, isInMap: false }
-      // An upgrade is dated as early as possible, so that it loses to any concurrent edit by a person.
-      const base = held !== undefined && held.version < version ? of.write(held.root, valueOf(held), { ...edit, wallMs: 0 }) : held?.root
+      const base = held !== undefined && held.version < version ? upgraded(of, held, valueOf(held), seen) : held?.root
       return encodeStore({ version: Math.max(version, held?.version ?? 0), seen, root: of.write(base ?? emptyNode, value, edit) })
     },
     merge: siblings => {
@@ -57,6 +58,21 @@ export function dataTypeFormat<Value>({ of, schema, version = 1, upgrade }: Coll
     },
     rewrite: (siblings, written) => encodeStore(storesOf(siblings).reduce(mergeStores, decodeStore(written)))
   }
+}
+
+/**
+ * Writes the result of an upgrade, and adds its dot to `seen`. The actor is a hash of what the upgrade adds, so the same upgrade on two
+ * devices is one edit. It is dated as early as possible, so that it loses to any concurrent edit by a person.
+ */
+function upgraded<Value>(of: DataType<Value>, held: DotStore, value: Value, seen: Map<string, number>): DotNode {
+  const writtenBy = (actor: string): DotNode => of.write(held.root, value, { actor, counter: 1, wallMs: 0, isNew: false, isInMap: false })
+  const added = ({ values, children }: DotNode): unknown[] => [
+    ...values.filter(([actor]) => actor === 'upgrade'),
+    ...[...children].flatMap(([name, child]) => added(child).map(each => [name, each]))
+  ]
+  const actor = toHex(sha256(utf8(JSON.stringify([held.version, added(writtenBy('upgrade'))]))).slice(0, 8))
+  if (of.needsDots) seen.set(actor, 1)
+  return writtenBy(actor)
 }
 
 /** A copy that the caller cannot change afterwards. Throws for what JSON would change. */
@@ -135,12 +151,9 @@ function checkOrders(writes: readonly SiblingInfo[], merge: (order: readonly Sib
     )
 }
 
-/** In JSON, the order of an object's properties does not count. */
 function canonical(bytes: Uint8Array): string {
-  const sorted = (_name: string, value: unknown): unknown =>
-    kindOf(value) === 'an object' ? Object.fromEntries(Object.entries(value as object).sort(([a], [b]) => compare(a, b))) : value
   try {
-    return JSON.stringify(JSON.parse(textOf(bytes) ?? ''), sorted)
+    return sortedJson(JSON.parse(textOf(bytes) ?? ''))
   } catch {
     return toHex(bytes)
   }

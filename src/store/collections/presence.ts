@@ -114,7 +114,8 @@ class Visit {
       if (peer.status().state === 'isolated') return
       const read = await peer.get(this.#key)
       this.#hear(read)
-      const others = [...this.#others.values()].filter(({ atMs }) => this.#isRecent(atMs)).map(({ beat }) => beat)
+      // A heartbeat that was seen only once is not passed on, or those of departed visitors would circulate for ever.
+      const others = this.#alive()
       const own: Heartbeat = { id: this.#id, peerId: peer.peerId, count: ++this.#count, ...this.#own }
       this.#isListed = own.name !== undefined
       await peer.put(this.#key, read.context, JSON.stringify([own, ...others]))
@@ -148,9 +149,12 @@ class Visit {
     return this.#host.clock.monotonicMs() - atMs < presenceMs.silence
   }
 
+  #alive(): readonly Heartbeat[] {
+    return [...this.#others.values()].filter(({ isAlive, atMs }) => isAlive && this.#isRecent(atMs)).map(({ beat }) => beat)
+  }
+
   #show(): void {
-    const alive = [...this.#others.values()].filter(({ isAlive, atMs }) => isAlive && this.#isRecent(atMs)).map(({ beat }) => beat)
-    const visitors = [{ id: this.#id, peerId: this.#host.peer.peerId, ...this.#own }, ...alive]
+    const visitors = [{ id: this.#id, peerId: this.#host.peer.peerId, ...this.#own }, ...this.#alive()]
       .flatMap(({ id, peerId, name, state }) => (name === undefined ? [] : [{ id, peerId, name, state, self: id === this.#id }]))
       .sort((a, b) => compare(a.name, b.name) || compare(a.id, b.id))
     const before = this.#shown

@@ -8,7 +8,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../core/errors.ts'
 import type { OnlyJson } from '../json-types.ts'
 import { kindOf } from '../text.ts'
-import { childOf, compare, emptyNode, latest, parsed, withChildren, type DotNode } from './dot-store.ts'
+import { childOf, compare, emptyNode, latest, parsed, sortedJson, withChildren, type DotNode } from './dot-store.ts'
 import { issuesOf } from './schema.ts'
 
 /** One write of an entry. */
@@ -82,9 +82,8 @@ function registerOf<Value>(fallback: Value, expected: string, fits: (value: unkn
       const [held, json] = [latest(childOf(node, '=').values), JSON.stringify(value)]
       const dot = edit.isInMap ? edit : { actor: '', counter: 0 }
       const timeMs = Math.min(Math.max(edit.wallMs, (held?.[2] ?? 0) + 1), Number.MAX_SAFE_INTEGER)
-      if (edit.isNew || json !== JSON.stringify(read(node))) return withChildren(node, [['=', leaf(dot, json, timeMs)]])
-      // A new dot with the old time: the field survives a concurrent removal of its map entry, and still loses to a concurrent edit.
-      return held === undefined ? node : withChildren(node, [['=', leaf(dot, held[3], held[2])]])
+      if (edit.isNew || sortedJson(value) !== sortedJson(read(node))) return withChildren(node, [['=', leaf(dot, json, timeMs)]])
+      return node
     }
   }
 }
@@ -164,7 +163,8 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
 
 /**
  * Any keys, with values of one type. An edit wins over a concurrent removal of its key. The entry then has its registers, the set
- * elements that were added concurrently, and the whole counts of the devices that counted concurrently.
+ * elements and inner map entries that were written concurrently,
+ * and the whole counts of the devices that counted concurrently.
  *
  * @example await peer.collection('polls', { of: map(counter()) }).update('lunch', votes => ({ ...votes, soup: (votes?.soup ?? 0) + 1 }))
  */
@@ -177,12 +177,22 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
       const written = Object.entries(entries).map(([name, value]): [string, DotNode] => {
         const held = childOf(node, `/${name}`)
         const isNew = held === emptyNode
-        if (!isNew && JSON.stringify(type.read(held)) === JSON.stringify(value)) return [`/${name}`, held]
-        return [`/${name}`, { ...type.write(held, value, { ...edit, isNew, isInMap: true }), values: leaf(edit).values }]
+        if (!isNew && sortedJson(type.read(held)) === sortedJson(value)) return [`/${name}`, held]
+        return [`/${name}`, { ...type.write(renewed(held, edit), value, { ...edit, isNew, isInMap: true }), values: leaf(edit).values }]
       })
       return withChildren(node, [...namesIn(node, '/').map(name => [`/${name}`, emptyNode] as const), ...written])
     }
   }
+}
+
+/**
+ * Gives the registers of a map entry a new dot with their old time, also those that only a newer client knows. They then survive a
+ * concurrent removal of the entry, and still lose to a concurrent edit.
+ */
+function renewed(node: DotNode, edit: Edit): DotNode {
+  const fields = namesIn(node, '.').map(name => [`.${name}`, renewed(childOf(node, `.${name}`), edit)] as const)
+  const held = latest(childOf(node, '=').values)
+  return withChildren(node, held === undefined ? fields : [...fields, ['=', leaf(edit, held[3], held[2])]])
 }
 
 function leaf(dot: Pick<Edit, 'actor' | 'counter'>, json = '0', timeMs = 0): DotNode {

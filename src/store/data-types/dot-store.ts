@@ -6,7 +6,7 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import { jsonDepthMax } from '../../core/limits.ts'
-import { textOf, utf8 } from '../text.ts'
+import { kindOf, textOf, utf8 } from '../text.ts'
 
 /** A value as JSON text, with the edit that wrote it. A register that no map can remove needs no dot: its actor is empty. */
 export type Dotted = readonly [actor: string, counter: number, timeMs: number, json: string]
@@ -104,6 +104,13 @@ function pairs<Value>(plain: unknown, read: (value: unknown) => Value): readonly
   return list(plain)
     .map(pair => list(pair, 2))
     .map(([name, value]) => [string(name), read(value)])
+}
+
+/** JSON in which the order of an object's properties does not count. */
+export function sortedJson(value: unknown): string {
+  return JSON.stringify(value, (_name, part: unknown) =>
+    kindOf(part) === 'an object' ? Object.fromEntries(Object.entries(part as object).sort(([a], [b]) => compare(a, b))) : part
+  )
 }
 
 export function parsed(json: string): unknown {
