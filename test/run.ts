@@ -19,7 +19,7 @@ import { ensureBrowser } from './setup/browser.ts'
 interface Step {
   readonly name: string
   readonly run: () => Promise<Tally>
-  /** It runs beside the later steps. */
+  /** Such steps run one after the other, beside the later steps: most tests wait for a part of their time. */
   readonly isBackground?: boolean
 }
 
@@ -107,11 +107,10 @@ const steps: readonly Step[] = [
   build,
   browser,
   counted('simulation', 'test/simulation/run.ts'),
+  { ...project('package'), isBackground: true },
+  { ...project('chromium'), isBackground: true },
   project('nodejs'),
-  // These wait more than they work.
-  { ...project('e2e'), isBackground: true },
-  project('package'),
-  project('chromium')
+  project('e2e')
 ]
 
 async function runStep(step: Step): Promise<Tally> {
@@ -136,12 +135,12 @@ async function runAll(names: readonly string[]): Promise<void> {
     total = addTallies(total, tally)
     if (tally.failed > 0) failedSteps.push(step.name)
   }
-  const background: Promise<void>[] = []
+  let background = Promise.resolve()
   for (const step of steps.filter(each => names.length === 0 || names.includes(each.name))) {
-    if (step.isBackground === true && names.length === 0) background.push(take(step))
+    if (step.isBackground === true && names.length === 0) background = background.then(() => take(step))
     else await take(step)
   }
-  await Promise.all(background)
+  await background
   if (failedSteps.length > 0) console.log(`\nFailed: ${failedSteps.join(', ')}`)
   for (const failure of failures) console.log(`  ${failure.replace(projectFolder, '')}`)
   if (total.skipped > 0) console.log(`\nSkipped tests: ${total.skipped}`)

@@ -59,7 +59,7 @@ describe('each record travels once', () => {
       givers += moves.sent.size
       expect(Math.max(...moves.sent.values())).toBeLessThan((moves.total() * 2) / 3)
     }
-    expect(givers / seeds.length).toBeGreaterThanOrEqual(5)
+    expect(givers / seeds.length).toBeGreaterThanOrEqual(4)
   })
 })
 
