@@ -1,6 +1,7 @@
 /** Values that change, in the form that UI frameworks subscribe to. */
+import { StoreError } from '../core/errors.ts'
 
-/** A Svelte store, a source for Solid's `from`, and the two arguments of React's `useSyncExternalStore`. */
+/** A Svelte store, a source for `from` of Solid 1, and the two arguments of React's `useSyncExternalStore`. */
 export interface Live<Value> {
   /**
    * Calls `listener` now and after every change. Returns a function that unsubscribes. Nothing is read while nobody is subscribed.
@@ -24,6 +25,7 @@ export function live<Value>(first: Value, follow: (set: (value: Value) => void, 
   return {
     snapshot: () => current,
     subscribe: listener => {
+      if (typeof listener !== 'function') throw new StoreError('ERR_OPTIONS', 'subscribe needs a function.')
       if (following === undefined) {
         following = new AbortController()
         const { signal } = following

@@ -316,3 +316,21 @@ test('visitors that have left do not pile up in their room', async () => {
   const { values } = await cluster.get(ada, ':presence:hall')
   expect((JSON.parse(values[0] ?? '') as unknown[]).length).toBeLessThan(8)
 })
+
+test('an upgrade brings back no map entry that an old client has removed', async () => {
+  const cluster = await clusterOf(2)
+  const tab = await addTab(cluster, 1)
+  const older = (peer: Peer) => peer.collection('carts', { of: map(record(fields)) })
+  const newer = (peer: Peer) =>
+    peer.collection('carts', {
+      of: map(record({ ...fields, note: text() })),
+      version: 2,
+      upgrade: cart => Object.fromEntries(Object.entries(cart).map(([id, item]) => [id, { ...item, note: 'new' }]))
+    })
+  await cluster.ask(tab, peer => older(peer).put('a', { removed: milk, left: milk }))
+  await cutOff(cluster, tab)
+  await cluster.ask(tab, peer => older(peer).put('a', { left: milk }))
+  await cluster.ask(ada, peer => newer(peer).update('a', cart => cart))
+  await heal(cluster)
+  expect((await cluster.ask(ben, peer => newer(peer).get('a'))).value).toEqual({ left: { ...milk, note: 'new' } })
+})

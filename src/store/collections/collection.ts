@@ -150,6 +150,7 @@ function checkOptions<Options extends object>(name: unknown, options: Options): 
     need(reader.parts('of', ['read', 'write']) !== undefined, 'of must be a data type, e.g. record({ title: text() })')
     need(lacks('codec', 'merge', 'checkMerge'), 'a data type (of) takes no codec and no merge')
     need(lacks('upgrade') || typeof reader.get('upgrade') === 'function', 'upgrade must be a function')
+    need(lacks('upgrade') || !lacks('version'), 'upgrade needs a version')
     reader.integer('version', 1, 1, Number.MAX_SAFE_INTEGER)
   }
   reader.finish()

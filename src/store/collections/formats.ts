@@ -65,7 +65,8 @@ export function dataTypeFormat<Value>({ of, schema, version = 1, upgrade }: Coll
  * devices is one edit. It is dated as early as possible, so that it loses to any concurrent edit by a person.
  */
 function upgraded<Value>(of: DataType<Value>, held: DotStore, value: Value, seen: Map<string, number>): DotNode {
-  const writtenBy = (actor: string): DotNode => of.write(held.root, value, { actor, counter: 1, wallMs: 0, isNew: false, isInMap: false })
+  const writtenBy = (actor: string): DotNode =>
+    of.write(held.root, value, { actor, counter: 1, wallMs: 0, isNew: false, isInMap: false, isUpgrade: true })
   const added = ({ values, children }: DotNode): unknown[] => [
     ...values.filter(([actor]) => actor === 'upgrade'),
     ...[...children].flatMap(([name, child]) => added(child).map(each => [name, each]))

@@ -18,7 +18,11 @@ export interface Edit {
   readonly wallMs: number
   /** True if the value did not exist. Then defaults are written too. */
   readonly isNew: boolean
+  /** For error messages. */
+  readonly field?: string
   readonly isInMap: boolean
+  /** An upgrade does not keep a map entry from a concurrent removal. */
+  readonly isUpgrade?: boolean
 }
 
 /** How a value merges. Made by `record`, `map`, `set`, `counter`, `text`, `flag`, `number` and `register`; its members are internal. */
@@ -78,7 +82,7 @@ function registerOf<Value>(fallback: Value, expected: string, fits: (value: unkn
     needsDots: false,
     read,
     write: (node, value, edit) => {
-      need(fits(value), expected, value)
+      need(fits(value), expected, value, edit)
       const [held, json] = [latest(childOf(node, '=').values), JSON.stringify(value)]
       const dot = edit.isInMap ? edit : { actor: '', counter: 0 }
       const timeMs = Math.min(Math.max(edit.wallMs, (held?.[2] ?? 0) + 1), Number.MAX_SAFE_INTEGER)
@@ -99,7 +103,7 @@ export function counter(): DataType<number> {
     needsDots: true,
     read: node => sum(childOf(node, '#').values),
     write: (node, value, edit) => {
-      need(Number.isSafeInteger(value), 'an integer', value)
+      need(Number.isSafeInteger(value), 'an integer', value, edit)
       const { values } = childOf(node, '#')
       if (value === sum(values)) return node
       const others = values.filter(([actor]) => actor !== edit.actor)
@@ -124,7 +128,7 @@ export function set<Element extends string | number = string>(): DataType<readon
         .filter(isElement)
         .sort((a, b) => compare(typeof a, typeof b) || compare(a, b)),
     write: (node, elements, edit) => {
-      need(Array.isArray(elements) && elements.every(isElement), 'an array of strings or numbers', elements)
+      need(Array.isArray(elements) && elements.every(isElement), 'an array of strings or numbers', elements, edit)
       const removed = new Set(namesIn(node, '+'))
       const added = elements.map(element => JSON.stringify(element)).filter(name => !removed.delete(name))
       return withChildren(node, [
@@ -144,6 +148,9 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
   fields: Fields
 ): DataType<{ readonly [Name in keyof Fields]: ValueOf<Fields[Name]> }> {
   const types = Object.entries(fields)
+  for (const [name, type] of types)
+    if (kindOf(type) !== 'an object')
+      throw new StoreError('ERR_OPTIONS', `The field ${name} must be a data type, such as text(), got ${kindOf(type)}.`)
   return {
     needsDots: types.some(([, type]) => type.needsDots),
     read: node =>
@@ -152,10 +159,10 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
       },
     write: (node, value, edit) => {
       const fits = kindOf(value) === 'an object' && Object.keys(value).every(name => Object.hasOwn(fields, name))
-      need(fits, `an object with only the fields ${Object.keys(fields).join(', ')}`, value)
+      need(fits, `an object with only the fields ${Object.keys(fields).join(', ')}`, value, edit)
       return withChildren(
         node,
-        types.map(([name, type]) => [`.${name}`, type.write(childOf(node, `.${name}`), value[name], edit)])
+        types.map(([name, type]) => [`.${name}`, type.write(childOf(node, `.${name}`), value[name], { ...edit, field: name })])
       )
     }
   }
@@ -171,13 +178,19 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
 export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<string, Value>>> {
   return {
     needsDots: true,
-    read: node => Object.fromEntries(namesIn(node, '/').map(name => [name, type.read(childOf(node, `/${name}`))])),
+    read: node =>
+      Object.fromEntries(
+        namesIn(node, '/')
+          .filter(name => entryOf(node, name) !== emptyNode)
+          .map(name => [name, type.read(childOf(node, `/${name}`))])
+      ),
     write: (node, entries, edit) => {
-      need(kindOf(entries) === 'an object', 'an object', entries)
+      need(kindOf(entries) === 'an object', 'an object', entries, edit)
       const written = Object.entries(entries).map(([name, value]): [string, DotNode] => {
-        const held = childOf(node, `/${name}`)
+        const held = entryOf(node, name)
         const isNew = held === emptyNode
         if (!isNew && sortedJson(type.read(held)) === sortedJson(value)) return [`/${name}`, held]
+        if (!isNew && edit.isUpgrade === true) return [`/${name}`, type.write(held, value, { ...edit, isNew, isInMap: true })]
         return [`/${name}`, { ...type.write(renewed(held, edit), value, { ...edit, isNew, isInMap: true }), values: leaf(edit).values }]
       })
       return withChildren(node, [...namesIn(node, '/').map(name => [`/${name}`, emptyNode] as const), ...written])
@@ -195,6 +208,12 @@ function renewed(node: DotNode, edit: Edit): DotNode {
   return withChildren(node, held === undefined ? fields : [...fields, ['=', leaf(edit, held[3], held[2])]])
 }
 
+/** An entry exists while it has a dot of its own. What an upgrade added to a removed one does not count. */
+function entryOf(map: DotNode, name: string): DotNode {
+  const entry = childOf(map, `/${name}`)
+  return entry.values.length > 0 ? entry : emptyNode
+}
+
 function leaf(dot: Pick<Edit, 'actor' | 'counter'>, json = '0', timeMs = 0): DotNode {
   return { ...emptyNode, values: [[dot.actor, dot.counter, timeMs, json]] }
 }
@@ -203,6 +222,8 @@ function namesIn(node: DotNode, kind: string): readonly string[] {
   return [...node.children.keys()].filter(name => name.startsWith(kind)).map(name => name.slice(1))
 }
 
-function need(fits: boolean, expected: string, value: unknown): void {
-  if (!fits) throw new StoreError('ERR_VALUE_TYPE', `The value does not fit its data type: expected ${expected}, got ${kindOf(value)}.`)
+function need(fits: boolean, expected: string, value: unknown, { field }: Edit): void {
+  if (fits) return
+  const what = field === undefined ? 'The value' : `The field ${field}`
+  throw new StoreError('ERR_VALUE_TYPE', `${what} does not fit its data type: expected ${expected}, got ${kindOf(value)}.`)
 }
