@@ -219,7 +219,7 @@ export class Driver {
     )
   }
 
-  /** Not async, which would allocate three times as much for each row. */
+  /** Not async, which would allocate further promises for each row. */
   #callStorage<Result>(
     call: (storage: Storage) => Promise<Result>,
     succeed: (result: Result) => void,

@@ -1,4 +1,4 @@
-/** `npm test` runs a part of each random sample, to stay within eight minutes. `npm run test:long` runs all of it. */
+/** `npm test` runs a part of each random sample. `npm run test:long` runs all of it. */
 const isLong = process.env['npm_lifecycle_event'] === 'test:long'
 
 /** How many of `count` cases this run tries. */

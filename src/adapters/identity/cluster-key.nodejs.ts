@@ -1,4 +1,4 @@
-/** The key of a cluster by OpenSSL, in a thread: a fifth of the time that JavaScript takes at a start. */
+/** The key of a cluster by OpenSSL, in a thread, so that it does not hold up a start. */
 import { scrypt } from 'node:crypto'
 import type { Identity } from '../../ports/identity.ts'
 import { clusterKey } from './cluster-key.ts'

@@ -42,7 +42,7 @@ function isWebRtc(address: string): boolean {
   return /\/webrtc(-direct)?(\/|$)/.test(address)
 }
 
-/** For a peer that only dials. Loading WebRTC takes a third of a start, and most edge peers never need it. */
+/** For a peer that only dials. Loading WebRTC takes hundreds of milliseconds, and most edge peers never need it. */
 function webRtcOnDemand(logger: Logger | undefined, entrance: Entrance): TransportFactory {
   return components => {
     let transports: Promise<readonly Transport[]> | undefined

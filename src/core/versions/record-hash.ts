@@ -2,7 +2,7 @@
  * The hash of a record: 64 bits over its context and its dots, never over values. Replicas are compared by it.
  *
  * Like the sums of a Merkle trie (`merkle-trie.ts`), it resists accidents and not a member that chooses its dots. Every replica computes
- * it for every write, and SHA-256 of the encoded record took ten times as long.
+ * it for every write, so it is made without encoding the record.
  */
 import { mix } from '../ring/token.ts'
 import type { CausalContext } from './causal-context.ts'
