@@ -25,6 +25,7 @@ interface ErrorTable {
   ERR_VALUE_NOT_SERIALIZABLE: 'InvalidArgumentError'
   ERR_VALUE_TOO_DEEP: 'LimitError'
   ERR_VALUE_MALFORMED: 'CorruptionError'
+  ERR_DECRYPTION: 'CorruptionError'
   ERR_OPTIONS: 'InvalidArgumentError'
   ERR_QUORUM_RANGE: 'InvalidArgumentError'
   ERR_TIMEOUT_RANGE: 'InvalidArgumentError'
@@ -94,6 +95,7 @@ const CODES: { readonly [Code in ErrorCode]: readonly [errorClass: ErrorTable[Co
   ERR_VALUE_NOT_SERIALIZABLE: ['InvalidArgumentError', false],
   ERR_VALUE_TOO_DEEP: ['LimitError', false],
   ERR_VALUE_MALFORMED: ['CorruptionError', false],
+  ERR_DECRYPTION: ['CorruptionError', false],
   ERR_OPTIONS: ['InvalidArgumentError', false],
   ERR_QUORUM_RANGE: ['InvalidArgumentError', false],
   ERR_TIMEOUT_RANGE: ['InvalidArgumentError', false],

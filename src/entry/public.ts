@@ -66,6 +66,7 @@ export type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } 
 export { type ErrorClass, type ErrorCode, isStoreError, StoreError, type WriteOutcome } from '../core/errors.ts'
 export { createSecret } from './secret.ts'
 export { counter, type DataType, flag, map, number, record, register, set, text, type ValueOf } from '../store/data-types/data-types.ts'
+export { encrypted, type Encrypted, type EncryptionKey } from '../store/collections/encrypted.ts'
 export { asContext } from '../store/key-input.ts'
 export type { Json } from '../store/json-types.ts'
 export type { Live } from '../store/live.ts'

@@ -5,6 +5,7 @@ import type { Logger } from '../ports/logger.ts'
 import type { ConnectionInfo } from '../ports/network.ts'
 import type { Storage, StorageStatus } from '../ports/storage.ts'
 import type { MoveProgress } from '../protocol/machine/move-progress.ts'
+import type { Encrypted } from './collections/encrypted.ts'
 import type { DataType } from './data-types/data-types.ts'
 import type { Live } from './live.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from './member-api.ts'
@@ -408,7 +409,7 @@ export interface Codec<Value> {
 /** A collection whose values merge by themselves. */
 export interface CollectionOptions<Value> {
   /** The data type, e.g. `record({ title: text(), done: flag() })`. */
-  readonly of: DataType<Value>
+  readonly of: DataType<Value> | Encrypted<DataType<Value>>
   /** A synchronous Standard Schema (zod, valibot, arktype). It checks what is written and read, and changes nothing. @default none */
   readonly schema?: StandardSchemaV1 | undefined
   /** Stored with each entry. It never goes down when an older client edits the entry. @default 1 */
@@ -419,7 +420,7 @@ export interface CollectionOptions<Value> {
 
 /** A collection with your own encoding and merge. */
 export interface CodecCollectionOptions<Value> extends Pick<CollectionOptions<Value>, 'schema'> {
-  readonly codec: Codec<Value>
+  readonly codec: Codec<Value> | Encrypted<Codec<Value>>
   /**
    * Merges one or more siblings into one value; must not depend on their order. `writes[i]` has the writer and time of `values[i]`.
    * `'last-write-wins'` takes the sibling with the latest hybrid time and loses concurrent writes: 6 or 7 in 10 when five clients add to
@@ -473,7 +474,7 @@ export interface CollectionReads<Value> {
   /** An entry's key is `[list, id]`. */
   readonly list: string
   /**
-   * One entry. Fails with `ERR_VALUE_MALFORMED` if none of its values can be read.
+   * One entry. Fails with `ERR_VALUE_MALFORMED` or `ERR_DECRYPTION` if none of its values can be read.
    *
    * @example const { value } = await items.get('milk')
    */

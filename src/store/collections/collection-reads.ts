@@ -3,6 +3,8 @@ import { StoreError } from '../../core/errors.ts'
 import { rangeLimitMax } from '../../core/limits.ts'
 import type {
   CollectionReads,
+  Context,
+  ContextInput,
   Entries,
   EntriesOptions,
   Entry,
@@ -15,7 +17,7 @@ import type {
 } from '../api.ts'
 import { live, type Live } from '../live.ts'
 import { kindOf } from '../text.ts'
-import type { Decoded, Format } from './formats.ts'
+import type { Decoded, Formats } from './formats.ts'
 import type { Host } from './host.ts'
 import { unknownEntries, unknownEntry } from './unknown.ts'
 
@@ -24,23 +26,33 @@ export function entryKey(list: string, id: unknown): readonly [list: string, id:
   throw new StoreError('ERR_KEY_TYPE', `the id in a collection must be a string, got ${kindOf(id)}.`)
 }
 
-export function collectionReads<Value>({ peer }: Host, list: string, format: Format<Value>): CollectionReads<Value> {
-  const itemOf = ({ siblings, context, from }: Pick<GetResult, 'siblings' | 'context' | 'from'>): Item<Value> => ({
-    ...format.read(siblings),
-    context,
-    from
-  })
+/** Stands for a context that covers a value which did not open. It is no valid token, so every write refuses a copy of it too. */
+export const withheldContext = Uint8Array.of(0) as Context
+
+export function usableContext(context: ContextInput): ContextInput {
+  if (context !== withheldContext) return context
+  throw new StoreError(
+    'ERR_DECRYPTION',
+    "This write would replace a value that did not open: see the read's error. Or put without a context."
+  )
+}
+
+export function collectionReads<Value>({ peer }: Host, list: string, formats: Formats<Value>): CollectionReads<Value> {
+  const itemOf = (id: string, { siblings, context, from }: Pick<GetResult, 'siblings' | 'context' | 'from'>): Item<Value> => {
+    const read = formats(id).read(siblings)
+    return { ...read, context: read.error?.code === 'ERR_DECRYPTION' ? withheldContext : context, from }
+  }
   const watchOne = (id: string, options?: WatchOptions): AsyncIterable<Item<Value>> =>
-    mapAsync(peer.watch(entryKey(list, id), options), itemOf)
+    mapAsync(peer.watch(entryKey(list, id), options), change => itemOf(id, change))
   const watchAll = (options?: WatchRangeOptions): AsyncIterable<Entries<Value>> =>
-    mapAsync(peer.watchRange(list, { ...options, limit: options?.limit ?? rangeLimitMax }), rangeDecoder(format))
+    mapAsync(peer.watchRange(list, { ...options, limit: options?.limit ?? rangeLimitMax }), rangeDecoder(formats))
   const entries = async (options?: EntriesOptions): Promise<Entries<Value>> => {
     const pages: Entries<Value>[] = []
     let next: Uint8Array | undefined
     do {
       const cursor = next && { [options?.reverse === true ? 'to' : 'from']: next }
       const page = await peer.range(list, { ...options, limit: options?.limit ?? pageEntries, ...cursor })
-      pages.push(rangeDecoder(format)(page))
+      pages.push(rangeDecoder(formats)(page))
       next = page.next
       if (options?.limit !== undefined) break
     } while (next !== undefined)
@@ -51,7 +63,7 @@ export function collectionReads<Value>({ peer }: Host, list: string, format: For
     peer,
     list,
     get: async (id, options) => {
-      const item = itemOf(await peer.get(entryKey(list, id), options))
+      const item = itemOf(id, await peer.get(entryKey(list, id), options))
       if (item.error !== undefined && item.value === undefined) throw item.error
       return item
     },
@@ -69,7 +81,7 @@ export function collectionReads<Value>({ peer }: Host, list: string, format: For
 const pageEntries = 500
 
 /** Decodes the states of one range. An unchanged entry stays the same object, so a view need not render it again. */
-function rangeDecoder<Value>(format: Format<Value>): (range: RangeChange) => Entries<Value> {
+function rangeDecoder<Value>(formats: Formats<Value>): (range: RangeChange) => Entries<Value> {
   let known = new Map<string, { readonly id: string; readonly entry: Entry<Value> | undefined; readonly error: Decoded<Value>['error'] }>()
   return ({ entries, next, from }) => {
     const before = known
@@ -79,7 +91,7 @@ function rangeDecoder<Value>(format: Format<Value>): (range: RangeChange) => Ent
       const version = `${siblings.map(({ dot }) => dot).join()} ${id}`
       let read = before.get(version)
       if (read === undefined) {
-        const { value, error } = format.read(siblings)
+        const { value, error } = formats(id).read(siblings)
         read = { id, entry: value === undefined ? undefined : { id, value }, error }
       }
       known.set(version, read)

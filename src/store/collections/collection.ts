@@ -1,4 +1,5 @@
 /** Collections: typed entries under the keys `[name, id]`, or `[name:group, id]`. This file has their options and writes. */
+import { toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { withoutValue, type RequestId } from '../../core/identifiers.ts'
 import { indeterminateEditsMax } from '../../core/limits.ts'
@@ -8,15 +9,17 @@ import type {
   CodecCollectionOptions,
   Collection,
   CollectionOptions,
+  DeleteResult,
   PutResult,
   SiblingInfo,
-  UpdateOptions
+  UpdateOptions,
+  WriteOptions
 } from '../api.ts'
 import { validated } from '../data-types/schema.ts'
 import { OptionReader } from '../option-reader.ts'
-import { kindOf } from '../text.ts'
-import { collectionReads, entryKey } from './collection-reads.ts'
-import { codecFormat, dataTypeFormat, jsonCopy, type Format } from './formats.ts'
+import { kindOf, utf8 } from '../text.ts'
+import { collectionReads, entryKey, usableContext, withheldContext } from './collection-reads.ts'
+import { codecFormat, dataTypeFormat, isEncrypted, jsonCopy, plain, type Format, type Formats } from './formats.ts'
 import type { Host } from './host.ts'
 
 type Key = ReturnType<typeof entryKey>
@@ -36,32 +39,67 @@ export class Collections {
 
   open<Value>(name: string, options: CollectionOptions<Value> | CodecCollectionOptions<Value>): Collection<Value> | CodecCollection<Value> {
     const checked = checkOptions(name, options)
-    return 'of' in checked ? this.#ofDataType(name, dataTypeFormat(checked)) : this.#ofCodec(name, checked)
+    return 'of' in checked ? this.#ofDataType(name, checked) : this.#ofCodec(name, checked)
   }
 
-  #ofDataType<Value>(list: string, format: Format<Value>): Collection<Value> {
+  #formats<Value>(list: string, codec: unknown, format: Format<Value>): Formats<Value> {
+    return id => (isEncrypted(codec) ? codec.wrap(format, this.#host, entryKey(list, id)) : format)
+  }
+
+  #ofDataType<Value>(list: string, given: CollectionOptions<Value>): Collection<Value> {
+    const formats = this.#formats(list, given.of, dataTypeFormat(given))
     return {
-      ...collectionReads(this.#host, list, format),
-      in: group => this.#ofDataType(groupOf(list, group), format),
+      ...collectionReads(this.#host, list, formats),
+      in: group => this.#ofDataType(groupOf(list, group), given),
       put: async (id, value, options) => {
         const copy = jsonCopy(value)
-        return this.#write(entryKey(list, id), format, () => copy, { ...options, expiresAt: options?.expiresAt ?? Infinity }, true)
+        return this.#write(entryKey(list, id), formats(id), () => copy, { ...options, expiresAt: options?.expiresAt ?? Infinity }, true)
       },
-      update: async (id, change, options) => this.#update(entryKey(list, id), format, change, options),
-      delete: async (id, options) => this.#host.peer.delete(entryKey(list, id), null, { ...options, force: true })
+      update: async (id, change, options) => this.#update(entryKey(list, id), formats(id), change, options),
+      delete: async (id, options) =>
+        isEncrypted(given.of)
+          ? this.#deleteOpened(entryKey(list, id), formats(id), options)
+          : this.#host.peer.delete(entryKey(list, id), null, { ...options, force: true })
     }
   }
 
   #ofCodec<Value>(list: string, given: CodecCollectionOptions<Value>): CodecCollection<Value> {
-    const { peer } = this.#host
-    const format = codecFormat(given)
+    const { peer, random } = this.#host
+    const formats = this.#formats(list, given.codec, codecFormat(given))
     return {
-      ...collectionReads(this.#host, list, format),
+      ...collectionReads(this.#host, list, formats),
       in: group => this.#ofCodec(groupOf(list, group), given),
-      put: async (id, context, value, options) =>
-        peer.put(entryKey(list, id), context, given.codec.encode(validated(given.schema, value, 'ERR_VALUE_TYPE')), options),
-      update: async (id, change, options) => this.#update(entryKey(list, id), format, change, options),
-      delete: async (id, context, options) => peer.delete(entryKey(list, id), context, options)
+      put: async (id, context, value, options) => {
+        const bytes = plain(given.codec).encode(validated(given.schema, value, 'ERR_VALUE_TYPE'))
+        const format = formats(id)
+        if (format.sealed === undefined) return peer.put(entryKey(list, id), context, bytes, options)
+        // A retry counts once only if it has the same bytes, so the request id is the salt.
+        const requestId: unknown = options?.requestId ?? peer.replicaId + toHex(random.bytes(8))
+        const sealed = format.sealed(bytes, utf8(withoutValue(String(requestId) as RequestId)))
+        return peer.put(entryKey(list, id), usableContext(context), sealed, { ...options, requestId: requestId as string })
+      },
+      update: async (id, change, options) => this.#update(entryKey(list, id), formats(id), change, options),
+      delete: async (id, context, options) => peer.delete(entryKey(list, id), usableContext(context), options)
+    }
+  }
+
+  /** A forced delete that is refused if a value does not open. */
+  async #deleteOpened(key: Key, format: Format<unknown>, options: WriteOptions | undefined): Promise<DeleteResult> {
+    let rounds = 0
+    const round = async (siblings: readonly SiblingInfo[]): Promise<Uint8Array | undefined> => {
+      if (rounds++ > 0) return format.merge(siblings)
+      const { error } = format.read(siblings)
+      if (error?.code === 'ERR_DECRYPTION') throw error
+      if (siblings.every(({ value }) => value === undefined)) throw new Unchanged()
+      return undefined
+    }
+    try {
+      const { durable, context } = await this.#host.update(key, round, options, false)
+      return { existed: true, durable, context }
+    } catch (error) {
+      if (!(error instanceof Unchanged)) throw error
+      const { values, context } = await this.#host.peer.get(key, { signal: options?.signal, timeoutMs: options?.timeoutMs })
+      return { existed: false, durable: true, context: values.length === 0 ? context : withheldContext }
     }
   }
 
@@ -128,6 +166,8 @@ function groupOf(list: string, group: string): string {
 function checkOptions<Options extends object>(name: unknown, options: Options): Options {
   const reader = new OptionReader('collection options', options, ['of', 'version', 'upgrade', 'schema', 'codec', 'merge', 'checkMerge'])
   const need = (holds: boolean, problem: string): void => (holds ? undefined : reader.problem('ERR_OPTIONS', problem))
+  const has = (option: string, ...methods: readonly string[]): boolean =>
+    reader.check(option, () => methods.every(each => typeof Reflect.get(Object(plain(reader.get(option))), each) === 'function')) === true
   const lacks = (...names: readonly string[]): boolean => names.every(each => reader.get(each) === undefined)
   need(
     typeof name === 'string' && name !== '' && !name.includes(':'),
@@ -143,11 +183,11 @@ function checkOptions<Options extends object>(name: unknown, options: Options): 
       typeof merge === 'function' || merge === 'last-write-wins',
       "give a data type as of, or a merge: a function that makes one value of several, or 'last-write-wins', which loses concurrent writes"
     )
-    need(reader.parts('codec', ['encode', 'decode']) !== undefined, 'codec must have encode and decode, e.g. json()')
+    need(has('codec', 'encode', 'decode'), 'codec must have encode and decode, e.g. json()')
     need(lacks('version', 'upgrade'), 'version and upgrade need a data type (of)')
     reader.boolean('checkMerge', false)
   } else {
-    need(reader.parts('of', ['read', 'write']) !== undefined, 'of must be a data type, e.g. record({ title: text() })')
+    need(has('of', 'read', 'write'), 'of must be a data type, e.g. record({ title: text() })')
     need(lacks('codec', 'merge', 'checkMerge'), 'a data type (of) takes no codec and no merge')
     need(lacks('upgrade') || typeof reader.get('upgrade') === 'function', 'upgrade must be a function')
     need(lacks('upgrade') || !lacks('version'), 'upgrade needs a version')

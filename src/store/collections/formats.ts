@@ -10,6 +10,7 @@ import type { EditDot } from '../edit-dots.ts'
 import { json } from '../json-codec.ts'
 import { lastWritten } from '../last-write-wins.ts'
 import { textOf, utf8 } from '../text.ts'
+import type { Encrypted } from './encrypted.ts'
 
 export type Decoded<Value> = Pick<Item<Value>, 'value' | 'values' | 'error'>
 
@@ -26,10 +27,25 @@ export interface Format<Value> {
   /** The bytes that replace the siblings with their merge. Throws if one cannot be read. */
   merge(siblings: readonly SiblingInfo[]): Uint8Array | undefined
   /** The same with an earlier result of `write` merged in, if the format can do that. */
-  rewrite?(siblings: readonly SiblingInfo[], written: Uint8Array): Uint8Array
+  rewrite?(siblings: readonly SiblingInfo[], written: Uint8Array): Uint8Array | undefined
+  /** Only in an encrypted format. The same salt and bytes give the same result. */
+  sealed?(bytes: Uint8Array, salt: Uint8Array): Uint8Array
 }
 
-export function dataTypeFormat<Value>({ of, schema, version = 1, upgrade }: CollectionOptions<Value>): Format<Value> {
+/** The format of each entry of a list. Encryption binds it to the entry's id. */
+export type Formats<Value> = (id: string) => Format<Value>
+
+export function isEncrypted<Inner>(given: Inner | Encrypted<Inner>): given is Encrypted<Inner> {
+  return 'wrap' in Object(given) && 'inner' in Object(given)
+}
+
+/** A codec or data type without its encryption. */
+export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
+  return isEncrypted(given) ? given.inner : given
+}
+
+export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }: CollectionOptions<Value>): Format<Value> {
+  const of = plain(type)
   const merged = (stores: readonly DotStore[]): DotStore | undefined => (stores.length === 0 ? undefined : stores.reduce(mergeStores))
   const storesOf = (siblings: readonly SiblingInfo[]): readonly DotStore[] =>
     siblings.flatMap(({ value }) => (value === undefined ? [] : [decodeStore(value)]))
@@ -82,7 +98,9 @@ export function jsonCopy<Value>(value: Value): Value {
   return codec.decode(codec.encode(value)) as Value
 }
 
-export function codecFormat<Value>({ codec, merge, schema, checkMerge = isDevelopment() }: CodecCollectionOptions<Value>): Format<Value> {
+export function codecFormat<Value>(options: CodecCollectionOptions<Value>): Format<Value> {
+  const { merge, schema, checkMerge = isDevelopment() } = options
+  const codec = plain(options.codec)
   const decode = (bytes: Uint8Array): Value => validated(schema, codec.decode(bytes), 'ERR_VALUE_MALFORMED')
   const read = (siblings: readonly SiblingInfo[]): Decoded<Value> =>
     readEach(siblings, decode, (values, writes) => {

@@ -5,7 +5,10 @@ import type { KeyInput, Peer, PutResult, SiblingInfo, UpdateOptions } from '../a
 import type { EditDot } from '../edit-dots.ts'
 
 export interface Host {
-  readonly peer: Pick<Peer, 'peerId' | 'get' | 'range' | 'put' | 'delete' | 'watch' | 'watchRange' | 'status' | 'sync'>
+  readonly peer: Pick<
+    Peer,
+    'peerId' | 'replicaId' | 'cluster' | 'get' | 'range' | 'put' | 'delete' | 'watch' | 'watchRange' | 'status' | 'sync'
+  >
   readonly clock: Clock
   readonly random: Random
   /** `Peer.update` with a change that may wait. With `mayBeBlind`, a key that is not known yet counts as absent. */
