@@ -177,6 +177,8 @@ export const rangeBoundBytesMax: number = 2 * keyBytesMax + 4
 export const viewBranchesMax = 256
 /** Addresses to join by, to listen on or to announce that are taken in one list; a longer list is refused with `ERR_OPTIONS`. */
 export const joinAddressesMax = 1024
+/** Longest `dynamesh.json` that is read from a URL to join by; a longer one counts as malformed. */
+export const peerListBytesMax: number = 64 * 1024
 /** Keys read in one step while copies are handed off, discarded or dropped. */
 export const transferPageRows = 256
 /** Pending hints for one peer during a ring change; past it no more are added until some are delivered. */

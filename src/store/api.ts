@@ -37,8 +37,12 @@ export interface PeerOptions {
   readonly secret?: string | readonly string[] | undefined
   /** True lets anyone who can reach a peer read and write everything. @default false */
   readonly open?: boolean | undefined
-  /** Addresses of peers to join by (multiaddrs, e.g. `/ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…`). @default [] */
-  readonly join?: readonly string[] | undefined
+  /**
+   * Where to find the cluster: URLs of edge peers or of servers with a `dynamesh.json` (`https://shop.example`), or multiaddrs
+   * (`/ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…`).
+   * @default []
+   */
+  readonly join?: string | readonly string[] | undefined
   /** A folder under Node.js, a name for the databases of this origin's tabs in a browser, `'memory'`, or a {@link Storage} of your own. */
   readonly storage: string | Storage
   /** Partitions of the ring (Q), a power of two; the same on all peers for the cluster's life. @default 1024 */
@@ -726,7 +730,7 @@ export interface Peer extends EventTarget {
    *
    * @example peer.join(other.status().addresses)
    */
-  join(addresses: readonly string[]): void
+  join(addresses: string | readonly string[]): void
   /**
    * Cuts or restores this peer's network: for demonstrations and tests.
    *

@@ -282,7 +282,7 @@ export class LocalPeer extends EventTarget implements Peer {
     return metrics.snapshot()
   }
 
-  join(addresses: readonly string[]): void {
+  join(addresses: string | readonly string[]): void {
     this.#mustRun()
     const { platform, network, options } = this.#parts
     const { usable, problems } = checkJoin(platform, addresses, options)

@@ -99,7 +99,7 @@ export function checkPeerOptions(platform: Platform, options: unknown): CheckedP
     cluster: reader.text('cluster', 'unnamed', nameBytesMax),
     secrets,
     isLocalOnly,
-    join: reader.texts('join', [], joinAddressesMax),
+    join: joinOption(reader, 'join'),
     storage: storageOption(reader),
     partitions: partitionsOption(reader),
     replicas,
@@ -126,10 +126,17 @@ export function checkPeerOptions(platform: Platform, options: unknown): CheckedP
   const { usable, problems } = sortAddresses(platform, checked.join)
   if (checked.join.length > 0 && usable.length === 0) reader.problem('ERR_BOOTSTRAP_ADDR', noneUsable(problems))
   const announced = sortAddresses(platform, checked.announce)
+  if (announced.usable.some(address => /^https?:/i.test(address)))
+    reader.problem('ERR_OPTIONS', 'announce takes multiaddrs like /dns4/edge.example/tcp/443/wss, not URLs')
   if (announced.problems.length > 0)
     reader.problem('ERR_OPTIONS', `announce has addresses that nobody can reach: ${announced.problems.join('; ')}`)
   reader.finish()
   return checked
+}
+
+function joinOption(reader: OptionReader, name: string): readonly string[] {
+  const given = reader.get(name)
+  return typeof given === 'string' ? [given] : reader.texts(name, [], joinAddressesMax)
 }
 
 function beyond(address: string): string {
@@ -176,7 +183,7 @@ export function sortAddresses(platform: Platform, addresses: readonly string[]):
  */
 export function checkJoin(platform: Platform, addresses: unknown, { isLocalOnly }: CheckedPeerOptions): SortedAddresses {
   const reader = new OptionReader('join', { addresses: addresses ?? null }, ['addresses'])
-  const sorted = sortAddresses(platform, reader.texts('addresses', [], joinAddressesMax))
+  const sorted = sortAddresses(platform, joinOption(reader, 'addresses'))
   const outside = isLocalOnly ? sorted.usable.find(address => !platform.isLocal(address)) : undefined
   if (outside !== undefined) reader.problem('ERR_SECRET_REQUIRED', beyond(outside))
   if (sorted.usable.length === 0 && sorted.problems.length > 0) reader.problem('ERR_BOOTSTRAP_ADDR', noneUsable(sorted.problems))

@@ -219,7 +219,7 @@ const calls: readonly BadCall[] = [
     peer => peer.put('k', undefined, 'v', any({ ttl }))
   ]),
   ['B106', 'join with addresses of which none can be used', 'ERR_BOOTSTRAP_ADDR', peer => peer.join(['nonsense', '/ip4/127.0.0.1/udp/1'])],
-  ['B106', 'join with no list', 'ERR_OPTIONS', peer => peer.join(any('/ip4/127.0.0.1/tcp/4001'))],
+  ['B106', 'join with no list', 'ERR_OPTIONS', peer => peer.join(any(4302))],
   ['B106', 'join with nothing', 'ERR_OPTIONS', peer => peer.join(any(undefined))],
   ['B106', 'join with numbers', 'ERR_OPTIONS', peer => peer.join(any([1, 2]))]
 ]

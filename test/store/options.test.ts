@@ -48,7 +48,7 @@ describe('options of createPeer', () => {
     ['a weight beyond all bounds', { ...good, weight: 1e300 }, /weight/],
     ['durable that is no boolean', { ...good, durable: 'yes' }, /durable must be true or false, got a string/],
     ['an empty zone', { ...good, zone: '' }, /zone must be a text/],
-    ['join that is a text', { ...good, join: '/ip4/127.0.0.1/tcp/1' }, /join must be an array/],
+    ['join that is a number', { ...good, join: 4302 }, /join must be an array/],
     ['join with holes', { ...good, join: new Array<string>(2) }, /join must be an array/],
     ['join with numbers', { ...good, join: [1] }, /join must be an array/],
     ['join of a million addresses', { ...good, join: Array.from({ length: 1_000_000 }, () => 'x') }, /at most 1024 texts/],

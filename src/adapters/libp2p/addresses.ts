@@ -11,6 +11,7 @@ import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../core/identifiers.ts'
 import { addressBytesMax } from '../../core/limits.ts'
 import type { ConnectionInfo } from '../../ports/network.ts'
+import { checkUrl, isUrl } from './join-url.ts'
 
 export interface ParsedAddress {
   readonly text: string
@@ -29,6 +30,7 @@ export interface ParsedAddress {
 export function checkAddress(text: string): string | undefined {
   if (typeof text !== 'string' || text === '') return 'it is not a text like /ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…'
   if (text.length > addressBytesMax) return `it has ${text.length} characters; the most is ${addressBytesMax}`
+  if (isUrl(text)) return checkUrl(text)
   const parsed = parseAddress(text)
   if (parsed === undefined) return 'it is not a valid multiaddr; an example is /ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…'
   if (parsed.transport === 'other') return 'it names no transport that is supported: tcp, ws, wss, webrtc or webrtc-direct'
@@ -94,6 +96,7 @@ export function isLoopbackAddress(address: ParsedAddress): boolean {
 
 /** False for an address beyond this machine. Relay and WebRTC addresses reach only as far as the `join` addresses do. */
 export function isLocal(text: string): boolean {
+  if (isUrl(text)) return checkUrl(text) !== undefined || isLoopbackOrigin(text)
   const parsed = parseAddress(text)
   return parsed === undefined || text === '/p2p-circuit' || text === '/webrtc' || isLoopbackAddress(parsed)
 }

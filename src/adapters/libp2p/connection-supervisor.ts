@@ -13,6 +13,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { WantedPeer } from '../../ports/network.ts'
 import { parseAddress } from './addresses.ts'
 import { backoffMs, redialBackoff, refusedBackoff, upgradeBackoff, type Backoff } from './backoff.ts'
+import { isUrl } from './join-url.ts'
 import { isBetter, reachOf, type Reach } from './reach.ts'
 
 export interface SupervisorOptions {
@@ -84,7 +85,7 @@ export class ConnectionSupervisor {
   /** Adds addresses to join by, redialled indefinitely. Malformed ones are left out. */
   join(addresses: readonly string[]): void {
     for (const text of addresses) {
-      const parsed = parseAddress(text)
+      const parsed = isUrl(text) ? { text, peer: undefined } : parseAddress(text)
       if (parsed === undefined || parsed.peer === this.#options.self) continue
       const target = this.#target(parsed.peer ?? parsed.text, parsed.peer)
       target.isJoin = true

@@ -8,10 +8,12 @@ import type { Logger } from '../../ports/logger.ts'
 import type { Metrics } from '../../ports/metrics.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Refusal } from '../../ports/network.ts'
-import { endpointOf, isLoopbackAddress, parseAddress, type ParsedAddress } from './addresses.ts'
+import { endpointOf, isLoopbackAddress, isPrivateText, parseAddress, type ParsedAddress } from './addresses.ts'
 import { DialBudget } from './dial-budget.ts'
 import { dialPlan, isWebRtc, patientDialMs, type DialContext, type DialTry } from './dial-plan.ts'
 import { JoinAddresses } from './join-addresses.ts'
+import { isUrl } from './join-url.ts'
+import { fetchPeerList } from './peer-list.ts'
 import { isBetter, type Reach } from './reach.ts'
 import type { Session } from './session.ts'
 import type { TransportSet } from './transport-set.ts'
@@ -57,6 +59,8 @@ export class Dialler {
   /** The expected peer id for each address (without its id) at which a different peer answered. */
   readonly #replaced = new Map<string, PeerId>()
   readonly #budget = new DialBudget()
+  /** The addresses that each URL to join by named last. They are trusted like the URL itself. */
+  readonly #listed = new Map<string, readonly string[]>()
   #patientDials = 0
 
   constructor(needs: DiallerOptions) {
@@ -66,7 +70,7 @@ export class Dialler {
       self: needs.self,
       mayDial: address => {
         if (needs.options.isLocalOnly === true && !isLoopbackAddress(address)) return false
-        return needs.options.transports.mayDial(address, needs.isLocal())
+        return needs.options.transports.mayDial(address, needs.isLocal() || this.#allListed().some(isPrivateText))
       },
       isConnected: relay => isBetter(needs.reach(relay), 'relayed')
     }
@@ -84,6 +88,8 @@ export class Dialler {
     signal: AbortSignal,
     failures?: number
   ): Promise<PeerId> {
+    const url = peer === undefined ? addresses.find(isUrl) : undefined
+    if (url !== undefined) return this.#dialListed(url, signal, failures)
     let reason: unknown = new StoreError('ERR_NETWORK', 'None of the addresses can be dialled from here.')
     const plan = dialPlan(peer, addresses, present, this.#context)
     if (plan.length === 0) for (const address of addresses.flatMap(text => parseAddress(text) ?? [])) this.entrances.failed(address, reason)
@@ -101,6 +107,26 @@ export class Dialler {
       }
     }
     throw reason
+  }
+
+  /** Asks the server before every attempt: its peers may have moved, or have new identities. */
+  async #dialListed(url: string, signal: AbortSignal, failures: number | undefined): Promise<PeerId> {
+    try {
+      const addresses = await fetchPeerList(url, signal)
+      this.#listed.set(url, addresses)
+      // All edge peers may be given the same URL, also the one that it names.
+      if (addresses.some(address => address.endsWith(this.#needs.self))) this.entrances.answered(url)
+      const peer = await this.dial(undefined, addresses, 'not', signal, failures)
+      this.entrances.answered(url)
+      return peer
+    } catch (error) {
+      if (!signal.aborted && !isLasting(error)) this.entrances.failed({ text: url, peer: undefined }, error)
+      throw error
+    }
+  }
+
+  #allListed(): readonly string[] {
+    return [...this.#listed.values()].flat()
   }
 
   /** Yields the plan, then a long try at one of the addresses that timed out (`late`). */
@@ -139,7 +165,9 @@ export class Dialler {
   }
 
   /** A dial through a connected relay opens no new socket, so it needs no budget. */
-  #mayDialAgain({ multiaddr, relay }: ParsedAddress): boolean {
+  #mayDialAgain({ text, multiaddr, relay }: ParsedAddress): boolean {
+    // Dials of an edge peer's former identity must not use up the budget of its new one.
+    if (this.#allListed().includes(text)) return true
     if (relay !== undefined && this.#context.isConnected(relay)) return true
     const [host, port] = endpointOf(multiaddr)
     return this.#budget.take(this.#needs.options.clock.monotonicMs(), host, port, relay !== undefined)

@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream'
 import type { Listener } from '@libp2p/interface'
 import { webRtcHandshakesMax, webSocketBytesMax } from '../../core/limits.ts'
 import { hostText } from './addresses.ts'
+import { peerListPath } from './peer-list.ts'
 import type { Stranger } from './strangers.ts'
 import type { Entrance, TransportFactory } from './transport-set.ts'
 import { endedBy } from './web-sockets.ts'
@@ -79,6 +80,13 @@ function watch(socket: Socket, entrance: Entrance): void {
   }
 }
 
+const peerListHeaders = {
+  connection: 'close',
+  'content-type': 'application/json',
+  'cache-control': 'no-store',
+  'access-control-allow-origin': '*'
+}
+
 /**
  * Rejects pages of disallowed origins: any page in a browser may open a WebSocket to the local machine. Also closes WebSockets that violate
  * the protocol: libp2p leaves their errors unhandled, which ends the process, and accepts messages of 100 MiB. Any other HTTP request gets
@@ -88,9 +96,11 @@ function guardUpgrades(listener: SocketListener, entrance: Entrance): void {
   const { wsServer, onUpgrade } = listener
   if (wsServer === undefined || onUpgrade === undefined) return
   wsServer.options.maxPayload = webSocketBytesMax
-  listener.httpRequestHandler = ({ socket }, response) => {
-    response.writeHead(400, { connection: 'close' })
-    response.end('This port takes WebSockets only.\n', () => socket.destroy())
+  listener.httpRequestHandler = ({ socket, url, headers }, response) => {
+    const list = url === peerListPath && entrance.isWelcome(headers.origin) ? entrance.peerList : undefined
+    if (list === undefined) response.writeHead(400, { connection: 'close' })
+    else response.writeHead(200, peerListHeaders)
+    response.end(list ?? 'This port takes WebSockets only.\n', () => socket.destroy())
   }
   const handleUpgrade = wsServer.handleUpgrade.bind(wsServer)
   wsServer.handleUpgrade = (request, socket, head, done) =>

@@ -2,6 +2,7 @@
 import type { Clock } from '../../ports/clock.ts'
 import type { Logger } from '../../ports/logger.ts'
 import { parseAddress, type ParsedAddress } from './addresses.ts'
+import { isUrl } from './join-url.ts'
 
 /** From the first failure to the warning: peers that are started together do not listen at the same moment. */
 const graceMs = 8_000
@@ -21,7 +22,7 @@ export class JoinAddresses {
   }
 
   add(addresses: readonly string[]): void {
-    for (const address of addresses.map(parseAddress)) {
+    for (const address of addresses.map(text => (isUrl(text) ? { text, peer: undefined } : parseAddress(text)))) {
       if (address === undefined || this.has(address.text)) continue
       this.#texts.add(address.text)
       this.#awaited.add(address.peer ?? address.text)
@@ -36,7 +37,7 @@ export class JoinAddresses {
     this.#awaited.delete(peerOrAddress)
   }
 
-  failed({ text, peer }: ParsedAddress, error: unknown): void {
+  failed({ text, peer }: Pick<ParsedAddress, 'text' | 'peer'>, error: unknown): void {
     if (!this.has(text) || this.#warnings.has(text)) return
     const warn = (): void => {
       if (!this.#awaited.has(peer ?? text)) return

@@ -30,6 +30,7 @@ import { sessionBytes, type Hello } from './hello.ts'
 import { startHost, type Host } from './host.ts'
 import { trustMuxer } from './muxer.ts'
 import { ownAddresses } from './own-addresses.ts'
+import { ownPeerList } from './peer-list.ts'
 import { reachOf, type Reach } from './reach.ts'
 import { RelayReservations } from './relay.ts'
 import { Session, type SessionEvents } from './session.ts'
@@ -278,6 +279,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #entrance(): Entrance {
     const { isLocalOnly } = this.#options
     return {
+      peerList: ownPeerList(this.peerId, this.#options.announce),
       came: (host, port, end) => this.#strangers.came(host, port, end),
       isWelcome: origin => isLocalOnly !== true || origin === undefined || isLoopbackOrigin(origin)
     }

@@ -14,6 +14,8 @@ export interface Entrance {
   came(host: string, port: number, end: () => void): Stranger
   /** False for a page whose origin may not connect. */
   isWelcome(origin: string | undefined): boolean
+  /** The contents of `dynamesh.json`. @default not served */
+  readonly peerList?: string
 }
 
 /** Everything about a platform that the network needs. */

@@ -15,7 +15,7 @@ export const commonFlags: Flags = {
 /** Flags that say which cluster a peer belongs to. */
 export const clusterFlags: Flags = {
   cluster: { kind: 'text', value: 'NAME', help: 'Name of the cluster. Peers of another name refuse each other.' },
-  join: { kind: 'list', value: 'ADDR', help: 'Address of a peer to join by; may be repeated.' },
+  join: { kind: 'list', value: 'ADDR', help: 'Address or URL of a peer to join by; may be repeated.' },
   'secret-file': {
     kind: 'text',
     value: 'FILE',
