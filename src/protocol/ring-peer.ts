@@ -278,6 +278,7 @@ export class RingPeer implements Routing {
     } else {
       this.rpc.unreachable(peer)
       this.transfer.unreachable(peer)
+      this.#watchServer.unreachable(peer)
       for (const request of this.#openRequests()) request.unreachable(peer)
     }
     this.hints.pump()

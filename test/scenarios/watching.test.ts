@@ -59,6 +59,21 @@ test('while nothing changes, a watched key costs less than one request every ten
   expect(key).not.toBe('')
 })
 
+test('a watch moves to another owner when its own is cut off from the other owners', async () => {
+  const { cluster, key, seen } = await watched()
+  const [first = ada, , third = cyd] = cluster.owners(key)
+  for (const other of [ada, ben, cyd, dee].filter(peer => peer !== first)) {
+    cluster.network.block(first, other)
+    cluster.network.block(other, first)
+  }
+  await cluster.run(20_000)
+  // Only the owners get the write: no fallback tells the watcher.
+  cluster.network.block(third, eve)
+  await write(cluster, third, key, 'two')
+  await cluster.run(1000)
+  expect(seen.values).toEqual(['one', 'two'])
+})
+
 test('a watch continues when the notifying owner is gone, and when the ring changes', async () => {
   const { cluster, key, seen } = await watched()
   const [first = ada] = cluster.owners(key)

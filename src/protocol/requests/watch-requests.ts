@@ -43,6 +43,8 @@ class Lease extends Machine<RequestParts> {
   readonly #watched: Watched
   readonly #partition: number
   readonly #renewal = new Timer(this.io, () => this.#renew())
+  /** Owners that said they reach no other owner. They may miss writes, so they come last. */
+  readonly #cutOff = new Set<PeerId>()
   #owner: PeerId | undefined
   #id = 0
   /** The version that the owner told last; 0 for none. */
@@ -60,11 +62,13 @@ class Lease extends Machine<RequestParts> {
     return (this.#version !== 0 && !this.#isRefused) || this.#isOwner
   }
 
-  replied(from: PeerId, { status, version }: MessageOf<'fetched'>): void {
+  replied(from: PeerId, { status, version, hasGaps }: MessageOf<'fetched'>): void {
     if (from !== this.#owner) return
     this.#isRefused = status !== 'ok'
     this.#renewal.after(this.#isRefused ? renewMs.refused : renewMs.changed)
     if (this.#isRefused) return
+    if (hasGaps) this.#cutOff.add(from)
+    else this.#cutOff.delete(from)
     this.#version = version
     this.io.report({ type: 'watched-changed', name: watchName(this.#watched) })
   }
@@ -85,6 +89,7 @@ class Lease extends Machine<RequestParts> {
   }
 
   ringChanged(): void {
+    for (const peer of this.#cutOff) if (!this.parts.routing.ring().isOwner(peer, this.#partition)) this.#cutOff.delete(peer)
     if (this.#owner === undefined || !this.parts.routing.ring().isOwner(this.#owner, this.#partition)) this.#renew()
   }
 
@@ -101,7 +106,9 @@ class Lease extends Machine<RequestParts> {
 
   #renew(): void {
     const { routing, rpc } = this.parts
-    const [owner] = this.#isOwner ? [] : firstReachable(routing, this.#partition, 1, true, new Set([routing.self]))
+    const first = (but: Iterable<PeerId>): PeerId | undefined =>
+      firstReachable(routing, this.#partition, 1, true, new Set([routing.self, ...but]))[0]
+    const owner = this.#isOwner ? undefined : (first(this.#cutOff) ?? first([]))
     if (owner !== this.#owner) {
       rpc.forget(this.#id)
       this.#id = rpc.expect<'fetched'>(this)

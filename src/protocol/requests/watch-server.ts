@@ -20,6 +20,7 @@ export type Watched = Pick<MessageOf<'fetch'>, 'key' | 'isList'>
 
 interface Watcher {
   readonly from: PeerId
+  readonly partition: number
   readonly timer: Timer
   id: number
   untilMs: number
@@ -34,9 +35,9 @@ export class WatchServer extends Machine<{ readonly routing: Routing }> {
 
   renew(from: PeerId, fetch: MessageOf<'fetch'>): void {
     const { routing } = this.parts
-    if (!routing.ring().isOwner(routing.self, watchedPartition(routing.ring(), fetch)))
-      return this.io.send(from, refusalOf(fetch, 'not-owner'))
-    const watcher = this.#watchers.get(watchName(fetch))?.get(from) ?? this.#add(watchName(fetch), from)
+    const partition = watchedPartition(routing.ring(), fetch)
+    if (!routing.ring().isOwner(routing.self, partition)) return this.io.send(from, refusalOf(fetch, 'not-owner'))
+    const watcher = this.#watchers.get(watchName(fetch))?.get(from) ?? this.#add(watchName(fetch), from, partition)
     if (watcher === undefined) return this.io.send(from, refusalOf(fetch, 'overloaded'))
     watcher.id = fetch.id
     watcher.untilMs = this.nowMs + fetch.waitMs
@@ -55,7 +56,22 @@ export class WatchServer extends Machine<{ readonly routing: Routing }> {
       }
   }
 
-  #add(name: string, from: PeerId): Watcher | undefined {
+  /** Tells the watchers of partitions whose last other owner this was, so that they can look for an owner that still gets the writes. */
+  unreachable(peer: PeerId): void {
+    const ring = this.parts.routing.ring()
+    for (const watchers of this.#watchers.values())
+      for (const watcher of watchers.values()) if (ring.isOwner(peer, watcher.partition) && this.#isCutOff(watcher)) this.#notify(watcher)
+  }
+
+  #isCutOff({ partition }: Watcher): boolean {
+    const { routing } = this.parts
+    return routing
+      .ring()
+      .owners(partition)
+      .every(owner => owner === routing.self || !routing.isReachable(owner))
+  }
+
+  #add(name: string, from: PeerId, partition: number): Watcher | undefined {
     if (this.#count >= watchersMax) return undefined
     const watchers = this.#watchers.get(name) ?? new Map<PeerId, Watcher>()
     const timer = new Timer(this.io, () => {
@@ -64,7 +80,7 @@ export class WatchServer extends Machine<{ readonly routing: Routing }> {
       watchers.delete(from)
       if (watchers.size === 0) this.#watchers.delete(name)
     })
-    const watcher: Watcher = { from, timer, id: 0, untilMs: 0, version: this.io.nextId(), notices: 0 }
+    const watcher: Watcher = { from, partition, timer, id: 0, untilMs: 0, version: this.io.nextId(), notices: 0 }
     this.#watchers.set(name, watchers.set(from, watcher))
     this.#count += 1
     return watcher
@@ -72,7 +88,7 @@ export class WatchServer extends Machine<{ readonly routing: Routing }> {
 
   #notify(watcher: Watcher): void {
     const { from, id, version, untilMs } = watcher
-    this.io.send(from, { type: 'fetched', id, status: 'ok', record: undefined, hasGaps: false, version })
+    this.io.send(from, { type: 'fetched', id, status: 'ok', record: undefined, hasGaps: this.#isCutOff(watcher), version })
     watcher.timer.at(Math.min(this.nowMs + repeatMs * 2 ** watcher.notices++, untilMs))
   }
 }
