@@ -1,4 +1,4 @@
-import { describe, expect, inject, onTestFinished, test } from 'vitest'
+import { describe, expect, inject, onTestFinished, test, vi } from 'vitest'
 import { libp2pNetwork, type Libp2pNetwork } from '../../src/adapters/libp2p/network.ts'
 import { browserTransports } from '../../src/adapters/libp2p/transports.browser.ts'
 import { NetworkRecorder } from '../../src/conformance/network-recorder.ts'
@@ -84,6 +84,13 @@ describe('a browser tab', () => {
     const large = new Uint8Array(3_000_000).fill(7)
     await send(b, a.network.peerId, 'bulk', large)
     await a.seen.until(() => a.seen.of('frame').some(frame => frame.bytes.length === large.length), 'the large message')
+    // A frame leaves as one message: its length, of one or two bytes, is not sent alone.
+    const sent = vi.spyOn(RTCDataChannel.prototype, 'send')
+    onTestFinished(() => sent.mockRestore())
+    await send(b, a.network.peerId, 'request', new Uint8Array(777))
+    await a.seen.until(() => a.seen.of('frame').some(frame => frame.bytes.length === 777), 'the small message')
+    const whole = sent.mock.calls.map(([data]) => data as Uint8Array).find(data => data.length > 777 && data.length < 900) ?? []
+    expect(((whole[0] ?? 0) & 0x7f) + (whole[1] ?? 0) * 128).toBe(whole.length - 2)
   })
 
   test('says goodbye synchronously, and the other tab knows at once', async () => {

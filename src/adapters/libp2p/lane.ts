@@ -14,6 +14,7 @@ import { pooledCopy } from '../../core/bytes.ts'
 import { Reader, Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { frameBytesMax, laneQueueBytesMax } from '../../core/limits.ts'
+import { joinFramePieces } from './data-channel.ts'
 import { FrameDecoder } from './frame-decoder.ts'
 import { FrameKind, frameHeaderBytes } from './frame.ts'
 import { readCredit, writeCredit } from './hello.ts'
@@ -84,6 +85,7 @@ export class Lane {
   #ended = false
 
   constructor(stream: LaneStream, options: LaneOptions) {
+    joinFramePieces(stream)
     this.#stream = stream
     this.#options = options
     this.#window = new SendWindow(options.creditBytes)
