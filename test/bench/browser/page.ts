@@ -8,7 +8,6 @@ export interface Rate {
 }
 
 const value = new Uint8Array(100).fill(7)
-const hash = new Uint8Array(8)
 let peer: Peer | undefined
 let writes = 0
 let connection: RTCPeerConnection | undefined
@@ -81,8 +80,8 @@ export const benchmark = {
     let reads = 0
     return measure(atOnce, durationMs, () => ready().get(`key-${reads++ % writes}`))
   },
-  /** One durable transaction at a time. Writes that arrive meanwhile go into the next. A replica's write `isIndexed`: it has a second row. */
-  async indexedDb(atOnce: number, durationMs: number, isIndexed: boolean): Promise<Rate> {
+  /** One durable transaction at a time. Writes that arrive meanwhile go into the next. */
+  async indexedDb(atOnce: number, durationMs: number): Promise<Rate> {
     const database = await openDatabase()
     let waiting: (() => void)[] = []
     let isWriting = false
@@ -92,10 +91,7 @@ export const benchmark = {
       isWriting = written.length > 0
       if (!isWriting) return
       const transaction = database.transaction('rows', 'readwrite', { durability: 'strict' })
-      for (const _ of written) {
-        transaction.objectStore('rows').put(value, `key-${writes++}`)
-        if (isIndexed) transaction.objectStore('rows').put(hash, `index-${Math.random()}`)
-      }
+      for (const _ of written) transaction.objectStore('rows').put(value, `key-${writes++}`)
       transaction.oncomplete = () => {
         for (const resolve of written) resolve()
         queueMicrotask(write)
