@@ -289,7 +289,9 @@ export const parcelsMax = 256
 /** Dials of one peer that run at the same time; further ones wait. */
 export const dialsMax = 8
 /** Relays that a peer without an address of its own asks to forward for it. */
-export const relayReservationsMax = 3
+export const relayReservationsMax = 2
+/** STUN and TURN servers of a peer; more are refused with `ERR_OPTIONS`. */
+export const iceServersMax = 16
 /** Reservations that a relay grants; past it it refuses. */
 export const relayGrantsMax = 1000
 /** Longest gossip message in bytes; a longer one is not decoded. (*wire*) */

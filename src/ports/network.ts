@@ -21,6 +21,33 @@ export interface ConnectionInfo {
   readonly address: string
 }
 
+/** A STUN or TURN server, as `RTCPeerConnection` takes it. TURN needs `username` and `credential`. */
+export interface IceServer {
+  /** For example `stun:edge.example` or `turn:edge.example:3478?transport=tcp`. */
+  readonly urls: string | readonly string[]
+  readonly username?: string
+  readonly credential?: string
+}
+
+/** Why a peer is not reached, or not directly. The README of `src/adapters/libp2p` explains each reason. */
+export interface Obstacle {
+  readonly reason:
+    | 'offline'
+    | 'refused'
+    | 'no-answer'
+    | 'no-relay'
+    | 'not-https'
+    | 'not-dialable'
+    | 'no-webrtc'
+    | 'no-stun'
+    | 'udp-blocked'
+    | 'no-path'
+    | 'turn-failed'
+    | 'turn'
+  /** The same in plain sentences. */
+  readonly message: string
+}
+
 /** Answer to another peer's hello: admitted, or refused with a reason. */
 export type Admission = { readonly admit: true } | { readonly admit: false; readonly code: string; readonly message: string }
 

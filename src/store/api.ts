@@ -1,9 +1,11 @@
 /** The types of the public API. `local-peer.ts` implements them. */
+/// <reference lib="esnext.disposable" preserve="true" />
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { ErrorCode, StoreError, WriteOutcome } from '../core/errors.ts'
 import type { Logger } from '../ports/logger.ts'
-import type { ConnectionInfo } from '../ports/network.ts'
+import type { ConnectionInfo, IceServer } from '../ports/network.ts'
 import type { Storage, StorageStatus } from '../ports/storage.ts'
+import type { JoinFailure, Link } from './links.ts'
 import type { MoveProgress } from '../protocol/machine/move-progress.ts'
 import type { Encrypted } from './collections/encrypted.ts'
 import type { DataType } from './data-types/data-types.ts'
@@ -40,7 +42,7 @@ export interface PeerOptions {
   /**
    * Where to find the cluster: URLs of edge peers or of servers with a `dynamesh.json` (`https://shop.example`), or multiaddrs
    * (`/ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…`).
-   * @default []
+   * @default none; in a browser, the last ones given for this storage
    */
   readonly join?: string | readonly string[] | undefined
   /** A folder under Node.js, a name for the databases of this origin's tabs in a browser, `'memory'`, or a {@link Storage} of your own. */
@@ -81,6 +83,11 @@ export interface PeerOptions {
   readonly announce?: readonly string[] | undefined
   /** Forward connections for others. @default true under Node.js, false in a browser */
   readonly relay?: boolean | undefined
+  /**
+   * STUN and TURN servers for WebRTC, e.g. `[{ urls: 'stun:edge.example' }]`.
+   * @default none: browsers in different networks talk through an edge peer
+   */
+  readonly iceServers?: readonly IceServer[] | undefined
   /** Absence in milliseconds after which this peer evicts a member that is not durable (a tab that was closed). @default 600,000 */
   readonly evictAfterMs?: number | undefined
   /**
@@ -342,6 +349,10 @@ export interface PeerStatus {
   readonly refusal: JoinRefusal | undefined
   readonly addresses: readonly string[]
   readonly connections: readonly ConnectionInfo[]
+  /** For every other member: how it is reached, and if not directly, why. */
+  readonly links: readonly Link[]
+  /** While no peer is connected: why the addresses of `join` lead to none. */
+  readonly joinFailures: readonly JoinFailure[]
   readonly storage: StorageStatus
   /** Keys stored. An estimate until the count after a start finishes, which takes seconds for a million keys. */
   readonly keys: number
@@ -766,6 +777,12 @@ export interface Peer extends EventTarget {
    * @example await peer.stop()
    */
   stop(): Promise<void>
+  /**
+   * Stops the peer at the end of a block.
+   *
+   * @example await using other = await createPeer({ cluster: 'shop', storage: 'memory' })
+   */
+  [Symbol.asyncDispose](): Promise<void>
   /**
    * Listens to one of {@link PeerEvents}. An exception in the listener becomes an `error` event.
    *

@@ -34,6 +34,7 @@ import { prefixes } from '../protocol/machine/storage-layout.ts'
 import { memberOf, ringInfo } from './peer-view.ts'
 import type { Inspection, Platform } from './platform.ts'
 import { Reads } from './reads.ts'
+import { rememberedJoin, remembersJoin } from './remembered-join.ts'
 import { sparingLogger } from './sparing-logger.ts'
 import { SpaceReclaimer } from './space-reclaimer.ts'
 import { utf8 } from './text.ts'
@@ -149,7 +150,8 @@ async function startOn(
     earlier: ringPeer.membership.record?.addresses ?? [],
     announce: options.announce,
     relay: options.relay,
-    join,
+    join: remembersJoin(options) ? await rememberedJoin(storage, join) : join,
+    iceServers: options.iceServers,
     logger,
     metrics
   })

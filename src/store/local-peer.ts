@@ -55,10 +55,12 @@ import { checkEviction } from './eviction.ts'
 import { intactRows } from './intact-rows.ts'
 import { keyBytes, partBytes } from './key-input.ts'
 import { OptionReader } from './option-reader.ts'
-import { checkJoin, checkRange } from './options.ts'
+import { checkJoin, sortAddresses, checkRange } from './options.ts'
 import type { PeerEventEmitter } from './peer-events.ts'
 import { memberInfo, peerState, placement, ringInfo } from './peer-view.ts'
 import type { JoiningNetwork, Platform } from './platform.ts'
+import { joinFailures, links } from './links.ts'
+import { rememberedJoin, remembersJoin } from './remembered-join.ts'
 import type { RangeReading } from './ranges.ts'
 import type { Reading } from './reads.ts'
 import { Requests, type RequestParts } from './requests.ts'
@@ -264,6 +266,8 @@ export class LocalPeer extends EventTarget implements Peer {
       refusal: entrance.refusal,
       addresses: network.addresses(),
       connections: network.connections(),
+      links: links(ringPeer, network),
+      joinFailures: joinFailures(options.join, network),
       storage: storage.status(),
       keys: ringPeer.index.keys,
       hints: ringPeer.hints.waiting(),
@@ -288,6 +292,7 @@ export class LocalPeer extends EventTarget implements Peer {
     const { usable, problems } = checkJoin(platform, addresses, options)
     for (const problem of problems) options.logger.warn('an address to join by cannot be used', { problem })
     network.join(usable)
+    if (remembersJoin(options)) void rememberedJoin(this.#parts.storage, [...sortAddresses(platform, options.join).usable, ...usable])
   }
 
   cutNetwork(isCut: boolean): void {
@@ -342,6 +347,10 @@ export class LocalPeer extends EventTarget implements Peer {
   stop(): Promise<void> {
     this.#stopping ??= this.#stop()
     return this.#stopping
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop()
   }
 
   override addEventListener(name: string, listener: unknown, options?: unknown): void {

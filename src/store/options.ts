@@ -18,7 +18,9 @@ import {
   weightMax
 } from '../core/limits.ts'
 import type { Logger } from '../ports/logger.ts'
+import type { IceServer } from '../ports/network.ts'
 import type { Storage } from '../ports/storage.ts'
+import { iceServersOption } from './ice-servers.ts'
 import { OptionReader } from './option-reader.ts'
 import type { Platform } from './platform.ts'
 import { partBytes } from './key-input.ts'
@@ -45,6 +47,7 @@ export interface CheckedPeerOptions {
   readonly listen: readonly string[]
   readonly announce: readonly string[]
   readonly relay: boolean
+  readonly iceServers: readonly IceServer[]
   readonly storageBytesMax: number | undefined
   readonly keysMax: number
   readonly keptBytesMax: number
@@ -70,6 +73,7 @@ const PEER_OPTIONS = [
   'listen',
   'announce',
   'relay',
+  'iceServers',
   'storageBytesMax',
   'keysMax',
   'keptBytesMax',
@@ -112,6 +116,7 @@ export function checkPeerOptions(platform: Platform, options: unknown): CheckedP
     listen: reader.texts('listen', isLocalOnly ? defaults.listenLocally : defaults.listen, joinAddressesMax),
     announce: reader.texts('announce', [], joinAddressesMax),
     relay: reader.boolean('relay', defaults.relay),
+    iceServers: iceServersOption(reader),
     storageBytesMax: storageBytesOption(reader, defaults.storageBytesMax),
     keysMax: reader.integer('keysMax', keysMaxDefault, 1, Number.MAX_SAFE_INTEGER),
     keptBytesMax: reader.integer('keptBytesMax', keptBytesMaxDefault, 0, Number.MAX_SAFE_INTEGER),

@@ -5,7 +5,7 @@ import type { Clock } from '../ports/clock.ts'
 import type { Identity, Verifier } from '../ports/identity.ts'
 import type { Logger } from '../ports/logger.ts'
 import type { Metrics } from '../ports/metrics.ts'
-import type { Network } from '../ports/network.ts'
+import type { IceServer, Network, Obstacle } from '../ports/network.ts'
 import type { Random } from '../ports/random.ts'
 import type { Storage } from '../ports/storage.ts'
 import type { Effect } from '../protocol/machine/effect.ts'
@@ -15,6 +15,8 @@ import type { Message } from '../protocol/wire/messages.ts'
 /** A network that can be given further addresses to join by. */
 export interface JoiningNetwork extends Network {
   join(addresses: readonly string[]): void
+  /** Why a peer, or an address to join by, is not reached directly. @default not known */
+  obstacle?(target: string): Obstacle | undefined
 }
 
 export interface NetworkSettings {
@@ -29,6 +31,7 @@ export interface NetworkSettings {
   readonly announce: readonly string[]
   readonly relay: boolean
   readonly join: readonly string[]
+  readonly iceServers: readonly IceServer[]
   readonly logger: Logger
   readonly metrics: Metrics
 }

@@ -13,6 +13,7 @@ import type { Storage, StorageOperation, StorageRow } from '../ports/storage.ts'
 import type { ClusterConfiguration } from '../protocol/membership/hello.ts'
 import { contactKey } from '../protocol/membership/contact-note.ts'
 import { expiryMark } from '../protocol/replica/tombstone-index.ts'
+import { joinKey } from './remembered-join.ts'
 import { discardKey } from '../protocol/absence/discard.ts'
 import { replicaIdKey } from '../protocol/membership/membership.ts'
 import { mintingIdKey } from '../protocol/membership/minting-id.ts'
@@ -135,7 +136,7 @@ export async function loadStorageState(
 
 /** A peer that nobody let in belongs to no cluster: it may start again with another name, and with or without a secret. */
 export async function forgetCluster(storage: Storage): Promise<void> {
-  await storage.write([...clusterKeys, keysKey].map(key => ({ type: 'delete', key })))
+  await storage.write([...clusterKeys, keysKey, joinKey].map(key => ({ type: 'delete', key })))
 }
 
 /** Counts up to two rows with a prefix. Shows whether any exist without waiting for the peer's own count. */

@@ -105,6 +105,32 @@ describe('a dead connection', () => {
     await vi.waitUntil(() => say(server, device) && device.seen.of('frame').length > 0, patient)
   })
 
+  test('is replaced after a sleep that fires no event, and the reservation at the relay is renewed', async () => {
+    const fast = fastClock()
+    let sleptMs = 0
+    let round: (() => void) | undefined
+    // The test fires one round of heartbeats, which alone would not end a connection.
+    const schedule: Clock['schedule'] = (delayMs, wake) => {
+      if (delayMs !== 10_000) return fast.schedule(delayMs, wake)
+      round ??= wake
+      return () => undefined
+    }
+    const server = await start({ relay: true, clock: testClock })
+    const way = await wayTo(portOf(server))
+    const device = await start({
+      join: [way.address],
+      listen: ['/p2p-circuit'],
+      clock: { ...fast, schedule, wallMs: () => fast.wallMs() + sleptMs }
+    })
+    await vi.waitUntil(() => device.network.addresses().length > 0, patient)
+    way.die()
+    sleptMs = 3_600_000
+    round?.()
+    await vi.waitUntil(() => device.seen.of('connected').length > 1 && device.network.addresses().length > 0, patient)
+    const guest = await start({ join: device.network.addresses(), listen: [], clock: testClock })
+    await vi.waitUntil(() => say(guest, device), patient)
+  })
+
   test('is not falsely detected on a live connection', async () => {
     let resume: () => void = () => undefined
     const onResume = (run: () => void): (() => void) => {

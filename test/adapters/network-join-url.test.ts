@@ -5,7 +5,8 @@ import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { fetchPeerList, webSocketAddress } from '../../src/adapters/libp2p/peer-list.ts'
 import { freePorts } from '../../src/cli/start/listen.ts'
-import { createPeer, type Peer, type PeerOptions } from '../../src/entry/nodejs.ts'
+import { linkLines } from '../../src/cli/report/link-lines.ts'
+import { createPeer, memoryStorage, type Peer, type PeerOptions } from '../../src/entry/nodejs.ts'
 
 async function start(options: Partial<PeerOptions>): Promise<Peer> {
   const peer = await createPeer({ cluster: 'shop', storage: 'memory', partitions: 16, listen: [], ...options })
@@ -71,4 +72,30 @@ test('a URL beyond this machine needs a secret, and one with a password is refus
 test('a URL stands for WebSockets at its host and port', () => {
   expect(webSocketAddress(new URL('https://shop.example'))).toBe('/dns/shop.example/tcp/443/wss')
   expect(webSocketAddress(new URL('http://[::1]:4302'))).toBe('/ip6/::1/tcp/4302/ws')
+})
+
+test('a page that comes back without join asks the same URL', async () => {
+  const { url, listen } = await edgePlace()
+  const page = { storage: memoryStorage(), listen: ['/p2p-circuit'] }
+  const first = await start({ listen })
+  await (await start({ ...page, join: url })).stop()
+  await first.stop()
+  const edge = await start({ listen })
+  expect(edge.peerId).not.toBe(first.peerId)
+  await connected(await start(page), edge)
+})
+
+test('the status says how each member is reached, and why not', async () => {
+  const { url, listen } = await edgePlace()
+  const edge = await start({ listen, durable: true })
+  const tab = await start({ join: url, durable: true })
+  await connected(tab, edge)
+  expect(tab.status()).toMatchObject({ links: [{ peer: edge.peerId, way: 'direct', obstacle: undefined }], joinFailures: [] })
+  tab.cutNetwork(true)
+  expect(tab.status().links).toMatchObject([{ way: 'none', obstacle: { reason: 'offline' } }])
+  await vi.waitUntil(() => edge.status().links[0]?.obstacle?.reason === 'no-relay', { timeout: 20_000 })
+  await edge.stop()
+  tab.cutNetwork(false)
+  const said = /not connected. It does not answer.*not joined.*dynamesh.json does not answer/
+  await vi.waitFor(() => expect(linkLines(tab.status()).join()).toMatch(said), { timeout: 20_000 })
 })

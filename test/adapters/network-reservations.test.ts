@@ -70,6 +70,14 @@ describe('reservations at relays', () => {
     expect(world.granted.has(relay)).toBe(true)
   })
 
+  test('are asked for at other relays when the first ones refuse', async () => {
+    const world = new World()
+    world.refuses = true
+    world.meet(...relays)
+    await world.clock.advance(5_000)
+    expect(new Set(world.asked)).toEqual(new Set(relays))
+  })
+
   test('wait for the end of a WebRTC connection to the relay, whose address would be useless to others', async () => {
     const world = new World()
     world.nameless.add(relay)

@@ -82,6 +82,16 @@ function started(): World {
 }
 
 describe('the connection supervisor', () => {
+  test('dials a lost peer while upgrades of relayed connections hang', async () => {
+    const world = started()
+    world.outcome = () => new Promise(() => {})
+    for (const peer of others) world.connect(peer, peer === other ? 'direct' : 'relayed')
+    world.want(...others)
+    world.disconnect(other)
+    await world.clock.advance(1_000)
+    expect(world.dials.map(({ peer }) => peer)).toContain(other)
+  })
+
   test('redials a wanted peer forever, with bounded backoff', async () => {
     const world = started()
     world.want(other)

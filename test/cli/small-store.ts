@@ -235,6 +235,8 @@ const status: PeerStatus = {
   moves: noMoves,
   backgroundRecordsPerSecond: 20_000,
   members: 1,
+  links: [],
+  joinFailures: [],
   networkCut: false,
   refusal: undefined
 }

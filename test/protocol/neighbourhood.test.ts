@@ -56,6 +56,15 @@ describe('the neighbours of a peer', () => {
     )
   })
 
+  test('include two edge peers as relays for a tab that owns nothing', () => {
+    const tabs = Array.from({ length: 100 }, (_, index) => ({ ...record(name(index + 2)), durable: false, weight: 0 }))
+    const all = allNeighbours(
+      tabs.reduce((view, tab) => mergeMember(view, tab).view, viewOf(2)),
+      8
+    )
+    for (const { peerId } of tabs) expect([...(all.get(peerId) ?? [])]).toEqual(expect.arrayContaining([name(0), name(1)]))
+  })
+
   test('are bounded where members are many; the others are distant', () => {
     const view = viewOf(200)
     const news = neighbourhood(view, 20)

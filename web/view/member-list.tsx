@@ -47,6 +47,7 @@ export function MemberList({ lookedAt, onLook }: LookProps) {
 
 function MemberRow({ member, lookedAt, onLook }: LookProps & { readonly member: MemberInfo }) {
   const { tone, words } = memberState(member)
+  const link = usePeerView().status.links.find(({ peer }) => peer === member.peerId)
   const isLookedAt = lookedAt === member.peerId
   return (
     <tr class={isLookedAt ? 'is-looked-at' : undefined} onMouseEnter={() => onLook(member.peerId)} onMouseLeave={() => onLook(undefined)}>
@@ -60,7 +61,10 @@ function MemberRow({ member, lookedAt, onLook }: LookProps & { readonly member: 
           {words}
         </span>
       </td>
-      <td>{connectionWords(member)}</td>
+      <td>
+        {link?.way === 'on-demand' ? 'on demand' : connectionWords(member)}
+        {link?.obstacle !== undefined && <p class='fine'>{link.obstacle.message}</p>}
+      </td>
       <td class='number'>{member.partitionsOwned}</td>
     </tr>
   )

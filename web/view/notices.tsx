@@ -24,7 +24,8 @@ export function Notices() {
       )}
       {!status.networkCut && status.state === 'isolated' && (
         <Notice tone='alone'>
-          <strong>No other peer can be reached.</strong> The tab keeps trying. Is <code>npm start</code> (or the edge peer) still running?
+          <strong>No other peer can be reached.</strong> The tab keeps trying. Is <code>npm start</code> (or the edge peer) still running?{' '}
+          {[...new Set(status.joinFailures.map(({ message }) => message))].join(' ')}
         </Notice>
       )}
       {typeof RTCPeerConnection === 'undefined' && (

@@ -210,10 +210,15 @@ export class ConnectionSupervisor {
     for (const target of this.#waiting()) {
       if (target.dueMs > now || this.#dials >= dialsMax) break
       if (this.#options.isFull() && this.#reach(target) === 'not') this.#later(target, redialBackoff)
-      else void this.#attempt(target)
+      else if (this.#hasSlot(target)) void this.#attempt(target)
     }
-    const next = this.#dials < dialsMax ? this.#waiting()[0] : undefined
+    const next = this.#dials < dialsMax ? this.#waiting().find(target => this.#hasSlot(target)) : undefined
     if (next !== undefined) this.#cancelTimer = this.#options.clock.schedule(Math.max(0, next.dueMs - now), () => this.#run())
+  }
+
+  /** Upgrades get half of the slots. Where UDP is blocked they all time out, and must not delay the dial of an edge peer. */
+  #hasSlot(target: Target): boolean {
+    return this.#dials < dialsMax / 2 || this.#reach(target) === 'not'
   }
 
   #waiting(): readonly Target[] {

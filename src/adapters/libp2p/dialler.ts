@@ -6,23 +6,20 @@ import { StoreError, type ErrorCode } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { Metrics } from '../../ports/metrics.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Refusal } from '../../ports/network.ts'
+import type { Obstacle, Refusal } from '../../ports/network.ts'
 import { endpointOf, isLoopbackAddress, isPrivateText, parseAddress, type ParsedAddress } from './addresses.ts'
 import { DialBudget } from './dial-budget.ts'
 import { dialPlan, isWebRtc, patientDialMs, type DialContext, type DialTry } from './dial-plan.ts'
 import { JoinAddresses } from './join-addresses.ts'
 import { isUrl } from './join-url.ts'
-import { fetchPeerList } from './peer-list.ts'
+import { dialObstacle, Obstacles, refusal, type ObstaclesOptions } from './obstacles.ts'
+import { fetchPeerList, webSocketAddress } from './peer-list.ts'
 import { isBetter, type Reach } from './reach.ts'
 import type { Session } from './session.ts'
-import type { TransportSet } from './transport-set.ts'
 
 export interface DiallerOptions {
   readonly self: PeerId
-  readonly options: {
-    readonly transports: TransportSet
-    readonly clock: Clock
+  readonly options: ObstaclesOptions & {
     readonly isLocalOnly?: boolean
     readonly logger?: Logger
     readonly metrics?: Metrics
@@ -54,6 +51,7 @@ class NoAnswerError extends Error {}
 
 export class Dialler {
   readonly entrances: JoinAddresses
+  readonly obstacles: Obstacles
   readonly #needs: DiallerOptions
   readonly #context: DialContext
   /** The expected peer id for each address (without its id) at which a different peer answered. */
@@ -66,12 +64,10 @@ export class Dialler {
   constructor(needs: DiallerOptions) {
     this.#needs = needs
     this.entrances = new JoinAddresses(needs.options.clock, needs.options.logger)
+    this.obstacles = new Obstacles(needs.options)
     this.#context = {
       self: needs.self,
-      mayDial: address => {
-        if (needs.options.isLocalOnly === true && !isLoopbackAddress(address)) return false
-        return needs.options.transports.mayDial(address, needs.isLocal() || this.#allListed().some(isPrivateText))
-      },
+      mayDial: address => this.#barrier(address) === undefined,
       isConnected: relay => isBetter(needs.reach(relay), 'relayed')
     }
   }
@@ -93,6 +89,7 @@ export class Dialler {
     let reason: unknown = new StoreError('ERR_NETWORK', 'None of the addresses can be dialled from here.')
     const plan = dialPlan(peer, addresses, present, this.#context)
     if (plan.length === 0) for (const address of addresses.flatMap(text => parseAddress(text) ?? [])) this.entrances.failed(address, reason)
+    if (plan.length === 0) this.#explain(peer, addresses, reason)
     const late: ParsedAddress[] = []
     for (const attempt of this.#tries(plan, late, present === 'not' ? failures : undefined)) {
       if (signal.aborted) break
@@ -101,6 +98,7 @@ export class Dialler {
       } catch (error) {
         reason = this.#failed(attempt.address, error)
         if (!signal.aborted) this.entrances.failed(attempt.address, error)
+        if (!signal.aborted) this.#explain(peer, addresses, reason)
         if (error instanceof NoAnswerError && !isWebRtc(attempt)) late.push(attempt.address)
         if (peer !== undefined && isBetter(this.#needs.reach(peer), isBetter(present, 'relayed') ? present : 'relayed')) return peer
         if (isLasting(reason)) break
@@ -111,18 +109,54 @@ export class Dialler {
 
   /** Asks the server before every attempt: its peers may have moved, or have new identities. */
   async #dialListed(url: string, signal: AbortSignal, failures: number | undefined): Promise<PeerId> {
+    let addresses: readonly string[] | undefined
+    const server = parseAddress(webSocketAddress(new URL(url)))
+    const barrier = server === undefined ? undefined : this.#barrier(server, true)
     try {
-      const addresses = await fetchPeerList(url, signal)
+      if (barrier !== undefined) throw new Error(barrier.message)
+      addresses = await fetchPeerList(url, signal)
       this.#listed.set(url, addresses)
       // All edge peers may be given the same URL, also the one that it names.
       if (addresses.some(address => address.endsWith(this.#needs.self))) this.entrances.answered(url)
       const peer = await this.dial(undefined, addresses, 'not', signal, failures)
       this.entrances.answered(url)
+      this.obstacles.set(url, undefined)
       return peer
     } catch (error) {
-      if (!signal.aborted && !isLasting(error)) this.entrances.failed({ text: url, peer: undefined }, error)
+      if (signal.aborted) throw error
+      if (!isLasting(error)) this.entrances.failed({ text: url, peer: undefined }, error)
+      const unlisted: Obstacle = barrier ?? { reason: 'no-answer', message: error instanceof Error ? error.message : String(error) }
+      this.obstacles.set(url, addresses === undefined ? unlisted : this.#obstacle(addresses, error))
       throw error
     }
+  }
+
+  #barrier(address: ParsedAddress, isLocal = this.#needs.isLocal() || this.#allListed().some(isPrivateText)): Obstacle | undefined {
+    const { isLocalOnly, transports } = this.#needs.options
+    if (isLocalOnly !== true || isLoopbackAddress(address)) return transports.barrier(address, isLocal)
+    return { reason: 'not-dialable', message: 'It is on another machine, and a cluster without a secret stays on this one.' }
+  }
+
+  /** Records why the dials so far have failed. */
+  #explain(peer: PeerId | undefined, addresses: readonly string[], error: unknown): void {
+    const reach = (): Reach => (peer === undefined ? 'not' : this.#needs.reach(peer))
+    if (peer !== undefined && reach() === 'relayed')
+      void this.obstacles.staysRelayed(
+        peer,
+        addresses.some(address => address.includes('/webrtc')),
+        () => reach() === 'relayed'
+      )
+    if (reach() !== 'not') return
+    const obstacle = this.#obstacle(addresses, error)
+    if (peer !== undefined) this.obstacles.set(peer, obstacle)
+    for (const address of addresses) if (this.entrances.has(address)) this.obstacles.set(address, obstacle)
+  }
+
+  #obstacle(addresses: readonly string[], error: unknown): Obstacle {
+    if (error instanceof Error && isLasting(error)) return refusal(error.message)
+    return dialObstacle(addresses, address =>
+      address.relay !== undefined && this.#context.isConnected(address.relay) ? undefined : this.#barrier(address)
+    )
   }
 
   #allListed(): readonly string[] {

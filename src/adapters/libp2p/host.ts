@@ -16,6 +16,7 @@ import { shownAddress, StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { relayGrantsMax, strangersMax } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'
+import type { IceServer } from '../../ports/network.ts'
 import { patientDialMs } from './dial-plan.ts'
 import { joiningNoise } from './encrypter.ts'
 import { laneProtocols } from './frame.ts'
@@ -30,6 +31,7 @@ export interface HostOptions {
   readonly seed: Uint8Array
   readonly announce: readonly string[]
   readonly relay: boolean
+  readonly iceServers?: readonly IceServer[] | undefined
   readonly topic: string
   readonly transports: TransportSet
   readonly connectionsMax: number
@@ -141,7 +143,7 @@ async function settings(options: HostOptions): Promise<Libp2pOptions> {
   return {
     privateKey: await generateKeyPairFromSeed('Ed25519', options.seed),
     addresses: { listen: [], announce: [...options.announce] },
-    transports: [...(await transports.load(options.logger, entrance, options.listen))],
+    transports: [...(await transports.load(options.logger, entrance, options.listen, options.iceServers ?? []))],
     connectionEncrypters: [joiningNoise(transports.noiseCrypto === undefined ? {} : { crypto: transports.noiseCrypto })],
     streamMuxers: [sturdyYamux()],
     // The network enforces its own limits: libp2p's would refuse members while strangers hold the slots.

@@ -17,7 +17,17 @@ import { prng, type Prng } from '../../core/prng.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { Metrics } from '../../ports/metrics.ts'
-import type { Admission, ConnectionInfo, Lane as LaneName, Network, NetworkHandlers, Refusal, WantedPeer } from '../../ports/network.ts'
+import type {
+  Admission,
+  ConnectionInfo,
+  IceServer,
+  Obstacle,
+  Lane as LaneName,
+  Network,
+  NetworkHandlers,
+  Refusal,
+  WantedPeer
+} from '../../ports/network.ts'
 import type { Random } from '../../ports/random.ts'
 import { ed25519Identity } from '../identity/ed25519-identity.ts'
 import { endpointOf, isLoopbackOrigin, isPrivateText, parseAddress } from './addresses.ts'
@@ -58,6 +68,8 @@ export interface Libp2pNetworkOptions {
    * @default false
    */
   readonly isLocalOnly?: boolean
+  /** @default none */
+  readonly iceServers?: readonly IceServer[]
   readonly transports: TransportSet
   readonly clock: Clock
   readonly random: Random
@@ -73,6 +85,8 @@ export interface Libp2pNetworkOptions {
 export interface Libp2pNetwork extends Network {
   /** Adds addresses to join by, redialled indefinitely. */
   join(addresses: readonly string[]): void
+  /** Why a peer, or an address to join by, is not reached directly. */
+  obstacle(target: string): Obstacle | undefined
 }
 
 /** A network that is not started. `start` rejects with `ERR_LISTEN` when an address cannot be listened on, and for nothing else. */
@@ -141,6 +155,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       transports,
       logger,
       connectionsMax,
+      iceServers: this.#options.iceServers,
       topic: this.#topic,
       ...judges
     })
@@ -193,6 +208,13 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#supervisor.join(addresses)
   }
 
+  obstacle(target: string): Obstacle | undefined {
+    const obstacle = this.#dialler.obstacles.get(target)
+    const isOffline =
+      this.#isCut || (this.#options.transports.isOffline?.() === true && this.#table.current(target as PeerId) === undefined)
+    return isOffline ? { reason: 'offline', message: 'This device is offline.' } : obstacle
+  }
+
   connections(): readonly ConnectionInfo[] {
     return this.#table.currents().map(session => session.info)
   }
@@ -227,6 +249,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   async #stop(): Promise<void> {
     this.#supervisor.stop()
     this.#dialler.entrances.stop()
+    this.#dialler.obstacles.stop()
     this.#relays.stop()
     this.#cancelBeat()
     this.#cancelResume()
@@ -290,6 +313,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#strangers.admitted(host, Number(port))
     trustMuxer(connection)
     this.#table.opened(session)
+    if (this.#table.current(session.peer) === session) void this.#dialler.obstacles.connected(session.peer, connection)
     this.#host?.identify(connection)
   }
 
@@ -339,6 +363,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   #disconnected(peer: PeerId): void {
+    this.#dialler.obstacles.set(peer, undefined)
     this.#supervisor.disconnected(peer)
     this.#handlers?.disconnected(peer)
   }
@@ -384,8 +409,12 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   #beat(): void {
-    this.#cancelBeat = this.#options.clock.schedule(beatMs, () => {
-      for (const session of this.#table.all()) session.beat()
+    const { clock } = this.#options
+    const dueMs = clock.wallMs() + beatMs
+    this.#cancelBeat = clock.schedule(beatMs, () => {
+      // A laptop that wakes fires no event, but its wall clock has gone on.
+      if (clock.wallMs() - dueMs > beatMs) this.#resumed()
+      else for (const session of this.#table.all()) session.beat()
       this.#distant.letGo(this.#connections)
       this.#relays.review()
       this.#updateAddresses()

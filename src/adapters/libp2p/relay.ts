@@ -56,6 +56,8 @@ export class RelayReservations {
     const free = [...this.#relays].filter(
       ([peer, relay]) => !relay.isBusy && !this.#options.isReserved(peer) && !this.#options.isNameless(peer)
     )
+    // A relay that keeps refusing gives way to the others.
+    free.sort(([, a], [, b]) => a.failures - b.failures)
     for (const [peer, relay] of free.slice(0, Math.max(0, relayReservationsMax - engaged))) void this.#ask(peer, relay)
   }
 

@@ -31,6 +31,8 @@ export class SessionTable {
   readonly #events: SessionTableEvents
   /** Open sessions by peer, the one in use first. */
   readonly #open = new Map<PeerId, Session[]>()
+  /** Cancels the closing of a peer's replaced sessions. */
+  readonly #graces = new Map<PeerId, () => void>()
 
   constructor(self: PeerId, clock: Clock, events: SessionTableEvents) {
     this.#self = self
@@ -87,6 +89,8 @@ export class SessionTable {
     const rest = before.filter(other => other !== session)
     if (rest.length > 0) return void this.#open.set(session.peer, rest)
     this.#open.delete(session.peer)
+    this.#graces.get(session.peer)?.()
+    this.#graces.delete(session.peer)
     this.#events.disconnected(session.peer)
   }
 
@@ -103,9 +107,11 @@ export class SessionTable {
 
   #closeSurplus(peer: PeerId): void {
     if (this.#self > peer) return
-    this.#clock.schedule(surplusGraceMs, () => {
+    this.#graces.get(peer)?.()
+    const cancel = this.#clock.schedule(surplusGraceMs, () => {
       for (const session of this.#open.get(peer)?.slice(1) ?? []) void session.close()
     })
+    this.#graces.set(peer, cancel)
   }
 
   /** Negative when `a` is to be preferred. Both ends agree, except on the last criterion, where the order of arrival may differ. */

@@ -171,7 +171,7 @@ export class Session {
 
   #beatInDoubt(further: number): void {
     this.beat()
-    if (further > 0 && this.isOpen) this.#options.clock.schedule(doubtBeatMs, () => this.#beatInDoubt(further - 1))
+    if (further > 0 && this.isOpen) this.#cancelTimeout = this.#options.clock.schedule(doubtBeatMs, () => this.#beatInDoubt(further - 1))
     else this.#isDoubted = false
   }
 

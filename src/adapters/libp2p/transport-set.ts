@@ -4,6 +4,7 @@ import type { ICryptoInterface } from '@libp2p/noise'
 import type { Libp2pOptions } from 'libp2p'
 import type { ParsedAddress } from './addresses.ts'
 import type { Logger } from '../../ports/logger.ts'
+import type { IceServer, Obstacle } from '../../ports/network.ts'
 import type { Stranger } from './strangers.ts'
 
 /** Makes a transport from the parts of a libp2p host. */
@@ -22,15 +23,22 @@ export interface Entrance {
 export interface TransportSet {
   readonly platform: 'nodejs' | 'browser'
   /** Loads the transports that work here; one that is missing is logged and left out. */
-  load(logger: Logger | undefined, entrance: Entrance, listen: readonly string[]): Promise<readonly TransportFactory[]>
+  load(
+    logger: Logger | undefined,
+    entrance: Entrance,
+    listen: readonly string[],
+    iceServers: readonly IceServer[]
+  ): Promise<readonly TransportFactory[]>
   /** Ciphers for the connections that are not encrypted by the platform. @default libp2p's own */
   readonly noiseCrypto?: ICryptoInterface
-  /** False for addresses that this platform cannot or must not dial. `isLocal`: the cluster was joined within this network. */
-  mayDial(address: ParsedAddress, isLocal: boolean): boolean
+  /** Why this platform cannot or must not dial an address. `isLocal`: the cluster was joined within this network. */
+  barrier(address: ParsedAddress, isLocal: boolean): Obstacle | undefined
   /** Calls back when this device may be online again after it was not; returns a function that ends that. @default never */
   onResume?(run: () => void): () => void
   /** Calls back when this device went offline; returns a function that ends that. @default never */
   onOffline?(run: () => void): () => void
+  /** @default false */
+  isOffline?(): boolean
   /** Most connections by default. */
   readonly connectionsMax: number
   /** Runs a function once, after the events of this turn (a macrotask). */

@@ -4,8 +4,10 @@
 import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import { webRTC, webRTCDirect } from '@libp2p/webrtc'
 import { connectionsMaxBrowser } from '../../core/limits.ts'
+import type { Obstacle } from '../../ports/network.ts'
 import { afterTurn } from '../platform/after-turn.ts'
 import { isLoopbackAddress, isPrivateAddress, type ParsedAddress } from './addresses.ts'
+import { rtcOptions } from './ice.ts'
 import { noDiscovery, type TransportSet } from './transport-set.ts'
 import { sturdyWebSockets } from './web-sockets.ts'
 
@@ -13,30 +15,44 @@ import { sturdyWebSockets } from './web-sockets.ts'
 export const browserTransports: TransportSet = {
   platform: 'browser',
   connectionsMax: connectionsMaxBrowser,
-  mayDial,
+  barrier,
   onResume,
   onOffline,
+  isOffline: () => !navigator.onLine,
   afterTurn,
-  load: async () => [sturdyWebSockets(), circuitRelayTransport({ discoveryFilter: noDiscovery }), webRTC(), webRTCDirect()]
+  load: async (_logger, _entrance, _listen, iceServers) => [
+    sturdyWebSockets(),
+    circuitRelayTransport({ discoveryFilter: noDiscovery }),
+    ...(typeof RTCPeerConnection === 'undefined' ? [] : [webRTC(rtcOptions(iceServers)), webRTCDirect()])
+  ]
 }
 
 /**
  * A page cannot open TCP connections, nor plain WebSockets from https (except to this machine). Addresses of private ranges come from other
  * peers and could make a page probe its user's network: they are dialled only in a cluster that lives there.
  */
-function mayDial(address: ParsedAddress, isLocal: boolean): boolean {
-  if (address.transport === 'tcp') return false
+function barrier(address: ParsedAddress, isLocal: boolean): Obstacle | undefined {
+  if (address.transport === 'tcp') return { reason: 'not-dialable', message: 'A page cannot dial TCP: the peer needs a WebSocket address.' }
   const isPlain = /\/ws(\/|$)/.test(address.text) && !/\/tls\/|\/wss/.test(address.text)
-  if (isPlain && globalThis.location?.protocol === 'https:' && !isLoopbackAddress(address)) return false
-  return isLocal || !isPrivateAddress(address)
+  if (isPlain && globalThis.location?.protocol === 'https:' && !isLoopbackAddress(address))
+    return {
+      reason: 'not-https',
+      message: 'This page is https, and the peer is not. Put a proxy with a certificate in front of it, and announce that address.'
+    }
+  if (isLocal || !isPrivateAddress(address)) return undefined
+  return {
+    reason: 'not-dialable',
+    message: 'Its address is private, and this page did not join by a private one. Announce a public address.'
+  }
 }
 
 /** Back online, or back from the cache in which a browser keeps pages that were left. */
 function onResume(run: () => void): () => void {
   const names = ['online', 'pageshow', 'resume']
-  for (const name of names) globalThis.addEventListener(name, run)
+  // Captured, because `resume` is fired at the document.
+  for (const name of names) globalThis.addEventListener(name, run, true)
   return () => {
-    for (const name of names) globalThis.removeEventListener(name, run)
+    for (const name of names) globalThis.removeEventListener(name, run, true)
   }
 }
 

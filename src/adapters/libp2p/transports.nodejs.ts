@@ -7,7 +7,9 @@ import { tcp } from '@libp2p/tcp'
 import { StoreError } from '../../core/errors.ts'
 import { connectionsMaxNodejs } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'
+import type { IceServer } from '../../ports/network.ts'
 import { guarded, guardedWebRtc } from './guards.nodejs.ts'
+import { rtcOptions } from './ice.ts'
 import { nodejsNoiseCrypto } from './noise-crypto.nodejs.ts'
 import { noDiscovery, type Entrance, type TransportFactory, type TransportSet } from './transport-set.ts'
 import { sturdyWebSockets } from './web-sockets.ts'
@@ -17,21 +19,25 @@ export const nodejsTransports: TransportSet = {
   platform: 'nodejs',
   noiseCrypto: nodejsNoiseCrypto,
   connectionsMax: connectionsMaxNodejs,
-  mayDial: () => true,
+  barrier: () => undefined,
   afterTurn: run => void setImmediate(run),
-  load: async (logger, entrance, listen) => [
+  load: async (logger, entrance, listen, iceServers) => [
     guarded(sturdyWebSockets(), entrance),
     guarded(tcp(), entrance),
     circuitRelayTransport({ discoveryFilter: noDiscovery }),
-    ...(listen.some(isWebRtc) ? await loadWebRtc(logger, entrance) : [webRtcOnDemand(logger, entrance)])
+    ...(listen.some(isWebRtc) ? await loadWebRtc(logger, entrance, iceServers) : [webRtcOnDemand(logger, entrance, iceServers)])
   ]
 }
 
 /** WebRTC needs a native module that does not exist for every platform; a peer without it still has the others. */
-async function loadWebRtc(logger: Logger | undefined, entrance: Entrance): Promise<readonly TransportFactory[]> {
+async function loadWebRtc(
+  logger: Logger | undefined,
+  entrance: Entrance,
+  iceServers: readonly IceServer[]
+): Promise<readonly TransportFactory[]> {
   try {
     const { webRTC, webRTCDirect } = await import('@libp2p/webrtc')
-    return [webRTC(), guardedWebRtc(webRTCDirect(), entrance)]
+    return [webRTC(rtcOptions(iceServers)), guardedWebRtc(webRTCDirect(rtcOptions([])), entrance)]
   } catch (error) {
     logger?.warn('WebRTC is not available here; TCP, WebSockets and relays are', { reason: String(error) })
     return []
@@ -43,7 +49,7 @@ function isWebRtc(address: string): boolean {
 }
 
 /** For a peer that only dials. Loading WebRTC takes hundreds of milliseconds, and most edge peers never need it. */
-function webRtcOnDemand(logger: Logger | undefined, entrance: Entrance): TransportFactory {
+function webRtcOnDemand(logger: Logger | undefined, entrance: Entrance, iceServers: readonly IceServer[]): TransportFactory {
   return components => {
     let transports: Promise<readonly Transport[]> | undefined
     return {
@@ -55,7 +61,7 @@ function webRtcOnDemand(logger: Logger | undefined, entrance: Entrance): Transpo
         throw new StoreError('ERR_LISTEN', 'This peer was not started with a WebRTC address.')
       },
       dial: async (address, options) => {
-        transports ??= loadWebRtc(logger, entrance).then(factories => factories.map(create => create(components)))
+        transports ??= loadWebRtc(logger, entrance, iceServers).then(factories => factories.map(create => create(components)))
         const transport = (await transports).find(each => each.dialFilter([address]).length > 0)
         if (transport === undefined) throw new StoreError('ERR_CONFIG', 'WebRTC cannot dial this address here.')
         return transport.dial(address, options)

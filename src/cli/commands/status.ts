@@ -7,6 +7,7 @@ import { bytesText } from '../report/bytes-text.ts'
 import type { Command } from '../invocation/command.ts'
 import { printableJson } from '../terminal/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'
+import { linkLines } from '../report/link-lines.ts'
 import { isMoved, MoveLines, movesText } from '../report/move-lines.ts'
 import { withAccess } from '../access/open-access.ts'
 import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
@@ -65,9 +66,6 @@ function statusText(status: PeerStatus): string {
   const { storage } = status
   const limit = storage.bytesMax === undefined ? '' : ` of at most ${bytesText(storage.bytesMax)}`
   const recovered = storage.recovered === 0 ? '' : `; ${storage.recovered} damaged rows were set aside`
-  const connections = status.connections.map(
-    connection => `${shortPeer(connection.peer)} by ${connection.transport}${connection.relayed ? ', relayed' : ''}`
-  )
   const hints = status.hints.map(hint => `${hint.count} for ${shortPeer(hint.target)}, ${bytesText(hint.bytes)}`)
   return pairs([
     ['peer', status.peerId],
@@ -80,7 +78,7 @@ function statusText(status: PeerStatus): string {
     ['background', `at most ${Math.round(status.backgroundRecordsPerSecond)} records/s of handoff, moves and repair`],
     ...status.warnings.map(warning => ['warning', warning] as const),
     ['addresses', ...orDash(status.addresses)],
-    ['connections', ...orDash(connections)],
+    ['connections', ...orDash(linkLines(status))],
     ['storage', `${storage.location}${storage.persistent ? '' : ' (not kept)'}`],
     ['stored', `${counted(status.keys, 'key')}, ${bytesText(storage.bytes)}${limit}${recovered}`],
     ...(storage.repaired === undefined ? [] : [['repaired', storage.repaired] as const]),

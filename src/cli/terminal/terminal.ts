@@ -77,9 +77,10 @@ export function processTerminal(): Terminal {
  */
 function interruptions(): AbortSignal {
   const controller = new AbortController()
+  let signals = 0
   const interrupt = (signal: 'SIGINT' | 'SIGTERM'): void => {
     if (signal === 'SIGINT' && process.connected) return
-    if (controller.signal.aborted) process.exit(signal === 'SIGINT' ? 130 : 143)
+    if (++signals > 1) process.exit(signal === 'SIGINT' ? 130 : 143)
     controller.abort(signal)
   }
   process.on('SIGINT', interrupt)
@@ -90,7 +91,20 @@ function interruptions(): AbortSignal {
   })
   // The parent may have exited before the listener was attached.
   if (process.send !== undefined && !process.connected) controller.abort('SIGTERM')
+  onNpmEnded(() => controller.abort('SIGTERM'))
   return controller.signal
+}
+
+const parentPollMs = 200
+
+/**
+ * `npx` and `npm run` pass SIGTERM to a shell, which may end without passing it on. This process then gets another parent. A script that
+ * puts the program in the background is left alone.
+ */
+function onNpmEnded(stop: () => void): void {
+  if (!/^["']?dynamesh\b[^&]*$/.test(process.env['npm_lifecycle_script'] ?? '')) return
+  const parent = process.ppid
+  setInterval(() => (process.ppid === parent ? undefined : stop()), parentPollMs).unref()
 }
 
 /** The line at the end of standard error that is drawn over and over; other lines go above it. */

@@ -10,6 +10,7 @@
  * fixed distances in the list, would change at every peer with each join.
  */
 import type { PeerId } from '../../core/identifiers.ts'
+import { relayReservationsMax } from '../../core/limits.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import { mix } from '../../core/ring/token.ts'
@@ -20,7 +21,12 @@ export function neighboursOf(view: MembershipView, ring: Ring, self: PeerId, mos
   const place = present.indexOf(self)
   const others = present.length - (place < 0 ? 0 : 1)
   if (others <= most) return new Set(present.filter(peer => peer !== self))
-  const wanted = new Set([...nextTo(present, place), ...byChance(present, self, others), ...byPartitionsShared(ring, self)])
+  const wanted = new Set([
+    ...nextTo(present, place),
+    ...relays(view, self),
+    ...byChance(present, self, others),
+    ...byPartitionsShared(ring, self)
+  ])
   return wanted.size <= most ? wanted : new Set([...wanted].slice(0, most))
 }
 
@@ -36,6 +42,17 @@ export function byPartitionsShared(ring: Ring, peer: PeerId): readonly PeerId[] 
     for (const owner of ring.owners(partition)) if (owner !== peer) shared.set(owner, (shared.get(owner) ?? 0) + 1)
   }
   return [...shared].toSorted(([a, often], [b, oftener]) => oftener - often || (a < b ? -1 : 1)).map(([owner]) => owner)
+}
+
+/** A tab is reachable only through edge peers, so it stays connected to two, even if it shares no partition with them. */
+function relays(view: MembershipView, self: PeerId): readonly PeerId[] {
+  if (view.get(self)?.durable !== false) return []
+  const own = fnv(self, 0x811c9dc5)
+  const edges = view.present.filter(peer => view.get(peer)?.durable === true).map(peer => ({ peer, hash: mix(fnv(peer, own)) }))
+  return edges
+    .sort((a, b) => a.hash - b.hash)
+    .slice(0, relayReservationsMax)
+    .map(({ peer }) => peer)
 }
 
 /** The two adjacent members in the circular list; none for a peer that is not in it. */

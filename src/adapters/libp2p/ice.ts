@@ -1,0 +1,86 @@
+/** STUN and TURN: their configuration, and what the candidates that they give say about this device's network (RFC 8445). */
+import type { Connection } from '@libp2p/interface'
+import type { IceServer, Obstacle } from '../../ports/network.ts'
+import type { TransportSet } from './transport-set.ts'
+
+const gatherTimeoutMs = 5_000
+
+/** Always names the servers: otherwise libp2p asks those of four companies. */
+export function rtcOptions(servers: readonly IceServer[]): { readonly rtcConfiguration: RTCConfiguration } {
+  return { rtcConfiguration: { iceServers: servers.map(server => ({ ...server, urls: [server.urls].flat() })) } }
+}
+
+/** Why WebRTC fails, as far as this end can tell. */
+export async function iceObstacle(
+  servers: readonly IceServer[],
+  platform: TransportSet['platform'],
+  signal: AbortSignal
+): Promise<Obstacle> {
+  if (platform === 'nodejs')
+    return { reason: 'no-path', message: 'WebRTC found no path. Give this peer an address that the other can dial.' }
+  try {
+    return judgeCandidates(servers, await candidateTypes(servers, signal))
+  } catch {
+    return { reason: 'no-webrtc', message: 'WebRTC is missing or switched off here.' }
+  }
+}
+
+/** `types` are those of the gathered candidates: `srflx` needs an answer over UDP, `relay` an allocation at a TURN server. */
+export function judgeCandidates(servers: readonly IceServer[], types: ReadonlySet<string>): Obstacle {
+  if (servers.length === 0)
+    return { reason: 'no-stun', message: 'WebRTC found no path, and no STUN or TURN server is set. Set iceServers.' }
+  if (types.has('relay'))
+    return { reason: 'no-path', message: "WebRTC found no path, though TURN works here. Check the other peer's network." }
+  if (servers.flatMap(({ urls }) => urls).some(url => url.startsWith('turn')))
+    return {
+      reason: 'turn-failed',
+      message: 'The TURN server does not answer, or refuses the credentials. Without UDP it needs ?transport=tcp.'
+    }
+  return types.has('srflx')
+    ? { reason: 'no-path', message: 'A NAT or firewall allows no direct path, and no TURN server is set. Add one to iceServers.' }
+    : {
+        reason: 'udp-blocked',
+        message: 'UDP is blocked (no STUN server answers), and no TURN server is set. Add one over TCP to iceServers.'
+      }
+}
+
+async function candidateTypes(servers: readonly IceServer[], stopped: AbortSignal): Promise<ReadonlySet<string>> {
+  const probe = new RTCPeerConnection(rtcOptions(servers).rtcConfiguration)
+  const types = new Set<string>()
+  const { promise: gathered, resolve } = Promise.withResolvers<void>()
+  const end = (): void => resolve()
+  const timer = setTimeout(end, gatherTimeoutMs)
+  stopped.addEventListener('abort', end)
+  probe.onicecandidate = ({ candidate }) => (candidate === null ? end() : types.add(candidate.type ?? ''))
+  try {
+    probe.createDataChannel('probe')
+    await probe.setLocalDescription()
+    await gathered
+    return types
+  } finally {
+    clearTimeout(timer)
+    stopped.removeEventListener('abort', end)
+    probe.close()
+  }
+}
+
+/** The fields of WebRTC's statistics that name the path in use. */
+interface PathStats {
+  readonly selectedCandidatePairId?: string
+  /** Firefox marks the pair itself. */
+  readonly selected?: boolean
+  readonly localCandidateId?: string
+  readonly remoteCandidateId?: string
+  readonly candidateType?: string
+}
+
+/** True when either end of a WebRTC connection sends through a TURN server. */
+export async function usesTurn(connection: Connection): Promise<boolean> {
+  const { maConn } = connection as { readonly maConn?: { readonly peerConnection?: RTCPeerConnection } }
+  const report = await maConn?.peerConnection?.getStats().catch(() => undefined)
+  const stats = new Map<string | undefined, PathStats>(report)
+  return [...stats.values()]
+    .map(each => (each.selected === true ? each : stats.get(each.selectedCandidatePairId)))
+    .flatMap(pair => [pair?.localCandidateId, pair?.remoteCandidateId])
+    .some(id => stats.get(id)?.candidateType === 'relay')
+}
