@@ -45,6 +45,7 @@ interface ErrorTable {
   ERR_QUOTA: 'QuotaError'
   ERR_HINTS_FULL: 'LimitError'
   ERR_IO: 'StorageError'
+  ERR_NO_TAB: 'StorageError'
   ERR_STORE_LOCKED: 'StorageError'
   ERR_STORE_VERSION: 'StorageError'
   ERR_STORE_CLUSTER: 'StorageError'
@@ -115,6 +116,7 @@ const CODES: { readonly [Code in ErrorCode]: readonly [errorClass: ErrorTable[Co
   ERR_QUOTA: ['QuotaError', true],
   ERR_HINTS_FULL: ['LimitError', true],
   ERR_IO: ['StorageError', true],
+  ERR_NO_TAB: ['StorageError', true],
   ERR_STORE_LOCKED: ['StorageError', true],
   ERR_STORE_VERSION: ['StorageError', false],
   ERR_STORE_CLUSTER: ['StorageError', false],

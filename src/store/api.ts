@@ -45,8 +45,10 @@ export interface PeerOptions {
    * @default none; in a browser, the last ones given for this storage
    */
   readonly join?: string | readonly string[] | undefined
-  /** A folder under Node.js, a name for the databases of this origin's tabs in a browser, `'memory'`, or a {@link Storage} of your own. */
+  /** A folder under Node.js, the name of a database in a browser, `'memory'`, or a {@link Storage} of your own. */
   readonly storage: string | Storage
+  /** In a browser, with a named storage: all tabs of the origin share one peer, or `'each'` has a peer and a database of its own. @default 'shared' */
+  readonly tabs?: 'shared' | 'each' | undefined
   /** Partitions of the ring (Q), a power of two; the same on all peers for the cluster's life. @default 1024 */
   readonly partitions?: number | undefined
   /** Owners of each partition (N); the same on all peers. @default 3 */
@@ -347,6 +349,8 @@ export interface PeerStatus {
   readonly state: 'joining' | 'up' | 'isolated' | 'leaving' | 'left' | 'storage-lost' | 'stopped'
   /** Why other peers refuse this one, for example because the secret was rotated while it was away. `undefined` once a peer admits it. */
   readonly refusal: JoinRefusal | undefined
+  /** Where tabs share a peer: whether this one runs it. A follower's status may be a second old. */
+  readonly tab?: 'leader' | 'follower'
   readonly addresses: readonly string[]
   readonly connections: readonly ConnectionInfo[]
   /** For every other member: how it is reached, and if not directly, why. */

@@ -3,9 +3,9 @@ import { counted } from '../core/counted.ts'
 import { ringChange, type RingChange } from '../core/ring/change-plan.ts'
 import type { PeerId } from '../core/identifiers.ts'
 import { membersMax, nameBytesMax, weightMax } from '../core/limits.ts'
-import { memberNamed } from '../core/members/member-name.ts'
+import { memberNamed, type Named } from '../core/members/member-name.ts'
 import { isGone } from '../core/members/member-record.ts'
-import { createRing, type RingMember } from '../core/ring/ring.ts'
+import { createRing, type Ring, type RingMember } from '../core/ring/ring.ts'
 import type { RingPeer } from '../protocol/ring-peer.ts'
 import type { ChangePlan, MoveSize } from './member-api.ts'
 import { OptionReader } from './option-reader.ts'
@@ -14,8 +14,15 @@ import { kindOf } from './text.ts'
 /** Default weight of a new member: that of an edge peer. */
 const newWeightDefault = 4
 
+/** What a plan needs of a peer. A tab that does not run the peer has it too. */
+interface Planner extends Pick<RingPeer, 'self' | 'ring'> {
+  readonly view: { all(): readonly Named[] }
+  readonly index: Pick<RingPeer['index'], 'keys' | 'isComplete' | 'sizeOf'>
+  rings(): { readonly serving: Ring }
+}
+
 export interface PlanParts {
-  readonly ringPeer: RingPeer
+  readonly ringPeer: Planner
   readonly cluster: string
   /** Bytes that this peer stores. */
   readonly bytes: number
@@ -51,7 +58,7 @@ export function planChange(parts: PlanParts, change: unknown): ChangePlan {
   }
 }
 
-function checkChange(ringPeer: RingPeer, change: unknown): Change {
+function checkChange(ringPeer: Planner, change: unknown): Change {
   const reader = new OptionReader('a change', change ?? {}, ['join', 'leave', 'evict'])
   const leave = namedMembers(ringPeer, reader, 'leave')
   const evict = namedMembers(ringPeer, reader, 'evict')
@@ -65,11 +72,11 @@ function checkChange(ringPeer: RingPeer, change: unknown): Change {
   return { join, leave, evict }
 }
 
-function namedMembers(ringPeer: RingPeer, reader: OptionReader, name: 'leave' | 'evict'): readonly PeerId[] {
+function namedMembers(ringPeer: Planner, reader: OptionReader, name: 'leave' | 'evict'): readonly PeerId[] {
   return reader.texts(name, [], membersMax).map(text => {
     const { peerId, status } = memberNamed(ringPeer.view.all(), text)
     if (isGone(status)) reader.problem('ERR_OPTIONS', `${peerId} has ${status === 'left' ? 'left' : 'been evicted'} already`)
-    return peerId
+    return peerId as PeerId
   })
 }
 

@@ -51,7 +51,7 @@ const indexWaitMs = 100
  * @throws `ERR_OPTIONS` and related codes for bad options; `ERR_STORE_*`, `ERR_IO`, `ERR_IDB_*` when the storage cannot be opened;
  * `ERR_LISTEN` when an address cannot be listened on; `ERR_NOT_ADMITTED` and related codes when it is new and nobody lets it in
  */
-export async function createPeerOn(platform: Platform, options: unknown): Promise<Peer> {
+export async function createPeerOn(platform: Platform, options: unknown, { waitsForOthers = true } = {}): Promise<Peer> {
   const given = checkPeerOptions(platform, options)
   const checked = { ...given, logger: sparingLogger(given.logger, platform.clock) }
   const storage = typeof checked.storage === 'string' ? platform.storage(checked.storage, checked.storageBytesMax) : checked.storage
@@ -67,6 +67,10 @@ export async function createPeerOn(platform: Platform, options: unknown): Promis
     },
     ended: forgetGoodbye
   })
+  if (!waitsForOthers) {
+    run.entrance.started()
+    return peer
+  }
   await run.indexed
   // A returning device can serve its local copies at once.
   const isNewcomer = !run.hasMetOthers && checked.join.length > 0

@@ -5,19 +5,17 @@
  * A kept copy is not a replica. It serves only local callers and takes no part in anti-entropy or handoff, so it cannot resurrect deleted
  * values. The absence of a key is cached too. The least recently used copies are evicted at the byte limit and when the storage is full.
  */
-import { concatBytes, equalBytes, toMapKey } from '../core/bytes.ts'
-import { encodeUtf8, Reader, Writer } from '../core/codec.ts'
+import { equalBytes, toMapKey } from '../core/bytes.ts'
 import { isStoreError } from '../core/errors.ts'
 import { InFlightMap } from '../core/in-flight-map.ts'
 import { commitBytesMax, keptRowBytesMin } from '../core/limits.ts'
-import { itemKey, listPrefix, partsOf } from '../core/ring/two-part-key.ts'
+import { partsOf } from '../core/ring/two-part-key.ts'
 import { emptyRecord, isDeleted, mergeRecords, recordHash, type WholeRecord } from '../core/versions/record.ts'
-import { readWholeRecord, writeRecord } from '../core/versions/record-codec.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Storage, StorageOperation } from '../ports/storage.ts'
 import { keptKey, keyOfRow, prefixes } from '../protocol/machine/storage-layout.ts'
 import { intactRows } from './intact-rows.ts'
-import type { CheckedRange } from './options.ts'
+import { decodeKept, encodeKept, MARKS, marksOf } from './kept-rows.ts'
 
 /** A use rewrites the row only if it is older than this: the LRU order on disk need not be exact. */
 const usedEveryMs = 24 * 3_600_000
@@ -297,18 +295,6 @@ export class KeptCopies {
   }
 }
 
-/** Key of a mark: an empty copy that records that a range of a list was read to its end. */
-export function markOf({ list, from, to }: Pick<CheckedRange, 'list'> & Partial<CheckedRange>): Uint8Array {
-  return itemKey(marksOf(list), concatBytes(...[from, to].map(bound => listPrefix(bound ?? new Uint8Array(0)))))
-}
-
-/** The marks of a list are a list of their own. No text begins with 0xff. */
-function marksOf(list: Uint8Array): Uint8Array {
-  return concatBytes(MARKS, list)
-}
-
-const MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
-
 /** The list of an item that exists or was recently deleted. */
 function listOfItem({ key, hash }: Pick<Entry, 'key' | 'hash'>): Uint8Array | undefined {
   const list = partsOf(key)?.[0]
@@ -345,35 +331,4 @@ function accounted(key: Uint8Array, value: Uint8Array): number {
 
 function isFull(error: unknown): boolean {
   return isStoreError(error) && error.code === 'ERR_QUOTA'
-}
-
-/** `undefined` if the record exceeds the storage limits. */
-function encodeKept(usedMs: number, record: WholeRecord): Uint8Array | undefined {
-  const out = new Writer()
-  try {
-    out.uint(1, Math.max(Math.floor(usedMs), 0))
-    out.message(2, body => writeRecord(body, record))
-    return out.finish()
-  } catch (error) {
-    if (!isStoreError(error)) throw error
-    return undefined
-  }
-}
-
-/** `undefined` for malformed bytes: the copy counts as lost. */
-function decodeKept(value: Uint8Array): { readonly usedMs: number; readonly record: WholeRecord } | undefined {
-  try {
-    const reader = new Reader(value)
-    let usedMs = 0
-    let record: WholeRecord | undefined
-    for (let field = reader.field(); field !== 0; field = reader.field()) {
-      if (field === 1) usedMs = reader.uint()
-      else if (field === 2) record = readWholeRecord(reader.message(value.length))
-      else reader.unknown(field)
-    }
-    return record === undefined ? undefined : { usedMs, record }
-  } catch (error) {
-    if (!isStoreError(error)) throw error
-    return undefined
-  }
 }

@@ -126,6 +126,11 @@ export class LocalPeer extends EventTarget implements Peer {
     this.#requests = this.#begin(parts)
   }
 
+  /** For `tabs/`, which serves more than the public calls. */
+  static inside(peer: LocalPeer): { readonly parts: LocalPeerParts; readonly requests: Requests } {
+    return { parts: peer.#parts, requests: peer.#requests }
+  }
+
   get peerId(): string {
     return this.#parts.ringPeer.self
   }

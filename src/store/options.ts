@@ -62,6 +62,7 @@ const PEER_OPTIONS = [
   'open',
   'join',
   'storage',
+  'tabs',
   'partitions',
   'replicas',
   'r',
@@ -90,7 +91,7 @@ const silent: Logger = { debug: () => undefined, info: () => undefined, warn: ()
  * @throws `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR` (when no `join` address is usable): the code of the
  * first problem, with all problems in message and details
  */
-export function checkPeerOptions(platform: Platform, options: unknown): CheckedPeerOptions {
+export function checkPeerOptions(platform: Pick<Platform, 'defaults' | 'isLocal' | 'checkAddress'>, options: unknown): CheckedPeerOptions {
   const reader = new OptionReader('createPeer options', options === undefined ? {} : options, PEER_OPTIONS)
   const { defaults } = platform
   if (reader.get('cluster') === undefined) reader.problem('ERR_OPTIONS', 'cluster is missing: name the cluster')
@@ -124,6 +125,8 @@ export function checkPeerOptions(platform: Platform, options: unknown): CheckedP
     tombstoneGraceMs: reader.integer('tombstoneGraceMs', tombstoneGraceMsDefault, tombstoneGraceMsMin, Number.MAX_SAFE_INTEGER),
     logger: loggerOption(reader)
   }
+  if (![undefined, 'shared', 'each'].some(known => known === reader.get('tabs')))
+    reader.problem('ERR_OPTIONS', "tabs must be 'shared' or 'each'")
   if (isLocalOnly) {
     const outside = [...checked.listen, ...checked.join].find(address => !platform.isLocal(address))
     if (outside !== undefined) reader.problem('ERR_SECRET_REQUIRED', beyond(outside))
@@ -169,7 +172,7 @@ export interface SortedAddresses {
 }
 
 /** Separates usable addresses from bad ones. A bad address is only logged if another is usable. */
-export function sortAddresses(platform: Platform, addresses: readonly string[]): SortedAddresses {
+export function sortAddresses(platform: Pick<Platform, 'checkAddress'>, addresses: readonly string[]): SortedAddresses {
   const usable: string[] = []
   const problems: string[] = []
   for (const address of addresses) {

@@ -8,7 +8,7 @@ import type { RangeOutcome } from '../protocol/machine/effect.ts'
 import { ownersOf } from '../protocol/partition/routing.ts'
 import { keyOfRow, rowKey } from '../protocol/machine/storage-layout.ts'
 import type { RangeCall } from '../protocol/requests/range-coordinator.ts'
-import { markOf } from './kept-copies.ts'
+import { markOf } from './kept-rows.ts'
 import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from './options.ts'
 import type { OwnItem, Reading, ReadParts, Reads } from './reads.ts'
 

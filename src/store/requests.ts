@@ -55,11 +55,25 @@ import { Turns } from './turns.ts'
 /** Times that `update` reads and merges again while other writers keep adding siblings. */
 const updateRoundsMax = 8
 
-/** The change of a collection, which may wait for the disk: see `collections/host.ts`. */
-interface AsyncChange {
-  readonly mayBeBlind: boolean
-  change(siblings: readonly SiblingInfo[]): Promise<Uint8Array | undefined>
+/** All of an update's write but its value. */
+export interface WritePlan {
+  readonly seen: Seen
+  readonly requestId: RequestId
+  readonly expiresAtMs: number
 }
+
+export interface PlannedWrite extends WritePlan {
+  readonly value: Uint8Array | undefined
+}
+
+/**
+ * The change of a collection, which may wait for the disk (`collections/host.ts`), or that of a tab. A tab may answer with the plan of an
+ * earlier attempt, to repeat exactly that write.
+ */
+type AsyncChange = { readonly mayBeBlind: boolean } & (
+  | { change(siblings: readonly SiblingInfo[]): Promise<Uint8Array | undefined> }
+  | { decide(siblings: readonly SiblingInfo[], plan: WritePlan): Promise<PlannedWrite> }
+)
 
 export interface RequestParts extends ReadParts {
   readonly sync: SyncStates
@@ -255,11 +269,26 @@ export class Requests {
     const outcome = await this.#reads.read(key, request)
     const isBlind = typeof change !== 'function' && change.mayBeBlind && outcome.status === 'quorum' && !mustBeMet(request, 'r')
     const { values, siblings } = isBlind ? this.#result(key, outcome) : this.#read(key, outcome, request)
+    if (typeof change !== 'function' && 'decide' in change) {
+      const requestId = request.requestId ?? this.#nextRequest()
+      const plan = { seen: seenOf(outcome.record), requestId, expiresAtMs: request.expiresAtMs ?? lastExpiryMs(siblings) }
+      return this.#writePlanned(key, await change.decide(siblings, plan), request)
+    }
     const changed = typeof change === 'function' ? change(values, siblings) : await change.change(siblings)
     const expiresAtMs = changed === undefined ? 0 : (request.expiresAtMs ?? lastExpiryMs(siblings))
     const stored = changed === undefined ? undefined : valueBytes(changed)
     const seen = seenOf(outcome.record)
     const written = await this.#put(key, seen, stored, { ...request, expiresAtMs }, request.requestId !== undefined)
+    return this.#written(key, isRepetition(request, written) ? nothingSeen : seen, written)
+  }
+
+  async #writePlanned(
+    key: Uint8Array,
+    { seen, value, requestId, expiresAtMs }: PlannedWrite,
+    request: CheckedRequestOptions
+  ): Promise<PutResult> {
+    const planned = { ...request, requestId, expiresAtMs: value === undefined ? 0 : expiresAtMs }
+    const written = await this.#put(key, seen, value, planned, request.requestId !== undefined)
     return this.#written(key, isRepetition(request, written) ? nothingSeen : seen, written)
   }
 

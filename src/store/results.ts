@@ -4,20 +4,24 @@ import { formatDot } from '../core/versions/dot.ts'
 import { StoreError, type ErrorCode } from '../core/errors.ts'
 import { wallTimeMs } from '../core/versions/hybrid-clock.ts'
 import { readBytesMax, recordBytesMax, siblingsMax } from '../core/limits.ts'
-import { writerOf } from '../core/identifiers.ts'
-import type { MembershipView } from '../core/members/membership-view.ts'
+import { writerOf, type ReplicaId } from '../core/identifiers.ts'
 import { maximalSiblings, type Sibling, type WholeRecord } from '../core/versions/record.ts'
 import type { GetOutcome, PutOutcome } from '../protocol/machine/effect.ts'
 import type { Context, GetResult, PutResult, SiblingInfo, WatchChange } from './api.ts'
 import type { Reading } from './reads.ts'
 import { textOf } from './text.ts'
 
+/** Finds the member that has a replica. */
+interface Writers {
+  ofReplica(replica: ReplicaId): { readonly peerId: string } | undefined
+}
+
 /** The siblings that callers see, deletes included. Values are copies. */
-function siblingInfos(record: WholeRecord, view: MembershipView): readonly SiblingInfo[] {
+function siblingInfos(record: WholeRecord, view: Writers): readonly SiblingInfo[] {
   return maximalSiblings(record).map(sibling => siblingInfo(sibling, view))
 }
 
-function siblingInfo({ dot, request, value, wallTime, expiresAtMs }: Sibling<Uint8Array>, view: MembershipView): SiblingInfo {
+function siblingInfo({ dot, request, value, wallTime, expiresAtMs }: Sibling<Uint8Array>, view: Writers): SiblingInfo {
   const writerReplica = writerOf(request)
   const bytes = value?.slice()
   return {
@@ -52,16 +56,16 @@ function withContext<Result>(result: Result, context: SealedContext): Result & {
   return Object.defineProperty(result, 'context', contextProperty) as Result & { readonly context: Context }
 }
 
-export function getResult(outcome: Reading, view: MembershipView, context: SealedContext): GetResult {
+export function getResult(outcome: Reading, view: Writers, context: SealedContext): GetResult {
   const { values, texts, siblings, from } = contents(outcome, view)
   return withContext({ values, texts, siblings, from, replied: outcome.replied, r: outcome.r, n: outcome.n }, context)
 }
 
-export function watchChange(key: Uint8Array, reading: Reading, view: MembershipView, context: SealedContext): WatchChange {
+export function watchChange(key: Uint8Array, reading: Reading, view: Writers, context: SealedContext): WatchChange {
   return withContext({ key: key.slice(), ...contents(reading, view) }, context)
 }
 
-function contents({ record, from }: Reading, view: MembershipView): Pick<GetResult, 'values' | 'texts' | 'siblings' | 'from'> {
+function contents({ record, from }: Reading, view: Writers): Pick<GetResult, 'values' | 'texts' | 'siblings' | 'from'> {
   const siblings = siblingInfos(record, view)
   const live = siblings.filter(({ value }) => value !== undefined)
   return { values: live.map(({ value }) => value as Uint8Array), texts: live.map(({ text }) => text), siblings, from }

@@ -1,4 +1,4 @@
-/** README's first browser code, as written, in several tabs of one browser: what a newcomer tries first. */
+/** README's first browser code, with `tabs: 'each'`, in several tabs of one browser. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -41,7 +41,7 @@ afterAll(async () => {
 /** Bundles the code of the README as its reader would, with the library's sources instead of an installed package. */
 async function servePage(root: string): Promise<PreviewServer> {
   for (const { file, text } of readmeBlocks().filter(block => ['index.html', 'main.js'].includes(block.file)))
-    await writeFile(join(root, file), text)
+    await writeFile(join(root, file), text.replace("cluster: 'shop',", "$& tabs: 'each',"))
   const common = { root, configFile: false, logLevel: 'error' } as const
   await build({ ...common, resolve: { alias: { dynamesh: entry } }, build: { target: 'es2023' } })
   return preview({ ...common, preview: { host: '127.0.0.1', port: 0 } })

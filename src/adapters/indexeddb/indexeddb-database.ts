@@ -4,6 +4,8 @@
  * Rows lie in `rows` by their binary key, with a checksum; `meta` holds the accounted bytes, the epoch of the current opener, whether it is
  * open, and rows that were found damaged. A transaction commits by itself as soon as it has nothing to do, so nothing but its own requests
  * is awaited inside one. The version of the database is the format of its contents.
+ *
+ * Transactions are committed in the task that begins them. One that waited for its tab would lock out the next opener if that tab hung.
  */
 import { openDB, unwrap, type DBSchema, type IDBPDatabase, type IDBPObjectStore, type OpenDBCallbacks } from 'idb'
 import { StoreError } from '../../core/errors.ts'
@@ -20,12 +22,15 @@ const READABLE_SINCE = '0.1.0'
 /** Browsers have been seen to leave an open request unanswered for ever. */
 const OPEN_TIMEOUT_MS = 10_000
 
+/** Earlier openers whose fence is kept. An older one is still refused its acknowledgement. */
+const FENCES_MAX = 1024
+
 /** What the type declarations of IndexedDB ask of a binary key. */
 type KeyBytes = Uint8Array<ArrayBuffer>
 
 interface Schema extends DBSchema {
   rows: { key: KeyBytes; value: Uint8Array }
-  meta: { key: string | KeyBytes; value: number | string | Uint8Array }
+  meta: { key: string | number | KeyBytes; value: number | string | Uint8Array }
 }
 
 type Connection = IDBPDatabase<Schema>
@@ -106,14 +111,14 @@ export class IndexedDbDatabase {
 
   /** The first rows of a range, or its last rows in reverse order. */
   async page(range: IDBKeyRange, rowsMax: number, isBackwards: boolean): Promise<StoredRow[]> {
-    const store = this.#rows()
+    const store = this.#rows(isBackwards)
     if (isBackwards) return lastRows(store, range, rowsMax)
     const [keys, rows] = await Promise.all([store.getAllKeys(range, rowsMax), store.getAll(range, rowsMax)])
     return keys.map((key, index) => [new Uint8Array(key), rows[index] as Uint8Array])
   }
 
   /**
-   * One transaction: looks up the rows of `unknownKeys`, calls `decide`, and applies what it admitted. Resolves when all of it is on the
+   * Looks up the rows of `unknownKeys`, calls `decide`, and applies what it admitted atomically. Resolves when all of it is on the
    * disk, as far as the browser tells. At its quota the browser allows only deletes. Then nothing else may be `kept`, and the byte total is
    * dropped and recounted later.
    */
@@ -122,6 +127,8 @@ export class IndexedDbDatabase {
     decide: (rows: readonly (Uint8Array | undefined)[]) => CommitPlan,
     kept: { readonly aside: ReadonlyMap<string, StoredRow> } | 'nothing'
   ): Promise<CommitPlan> {
+    const before = unknownKeys.length > 0 ? this.#rows() : undefined
+    const plan = decide(before === undefined ? [] : await Promise.all(unknownKeys.map(key => before.get(key as KeyBytes))))
     const transaction = this.#connection.transaction(['rows', 'meta'], 'readwrite', { durability: 'strict' })
     const done = transaction.done
     unwatched(done)
@@ -129,12 +136,12 @@ export class IndexedDbDatabase {
       const store = transaction.objectStore('rows')
       const stored = transaction.objectStore('meta').get('epoch')
       unwatched(stored)
-      const plan = decide(await Promise.all(unknownKeys.map(key => store.get(key as KeyBytes))))
+      if (kept !== 'nothing') passFence(unwrap(transaction.objectStore('meta')), this.epoch)
       if (plan.operations.length > 0) apply(unwrap(store), unwrap(transaction.objectStore('meta')), plan, kept)
-      // The rows are already on their way, which saves a round trip. The abort takes them back.
+      // At the quota there is no room for the fence. Then the abort below takes the deletes back.
+      if (kept !== 'nothing') transaction.commit()
       const epoch = await stored
       if (epoch !== this.epoch) throw this.#fenced(epoch === undefined)
-      transaction.commit()
       await done
       return plan
     } catch (error) {
@@ -144,9 +151,10 @@ export class IndexedDbDatabase {
   }
 
   /** The rows in a transaction of their own. Its requests fail with it, so nobody needs to watch its end. */
-  #rows(): IDBPObjectStore<Schema, ['rows'], 'rows'> {
+  #rows(hasCursor = false): IDBPObjectStore<Schema, ['rows'], 'rows'> {
     const transaction = this.#connection.transaction('rows')
     unwatched(transaction.done)
+    if (!hasCursor) queueMicrotask(() => commitRead(transaction))
     return transaction.store
   }
 
@@ -165,6 +173,20 @@ async function lastRows(store: IDBPObjectStore<Schema, ['rows'], 'rows'>, range:
     cursor = await cursor.continue()
   }
   return rows
+}
+
+/** The next opener stores this one's epoch as a key. Adding that key then fails, and the database itself aborts the transaction. */
+function passFence(meta: IDBObjectStore, epoch: number): void {
+  meta.add(0, epoch)
+  meta.delete(epoch)
+}
+
+function commitRead(transaction: Pick<IDBTransaction, 'commit'>): void {
+  try {
+    transaction.commit()
+  } catch {
+    // It has failed, and its requests say why.
+  }
 }
 
 /** Raw requests: a failure aborts their transaction, and a promise for each would cost more than the request. */
@@ -262,7 +284,10 @@ async function enterWith(connection: Connection, { name, epoch: own }: DatabaseO
   const [stored, total, open] = await Promise.all([meta.get('epoch'), meta.get('total'), meta.get('open')])
   const last = typeof stored === 'number' ? stored : undefined
   const epoch = own ?? (last ?? 0) + (hasRoom ? 1 : 0)
-  if (own === undefined && hasRoom) await Promise.all([meta.put(epoch, 'epoch'), meta.put(epoch, 'open')])
+  if (own === undefined && hasRoom) {
+    const fence = open === undefined ? [] : [meta.put(0, epoch - 1), meta.delete(IDBKeyRange.upperBound(epoch - FENCES_MAX))]
+    await Promise.all([meta.put(epoch, 'epoch'), meta.put(epoch, 'open'), ...fence])
+  }
   await transaction.done
   if (own !== undefined && last === undefined) throw evictedError(name)
   if (own !== undefined && last !== own) throw lockedError(name, 'another tab has taken it over')

@@ -22,7 +22,7 @@ import { assertIndexedDb, IndexedDbDatabase, type StoredRow } from './indexeddb-
 import { beginNewLog } from './indexeddb-log.ts'
 import { damagedError, indexedDbError, isConnectionLost, isQuotaExceeded } from './indexeddb-error.ts'
 import { keyText, scanBounds } from '../rows/key-text.ts'
-import { Lifecycle } from '../rows/lifecycle.ts'
+import { Lifecycle, lockedError } from '../rows/lifecycle.ts'
 import { ReadGroup } from './read-group.ts'
 import { decodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 import { RowSizes } from '../rows/row-sizes.ts'
@@ -52,7 +52,13 @@ export function indexedDbStorage(name: string, options: IndexedDbStorageOptions 
   return new IndexedDbStorage(`dynamesh:${name}`, options.bytesMax ?? browserStorageBytesMaxDefault, options.lockWaitMs ?? LOCK_WAIT_MS)
 }
 
+/** The storage of a caller that holds the database's lock itself, until `lease` aborts. */
+export function leasedStorage(location: string, bytesMax: number | undefined, lease: AbortSignal): Storage {
+  return new IndexedDbStorage(location, bytesMax ?? browserStorageBytesMaxDefault, 0, lease)
+}
+
 class IndexedDbStorage implements Storage {
+  readonly #lease: AbortSignal | undefined
   readonly #location: string
   readonly #bytesMax: number
   readonly #lockWaitMs: number
@@ -70,7 +76,8 @@ class IndexedDbStorage implements Storage {
   #bytes = 0
   #isPersistent = false
 
-  constructor(location: string, bytesMax: number, lockWaitMs: number) {
+  constructor(location: string, bytesMax: number, lockWaitMs: number, lease?: AbortSignal) {
+    this.#lease = lease
     this.#location = location
     this.#bytesMax = bytesMax
     this.#lockWaitMs = lockWaitMs
@@ -80,14 +87,14 @@ class IndexedDbStorage implements Storage {
   async open(): Promise<void> {
     await this.#lifecycle.open(async () => {
       assertIndexedDb(this.#location)
-      this.#releaseLock = await holdWebLock(this.#location, this.#location, this.#lockWaitMs)
+      if (this.#lease === undefined) this.#releaseLock = await holdWebLock(this.#location, this.#location, this.#lockWaitMs)
       try {
         this.#epoch = undefined
         const { wasLeftOpen } = await this.#connected()
         // Only a precaution: the storage still works if it fails, for example at the quota.
         if (wasLeftOpen) void beginNewLog().catch(() => undefined)
       } catch (error) {
-        this.#releaseLock()
+        this.#releaseLock?.()
         throw indexedDbError(error, 'open', this.#location)
       }
     })
@@ -232,6 +239,7 @@ class IndexedDbStorage implements Storage {
   }
 
   async #connected(): Promise<IndexedDbDatabase> {
+    if (this.#lease?.aborted === true) throw lockedError(this.#location, 'another tab has taken it over')
     if (this.#database !== undefined) return this.#database
     this.#connecting ??= this.#connect().finally(() => {
       this.#connecting = undefined

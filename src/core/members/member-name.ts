@@ -5,9 +5,10 @@
  * Current members take precedence: one that left long ago cannot make a name ambiguous.
  */
 import { StoreError } from '../errors.ts'
-import type { PeerId } from '../identifiers.ts'
 import type { MemberRecord } from './member-record.ts'
 import { isGone } from './member-record.ts'
+
+export type Named = Pick<MemberRecord, 'status'> & { readonly peerId: string }
 
 /** Minimum length of a partial peer id: shorter ones match by chance. */
 export const memberNameMin = 6
@@ -19,7 +20,7 @@ const candidatesMax = 8
  *
  * @throws `ERR_MEMBER_UNKNOWN` when there is none, `ERR_MEMBER_AMBIGUOUS` when there are several
  */
-export function memberNamed(members: readonly MemberRecord[], name: string): MemberRecord {
+export function memberNamed<Member extends Named>(members: readonly Member[], name: string): Member {
   const exact = members.find(({ peerId }) => peerId === name)
   if (exact !== undefined) return exact
   const part = name.replace(/^…/, '')
@@ -42,8 +43,8 @@ function unknown(name: string): StoreError {
   )
 }
 
-function ambiguous(name: string, meant: readonly MemberRecord[]): StoreError {
-  const candidates: readonly PeerId[] = meant.slice(0, candidatesMax).map(({ peerId }) => peerId)
+function ambiguous(name: string, meant: readonly Named[]): StoreError {
+  const candidates = meant.slice(0, candidatesMax).map(({ peerId }) => peerId)
   const rest = meant.length > candidatesMax ? ` and ${meant.length - candidatesMax} more` : ''
   return new StoreError(
     'ERR_MEMBER_AMBIGUOUS',

@@ -31,6 +31,7 @@ export interface ContextSeal {
   readonly cluster: string
   /** Names cluster and secret, in 32 bits. */
   readonly tag: number
+  readonly key: Uint8Array
   readonly mac: (bytes: Uint8Array) => Uint8Array
   /** Other seals that are accepted during a secret rotation. @default none */
   readonly others?: readonly ContextSeal[]
@@ -44,7 +45,12 @@ export interface ContextSeal {
 export function contextSeal(cluster: string, secret?: Uint8Array): ContextSeal {
   const label = encodeUtf8(`dynamesh context of ${secret === undefined ? 'open' : 'secret'} cluster ${cluster}`)
   const key = hmacSha256(secret ?? label, label)
-  return { cluster, tag: crc32(hmacSha256(key, label)), mac: hmacSha256With(key) }
+  return sealWithKey(cluster, crc32(hmacSha256(key, label)), key)
+}
+
+/** A seal from its stored parts. */
+export function sealWithKey(cluster: string, tag: number, key: Uint8Array): ContextSeal {
+  return { cluster, tag, key, mac: hmacSha256With(key) }
 }
 
 /** Seals what a caller has seen of `key`. An oversized context is truncated to its most recent actors. */

@@ -1,0 +1,72 @@
+/** The part of `dynamesh` in a browser that is loaded on demand: the protocol, the storage and libp2p. */
+import { clusterKey } from '../adapters/identity/cluster-key.ts'
+import { ed25519Identity, ed25519Verifier } from '../adapters/identity/ed25519-identity.ts'
+import { checkAddress, isLocal, parseAddress } from '../adapters/libp2p/addresses.ts'
+import { libp2pNetwork } from '../adapters/libp2p/network.ts'
+import { browserTransports } from '../adapters/libp2p/transports.browser.ts'
+import { memoryStorage } from '../adapters/memory/memory-storage.ts'
+import { systemRandom } from '../adapters/platform/system-random.ts'
+import { storagesOfTabs, tabStorage } from '../adapters/indexeddb/tab-storage.ts'
+import { systemClock } from '../adapters/platform/system-clock.ts'
+import { workerClock } from '../adapters/platform/worker-clock.ts'
+import { leasedStorage } from '../adapters/indexeddb/indexeddb-storage.ts'
+import type { Storage } from '../ports/storage.ts'
+import type { Peer, PeerOptions } from '../store/api.ts'
+import { sendForClosedTabs } from '../store/closed-tabs.ts'
+import { createPeerOn } from '../store/create-peer.ts'
+import type { Platform } from '../store/platform.ts'
+import { lead, type Leader, type Term } from '../store/tabs/leader.ts'
+import { browserDefaults } from './browser-defaults.ts'
+
+/** The platform of a browser tab. */
+function browserPlatform(clock = workerClock()): Platform {
+  const random = systemRandom()
+  return {
+    defaults: browserDefaults,
+    clock,
+    random,
+    verifier: ed25519Verifier,
+    identity: ed25519Identity,
+    storage: (name, bytesMax) => {
+      const limits = bytesMax === undefined ? {} : { bytesMax }
+      return name === 'memory' ? memoryStorage(limits) : tabStorage(name, limits)
+    },
+    network: settings => libp2pNetwork({ ...settings, transports: browserTransports, clock, random }),
+    clusterKey,
+    isLocal,
+    checkAddress: address =>
+      checkAddress(address) ?? (isTcp(address) ? 'a page cannot dial TCP; take the address that has /ws in it' : undefined),
+    onGoodbye: goodbye => {
+      globalThis.addEventListener('pagehide', goodbye)
+      return () => {
+        globalThis.removeEventListener('pagehide', goodbye)
+        clock.close()
+      }
+    }
+  }
+}
+
+function isTcp(address: string): boolean {
+  const parsed = parseAddress(address)
+  return parsed?.transport === 'tcp' && !parsed.relayed
+}
+
+/** Runs the peer that all tabs share, on the database `location`. */
+export function leadTabs(location: string, clock: ReturnType<typeof workerClock>, options: PeerOptions, term: Term): Promise<Leader> {
+  return lead({ ...browserPlatform(clock), storage: (_name, bytesMax) => leasedStorage(location, bytesMax, term.lease) }, options, term)
+}
+
+/** Runs a peer for this tab alone. */
+export async function ownPeer(options: PeerOptions): Promise<Peer> {
+  const peer = await createPeerOn(browserPlatform(), options)
+  const { storage, storageBytesMax, ...others } = options
+  if (typeof storage !== 'string' || storage === 'memory') return peer
+  const closedTabs = {
+    clock: systemClock(),
+    storages: () => storagesOfTabs(storage, storageBytesMax === undefined ? {} : { bytesMax: storageBytesMax }),
+    start: (left: Storage) => createPeerOn(browserPlatform(), { ...others, storage: left, weight: 0 })
+  }
+  // Where it fails, the next tab tries again.
+  void sendForClosedTabs(peer, closedTabs).catch(() => undefined)
+  return peer
+}

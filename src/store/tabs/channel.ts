@@ -1,0 +1,78 @@
+/** The messages between tabs. They come from this origin, which can read the database anyway, so they are trusted. None has a secret. */
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import type { Mirror } from './link.ts'
+
+/** The version in package.json. */
+export const libraryVersion = '0.1.0'
+
+/** On the channel of all tabs. Every release must keep that channel's name, and `version` in each of its messages. */
+export type Announcement =
+  | { readonly type: 'hello' }
+  | { readonly type: 'leader'; readonly term: string; readonly fingerprints: readonly string[]; readonly isReady: boolean }
+  | { readonly type: 'connect'; readonly term: string; readonly session: string }
+  | { readonly type: 'ended' }
+
+/** On the channel of one session. */
+export type FollowerMessage =
+  | { readonly type: 'call'; readonly id: number; readonly name: string; readonly input: readonly unknown[] }
+  | { readonly type: 'abort'; readonly id: number }
+  | { readonly type: 'ping' | 'close' }
+  | Settled
+
+export type LeaderMessage =
+  | { readonly type: 'back'; readonly id: number; readonly call: number; readonly question: unknown }
+  | { readonly type: 'mirror'; readonly mirror: Mirror }
+  | { readonly type: 'close' }
+  | Settled
+
+type Settled =
+  | { readonly type: 'result'; readonly id: number; readonly result: unknown }
+  | { readonly type: 'error'; readonly id: number; readonly error: PlainError | undefined }
+
+/** Structured cloning would drop these fields. */
+type PlainError = Pick<StoreError, 'code' | 'message' | 'outcome' | 'details'>
+
+export class Channel<Out, In> {
+  #channel: BroadcastChannel | undefined
+
+  constructor(name: string, receive: (message: In) => void) {
+    this.#channel = new BroadcastChannel(name)
+    this.#channel.onmessage = ({ data }: MessageEvent<In>) => receive(data)
+  }
+
+  /** Does nothing once the channel is closed. */
+  post(message: Out): void {
+    this.#channel?.postMessage(message)
+  }
+
+  close(): void {
+    this.#channel?.close()
+    this.#channel = undefined
+  }
+}
+
+/** Sends the result or the error of `work`. */
+export async function reply(channel: { post(message: Settled): void }, id: number, work: () => Promise<unknown>): Promise<void> {
+  try {
+    channel.post({ type: 'result', id, result: await work() })
+  } catch (thrown) {
+    const error = isStoreError(thrown)
+      ? { code: thrown.code, message: thrown.message, outcome: thrown.outcome, details: thrown.details }
+      : undefined
+    channel.post({ type: 'error', id, error })
+  }
+}
+
+export function settle(waiting: PromiseWithResolvers<unknown> | undefined, message: Settled): void {
+  if (message.type === 'result') return waiting?.resolve(message.result)
+  const { error } = message
+  waiting?.reject(error === undefined ? new Error('A function in another tab threw.') : new StoreError(error.code, error.message, error))
+}
+
+/** Orders versions as semver does: a prerelease comes before its release. */
+export function compareVersions(a: string, b: string): number {
+  if (a === b) return 0
+  const sortable = (version: string): string =>
+    `${version.replaceAll(/\d+/g, digits => digits.padStart(16, '0'))}${version.includes('-') ? '' : '~'}`
+  return sortable(a) < sortable(b) ? -1 : 1
+}

@@ -1,0 +1,245 @@
+/**
+ * Which tab runs the peer: the one that holds the database's Web Lock. The browser passes the lock on when a tab closes or crashes. A tab
+ * that hangs keeps it, so a follower that hears nothing steals it. Safety does not depend on any of this: the storage fences old leaders.
+ */
+import { toHex } from '../../core/bytes.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Random } from '../../ports/random.ts'
+import { Channel, compareVersions, type Announcement } from './channel.ts'
+import { FollowerSession } from './follower-session.ts'
+import type { Leader, Term } from './leader.ts'
+import { tickMs, type Link } from './link.ts'
+
+/** Ticks without a word from the holder of the lock before it is stolen. */
+const silentTicksMax = 5
+
+export interface Candidate {
+  /** Of the lock and of the channel. */
+  readonly name: string
+  readonly version: string
+  readonly clock: Clock
+  readonly random: Random
+  /** Tabs share a peer only if they have one of these in common. */
+  readonly fingerprints: readonly string[]
+  /** `undefined` where the peer cannot run. */
+  readonly lead: ((term: Pick<Term, 'lease' | 'fenced' | 'ended'>) => Promise<Leader>) | undefined
+  /** `undefined` between two leaders. */
+  linked(link: Link | undefined): void
+  /** Some tab is starting the peer. */
+  starting(): void
+  /** A tick passed without a leader that answers. */
+  waited(): void
+  /** This tab could not start the peer. It tries again unless it is stopped. */
+  failed(error: StoreError): void
+  /** This tab cannot use the peer any more. */
+  refused(error: StoreError): void
+  /** See {@link Term.ended}. */
+  ended(): void
+}
+
+type Versioned = Announcement & { readonly version: string }
+
+export class Election {
+  leader: Leader | undefined
+  readonly #tab: Candidate
+  #channel: Channel<Versioned, Versioned> | undefined
+  /** Aborting it withdraws the request for the lock, or releases the lock. */
+  #claim: AbortController | undefined
+  #term: string | undefined
+  #session: FollowerSession | undefined
+  #silentTicks = 0
+  #failures = 0
+  #pauseTicks = 0
+  #isStopping = false
+  #cancelTick: () => void = () => undefined
+
+  constructor(tab: Candidate) {
+    this.#tab = tab
+  }
+
+  enter(): void {
+    if (this.#channel !== undefined || this.#isStopping) return
+    this.#channel = new Channel(this.#tab.name, message => this.#receive(message))
+    this.#silentTicks = 0
+    this.#announce({ type: 'hello' })
+    this.#request(false)
+    this.#cancelTick = this.#tab.clock.schedule(tickMs, () => this.#tick())
+  }
+
+  /** Gives up everything at once, before the page is frozen or left. It may `enter` again. */
+  withdraw(): void {
+    this.#cancelTick()
+    this.#resign()
+    this.#disconnect()
+    this.#channel?.close()
+    this.#channel = undefined
+  }
+
+  /** Withdraws for good. This tab's `calls` settle first. */
+  async stop(calls: Promise<void>): Promise<void> {
+    this.#isStopping = true
+    await calls
+    await this.leader?.stop()
+    this.leader = undefined
+    this.withdraw()
+  }
+
+  #announce(message: Announcement): void {
+    this.#channel?.post({ ...message, version: this.#tab.version })
+  }
+
+  #announceTerm(): void {
+    if (this.#term !== undefined)
+      this.#announce({ type: 'leader', term: this.#term, fingerprints: this.#tab.fingerprints, isReady: this.leader !== undefined })
+  }
+
+  #receive(message: Versioned): void {
+    const order = compareVersions(message.version, this.#tab.version)
+    if (order < 0) return this.#announce({ type: 'hello' })
+    if (order > 0) return this.#tab.refused(outdated(this.#tab.version, message.version))
+    switch (message.type) {
+      case 'hello':
+        return this.#announceTerm()
+      case 'connect':
+        return message.term === this.#term ? this.leader?.accept(message.session) : undefined
+      case 'ended':
+        return this.#ended()
+      case 'leader':
+        if (this.#term !== undefined) return
+        this.#silentTicks = 0
+        if (!message.fingerprints.some(each => this.#tab.fingerprints.includes(each))) return this.#tab.refused(otherOptions())
+        if (message.term === this.#session?.term) return
+        this.#disconnect()
+        return message.isReady ? this.#connect(message.term) : this.#tab.starting()
+    }
+  }
+
+  #ended(): void {
+    if (this.leader === undefined) this.#resign()
+    this.#tab.ended()
+  }
+
+  #connect(term: string): void {
+    const session = `${this.#tab.name} ${toHex(this.#tab.random.bytes(8))}`
+    this.#session = new FollowerSession(session, term, {
+      opened: link => this.#tab.linked(link),
+      heard: () => (this.#silentTicks = 0),
+      closed: () => {
+        this.#disconnect()
+        this.#announce({ type: 'hello' })
+      }
+    })
+    this.#announce({ type: 'connect', term, session })
+  }
+
+  #disconnect(): void {
+    if (this.#session === undefined) return
+    this.#session.close()
+    this.#session = undefined
+    this.#tab.linked(undefined)
+  }
+
+  #tick(): void {
+    this.#cancelTick = this.#tab.clock.schedule(tickMs, () => this.#tick())
+    if (this.leader !== undefined) return this.leader.tick()
+    this.#session?.ping()
+    if (this.#session === undefined || this.#silentTicks > 0) {
+      this.#announce({ type: 'hello' })
+      this.#tab.waited()
+    }
+    if (this.#term !== undefined) return
+    this.#silentTicks += 1
+    if (this.#claim === undefined) {
+      if (--this.#pauseTicks <= 0) this.#request(false)
+    } else if (this.#silentTicks > silentTicksMax) void this.#steal()
+  }
+
+  /** All followers lose patience together. A second lock picks one, unless its holder hangs too. */
+  async #steal(): Promise<void> {
+    const how = this.#silentTicks > 2 * silentTicksMax ? { steal: true } : { ifAvailable: true }
+    const steal = async (lock: Lock | null): Promise<void> => {
+      if (lock === null || this.#term !== undefined || this.#silentTicks <= silentTicksMax) return
+      this.#request(true)
+      await new Promise(resolve => AbortSignal.timeout(2 * tickMs).addEventListener('abort', resolve))
+    }
+    await navigator.locks.request(`steal ${this.#tab.name}`, how, steal).catch(() => undefined)
+  }
+
+  #request(steal: boolean): void {
+    const { lead, name } = this.#tab
+    if (lead === undefined || this.#isStopping || this.#channel === undefined) return
+    this.#claim?.abort()
+    this.#silentTicks = 0
+    const claim = new AbortController()
+    const lease = claim.signal
+    this.#claim = claim
+    const fenced = (): void => {
+      if (lease.aborted) return
+      claim.abort()
+      this.#resign()
+      this.#announce({ type: 'hello' })
+    }
+    const ended = (): void => {
+      this.#announce({ type: 'ended' })
+      this.#ended()
+    }
+    const hold = async (): Promise<void> => {
+      if (lease.aborted) return
+      const released = new Promise(resolve => lease.addEventListener('abort', resolve))
+      void this.#lead(lease, () => lead({ lease, fenced, ended }))
+      await released
+    }
+    navigator.locks.request(name, steal ? { steal } : { signal: lease }, hold).catch((cause: unknown) => {
+      if (lease.aborted || this.#term !== undefined) fenced()
+      else this.#tab.refused(denied(cause))
+    })
+  }
+
+  async #lead(lease: AbortSignal, start: () => Promise<Leader>): Promise<void> {
+    this.#disconnect()
+    this.#term = toHex(this.#tab.random.bytes(8))
+    this.#announceTerm()
+    this.#tab.starting()
+    try {
+      const leader = await start()
+      if (lease.aborted) return leader.abandon()
+      this.leader = leader
+      this.#failures = 0
+      this.#announceTerm()
+      this.#tab.linked(leader.link)
+    } catch (cause) {
+      if (lease.aborted) return
+      this.#resign()
+      this.#pauseTicks = Math.min(2 ** this.#failures++, 30)
+      this.#tab.failed(isStoreError(cause) ? cause : new StoreError('ERR_INTERNAL', 'The peer did not start. Reload the page.', { cause }))
+    }
+  }
+
+  #resign(): void {
+    const { leader } = this
+    if (this.#term !== undefined) this.#tab.linked(undefined)
+    this.leader = undefined
+    this.#term = undefined
+    leader?.abandon()
+    this.#claim?.abort()
+    this.#claim = undefined
+  }
+}
+
+function outdated(version: string, newer: string): StoreError {
+  const message = `Another tab runs a newer version of this site (dynamesh ${newer}, here ${version}). Reload this page.`
+  return new StoreError('ERR_STORE_VERSION', message, { details: { version, newer } })
+}
+
+function otherOptions(): StoreError {
+  return new StoreError(
+    'ERR_STORE_CLUSTER',
+    'Another tab uses this storage with another cluster, secret or quorum. Close the other tabs of this site and reload, or choose another storage.'
+  )
+}
+
+function denied(cause: unknown): StoreError {
+  const message = "The browser denies this page its storage. Allow site data, or run without keeping data: storage: 'memory'."
+  return new StoreError('ERR_IDB_UNAVAILABLE', message, { cause })
+}

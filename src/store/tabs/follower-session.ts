@@ -1,0 +1,98 @@
+/** A follower's end of its channel to the leader. */
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import { Channel, reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
+import type { Caller, Link, Mirror } from './link.ts'
+
+interface OpenCall extends PromiseWithResolvers<unknown> {
+  readonly caller: Caller
+  readonly release: () => void
+  /** What the caller's own function threw. The call fails with that very object. */
+  thrown?: unknown
+}
+
+export interface SessionEvents {
+  opened(link: Link): void
+  heard(): void
+  closed(): void
+}
+
+export class FollowerSession {
+  readonly term: string
+  readonly #channel: Channel<FollowerMessage, LeaderMessage>
+  readonly #events: SessionEvents
+  readonly #calls = new Map<number, OpenCall>()
+  #link: { mirror: Mirror; call: Link['call'] } | undefined
+  #lastId = 0
+
+  constructor(name: string, term: string, events: SessionEvents) {
+    this.term = term
+    this.#events = events
+    this.#channel = new Channel(name, message => this.#receive(message))
+  }
+
+  ping(): void {
+    this.#channel.post({ type: 'ping' })
+  }
+
+  close(): void {
+    this.#channel.post({ type: 'close' })
+    this.#channel.close()
+    for (const call of this.#calls.values()) call.release()
+  }
+
+  async #call(name: string, input: readonly unknown[], caller: Caller): Promise<unknown> {
+    const id = ++this.#lastId
+    try {
+      this.#channel.post({ type: 'call', id, name, input })
+    } catch (cause) {
+      throw new StoreError('ERR_OPTIONS', `The arguments of ${name} must be plain data.`, { cause })
+    }
+    const abort = (): void => this.#channel.post({ type: 'abort', id })
+    caller.signal?.addEventListener('abort', abort)
+    const call: OpenCall = { ...Promise.withResolvers(), caller, release: () => caller.signal?.removeEventListener('abort', abort) }
+    this.#calls.set(id, call)
+    try {
+      return await call.promise
+    } catch (error) {
+      if ('thrown' in call) throw call.thrown
+      if (isStoreError(error)) throw error
+      throw new StoreError('ERR_INTERNAL', `${name} failed in the tab that runs the peer. Please report this.`, {
+        outcome: 'indeterminate'
+      })
+    } finally {
+      this.#calls.delete(id)
+      call.release()
+    }
+  }
+
+  #receive(message: LeaderMessage): void {
+    this.#events.heard()
+    switch (message.type) {
+      case 'mirror':
+        return this.#mirror(message.mirror)
+      case 'back':
+        return void reply(this.#channel, message.id, () => answer(this.#calls.get(message.call), message.question))
+      case 'close':
+        return this.#events.closed()
+      default:
+        return settle(this.#calls.get(message.id), message)
+    }
+  }
+
+  #mirror(mirror: Mirror): void {
+    if (this.#link === undefined) {
+      this.#link = { mirror, call: (name, input, caller) => this.#call(name, input, caller) }
+      this.#events.opened(this.#link)
+    } else this.#link.mirror = mirror
+  }
+}
+
+async function answer(call: OpenCall | undefined, question: unknown): Promise<unknown> {
+  if (call === undefined) return undefined
+  try {
+    return await call.caller.back(question)
+  } catch (error) {
+    call.thrown = error
+    throw error
+  }
+}

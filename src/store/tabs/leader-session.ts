@@ -1,0 +1,92 @@
+/** The leader's end of its channel to one follower. A follower whose session was closed connects again and repeats its calls. */
+import { StoreError } from '../../core/errors.ts'
+import { Channel, reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
+import type { Link } from './link.ts'
+
+/** Ticks of silence that end a session. Fewer while an update waits for the follower, because other updates of that key wait too. */
+const silentTicksMax = { idle: 10, updating: 2 } as const
+/** Calls and events that are too frequent to send the mirror with each. */
+const FREQUENT = /^(get|range|put|delete|update|nextDot|stream|sync|(key|hint|repair):.*)$/
+
+export class LeaderSession {
+  readonly #channel: Channel<LeaderMessage, FollowerMessage>
+  readonly #link: Link
+  readonly #closed: () => void
+  readonly #calls = new Map<number, AbortController>()
+  readonly #questions = new Map<number, PromiseWithResolvers<unknown> & { readonly name: string }>()
+  #mirroring: Promise<void> | undefined
+  #lastId = 0
+  #silentTicks = 0
+
+  constructor(name: string, link: Link, closed: () => void) {
+    this.#link = link
+    this.#closed = closed
+    this.#channel = new Channel(name, message => this.#receive(message))
+    void this.#sendMirror()
+  }
+
+  tick(): void {
+    const isUpdating = [...this.#questions.values()].some(({ name }) => name === 'update')
+    if (++this.#silentTicks > silentTicksMax[isUpdating ? 'updating' : 'idle']) this.close()
+  }
+
+  close(): void {
+    this.#channel.post({ type: 'close' })
+    this.#channel.close()
+    for (const call of this.#calls.values()) call.abort()
+    for (const question of this.#questions.values()) question.reject(gone())
+    this.#closed()
+  }
+
+  #receive(message: FollowerMessage): void {
+    this.#silentTicks = 0
+    switch (message.type) {
+      case 'call':
+        return void reply(this.#channel, message.id, () => this.#serve(message.id, message.name, message.input))
+      case 'abort':
+        return this.#calls.get(message.id)?.abort()
+      case 'ping':
+        return void this.#sendMirror()
+      case 'close':
+        return this.close()
+      default:
+        settle(this.#questions.get(message.id), message)
+        this.#questions.delete(message.id)
+    }
+  }
+
+  async #serve(call: number, name: string, input: readonly unknown[]): Promise<unknown> {
+    const controller = new AbortController()
+    const { signal } = controller
+    const isFrequent = FREQUENT.test(name === 'listen' ? String(input[0]) : name)
+    const back = async (question: unknown): Promise<unknown> => {
+      // A listener may call `members()`, and must see what the event announced.
+      if (!isFrequent) await this.#sendMirror()
+      if (signal.aborted) throw gone()
+      const answer = { ...Promise.withResolvers(), name }
+      this.#channel.post({ type: 'back', id: ++this.#lastId, call, question })
+      this.#questions.set(this.#lastId, answer)
+      return answer.promise
+    }
+    this.#calls.set(call, controller)
+    try {
+      return await this.#link.call(name, input, { signal, back })
+    } finally {
+      this.#calls.delete(call)
+      if (!isFrequent) await this.#sendMirror()
+    }
+  }
+
+  /** Once for all events of a step. */
+  #sendMirror(): Promise<void> {
+    this.#mirroring ??= Promise.resolve().then(() => {
+      this.#mirroring = undefined
+      this.#channel.post({ type: 'mirror', mirror: this.#link.mirror })
+    })
+    return this.#mirroring
+  }
+}
+
+function gone(): StoreError {
+  return new StoreError('ERR_ABORTED', 'The calling tab no longer waits.')
+}

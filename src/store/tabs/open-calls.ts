@@ -1,0 +1,128 @@
+/** A tab's calls that have no answer yet. Each new leader gets all of them again, in the order in which they were made. */
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import { requestBytesInFlightMax, requestsInFlightMax } from '../../core/limits.ts'
+import { tickMs, type Caller, type Link } from './link.ts'
+import type { Service } from './service.ts'
+
+/** How long a call without its own `timeoutMs` waits for a leader. A hanging one is replaced well within it. */
+const leaderWaitMs = 30_000
+
+type Input<Name extends keyof Service> = Parameters<Service[Name]> extends [unknown, ...infer Rest] ? Rest : never
+
+export interface CallOptions<Back> {
+  readonly signal?: AbortSignal | undefined
+  /** `Infinity` for a subscription, which no limit counts and `stop` does not wait for. */
+  readonly timeoutMs?: number | undefined
+  readonly bytes?: number
+  /** Makes the caller's function for one attempt. */
+  readonly attempt?: () => Back
+  /** The write that an attempt may have made. */
+  readonly requestId?: () => string | undefined
+}
+
+interface OpenCall extends PromiseWithResolvers<unknown> {
+  readonly name: string
+  readonly input: readonly unknown[]
+  readonly options: CallOptions<Caller['back']>
+  attempts: number
+  waitedMs: number
+}
+
+export class OpenCalls {
+  readonly #calls = new Set<OpenCall>()
+  #link: Link | undefined
+  #refusal: StoreError | undefined
+  #requests = 0
+  #bytes = 0
+
+  mustBeOpen(): void {
+    if (this.#refusal !== undefined) throw this.#refusal
+  }
+
+  async run<Name extends keyof Service>(
+    name: Name,
+    input: Input<Name>,
+    options: CallOptions<Parameters<Service[Name]>[0]['back']> = {}
+  ): Promise<Awaited<ReturnType<Service[Name]>>> {
+    // A dot belongs to an update that was already let in.
+    const requests = options.timeoutMs === Infinity || name === 'nextDot' ? 0 : 1
+    if (name !== 'nextDot' || this.#calls.size === 0) this.mustBeOpen()
+    const { signal, bytes = 0 } = options
+    if (signal?.aborted === true) throw aborted(signal)
+    if (this.#requests + requests > requestsInFlightMax || this.#bytes + bytes > requestBytesInFlightMax)
+      throw new StoreError('ERR_OVERLOADED', 'This tab has as many requests in flight as it may. Wait for some to finish, then try again.')
+    const call: OpenCall = { ...Promise.withResolvers(), name, input, options: options as OpenCall['options'], attempts: 0, waitedMs: 0 }
+    const abort = (): void => this.#fail(call, aborted(signal), call.attempts)
+    signal?.addEventListener('abort', abort)
+    this.#calls.add(call)
+    this.#requests += requests
+    this.#bytes += bytes
+    this.#send(call)
+    try {
+      return (await call.promise) as Awaited<ReturnType<Service[Name]>>
+    } finally {
+      signal?.removeEventListener('abort', abort)
+      this.#calls.delete(call)
+      this.#requests -= requests
+      this.#bytes -= bytes
+    }
+  }
+
+  linked(link: Link | undefined): void {
+    this.#link = link
+    for (const call of [...this.#calls]) this.#send(call)
+  }
+
+  /** A tick passed without a leader that answers. */
+  waited(): void {
+    for (const call of this.#calls) {
+      if (call.waitedMs >= (call.options.timeoutMs ?? leaderWaitMs)) this.#fail(call, noTab(), call.attempts)
+      call.waitedMs += tickMs
+    }
+  }
+
+  /** Refuses new calls, and resolves when the requests under way have settled. */
+  async drain(reason: StoreError): Promise<void> {
+    this.#refusal ??= reason
+    await Promise.allSettled([...this.#calls].flatMap(({ options, promise }) => (options.timeoutMs === Infinity ? [] : [promise])))
+  }
+
+  close(reason: StoreError): void {
+    for (const call of this.#calls) this.#fail(call, reason, call.attempts)
+  }
+
+  #send(call: OpenCall): void {
+    const link = this.#link
+    if (link === undefined) return
+    const earlier = call.attempts++
+    const isCurrent = (): boolean => this.#link === link && this.#calls.has(call)
+    const answer = call.options.attempt?.()
+    const back: Caller['back'] = async question => {
+      if (!isCurrent()) throw aborted(undefined)
+      return answer?.(question)
+    }
+    link.call(call.name, call.input, { signal: call.options.signal, back }).then(
+      result => isCurrent() && call.resolve(result),
+      (error: unknown) => isCurrent() && this.#fail(call, error, earlier)
+    )
+  }
+
+  /** An attempt that was never answered may have written, whatever a later one says. */
+  #fail(call: OpenCall, error: unknown, unanswered: number): void {
+    this.#calls.delete(call)
+    const requestId = unanswered > 0 ? call.options.requestId?.() : undefined
+    if (requestId === undefined || !isStoreError(error) || error.outcome !== 'none') return call.reject(error)
+    const message = `${error.message} An unanswered attempt may still become visible; a retry with details.requestId cannot count twice.`
+    call.reject(
+      new StoreError(error.code, message, { outcome: 'indeterminate', details: { ...error.details, requestId }, cause: error.cause })
+    )
+  }
+}
+
+function aborted(signal: AbortSignal | undefined): StoreError {
+  return new StoreError('ERR_ABORTED', 'The request was aborted.', { cause: signal?.reason })
+}
+
+export function noTab(): StoreError {
+  return new StoreError('ERR_NO_TAB', 'No tab of this site runs the peer at the moment. Open or reload the site, and try again.')
+}

@@ -1,0 +1,51 @@
+/** Turns a call that pushes items into an iterator. The producer waits for the reader, so a slow reader of a watch gets the latest state. */
+
+/** Resolves when the reader wants another item. An item that was not taken yet is replaced. */
+export type Push<Item> = (item: Item) => Promise<void>
+
+export function pulled<Item>(
+  signal: AbortSignal | undefined,
+  produce: (push: Push<Item>, signal: AbortSignal) => Promise<void>
+): AsyncIterableIterator<Item> {
+  const returned = new AbortController()
+  const over = signal === undefined ? returned.signal : AbortSignal.any([signal, returned.signal])
+  async function* read(): AsyncGenerator<Item, undefined, undefined> {
+    const slot: Item[] = []
+    let wanted = Promise.withResolvers<void>()
+    let wake = (): void => undefined
+    const producer = { isDone: false }
+    const push: Push<Item> = item => {
+      slot[0] = item
+      wake()
+      return wanted.promise
+    }
+    const done = (): void => {
+      producer.isDone = true
+      wanted.resolve()
+      wake()
+    }
+    const producing = produce(push, over)
+    void producing.then(done, done)
+    while (!over.aborted) {
+      if (slot.length > 0) yield slot.pop() as Item
+      else if (producer.isDone) return void (await producing)
+      else {
+        wanted.resolve()
+        wanted = Promise.withResolvers()
+        await new Promise<void>(resolve => (wake = resolve))
+      }
+    }
+    return undefined
+  }
+  const items = read()
+  return {
+    next: () => items.next(),
+    return: () => {
+      returned.abort()
+      return items.return(undefined)
+    },
+    [Symbol.asyncIterator]() {
+      return this
+    }
+  }
+}

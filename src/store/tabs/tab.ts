@@ -1,0 +1,196 @@
+/** One tab's use of the shared peer, from `createPeer` to `stop`: it joins the election, the open calls and the early reads. */
+import { toHex } from '../../core/bytes.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import { sha256 } from '../../core/hash.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Random } from '../../ports/random.ts'
+import type { Peer } from '../api.ts'
+import type { CheckedPeerOptions } from '../options.ts'
+import { PeerEventEmitter } from '../peer-events.ts'
+import { EarlyReads, type StoredRows } from './early-reads.ts'
+import { Election } from './election.ts'
+import { readLastRun } from './last-run.ts'
+import type { Leader, Term } from './leader.ts'
+import { tickMs, type Link, type Mirror } from './link.ts'
+import { noTab, OpenCalls } from './open-calls.ts'
+
+/** How long `stop` waits for calls under way. */
+const drainMs = 2000
+/** How long a read waits for the peer's code before it answers from the database. */
+const loadWaitMs = 250
+
+export interface TabPlatform {
+  /** Name of the database and of its lock. */
+  readonly name: string
+  readonly version: string
+  readonly clock: Clock
+  readonly random: Random
+  readonly rows: StoredRows
+  /** Fetches the code of the peer. `undefined` in a service worker, which the browser ends too often to run one. */
+  readonly load: (() => Promise<(term: Term) => Promise<Leader>>) | undefined
+  /** Reports when the page is frozen or left, and when it is back. Returns a function that ends the platform. */
+  onLifecycle(away: () => void, back: () => void): () => void
+}
+
+export class Tab {
+  readonly calls = new OpenCalls()
+  readonly events = new PeerEventEmitter()
+  readonly platform: TabPlatform
+  readonly options: CheckedPeerOptions
+  /** Addresses that this tab wants every leader to join by. */
+  join: readonly string[]
+  readonly #election: Election
+  readonly #ready = Promise.withResolvers<void>()
+  readonly #runName: string
+  readonly #release: () => void
+  #source: { readonly mirror: Mirror } | undefined
+  #early: Promise<EarlyReads | undefined> | undefined
+  #loading: ReturnType<NonNullable<TabPlatform['load']>> | undefined
+  #patience: Promise<boolean> | undefined
+  #wasLinked = false
+  #lonelyTicks = 0
+  #stopping: Promise<void> | undefined
+
+  constructor(platform: TabPlatform, options: CheckedPeerOptions) {
+    this.platform = platform
+    this.options = options
+    this.join = options.join
+    this.#runName = digest([platform.version, options])
+    const { load } = platform
+    this.#election = new Election({
+      ...platform,
+      fingerprints: fingerprintsOf(options),
+      lead:
+        load &&
+        (async term => {
+          const lead = await (this.#loading = load())
+          return lead({ ...term, isTakeover: this.#wasLinked, runName: this.#runName })
+        }),
+      linked: link => this.#linked(link),
+      starting: () => void (this.#early ??= this.#startEarly()),
+      waited: () => this.#waited(),
+      failed: error => void this.#failed(error),
+      refused: error => this.#refused(error),
+      ended: () => void this.stop()
+    })
+    this.#release = platform.onLifecycle(
+      () => this.#election.withdraw(),
+      () => this.#election.enter()
+    )
+  }
+
+  /** Resolves when there is a mirror: the leader's, or that of the last run. */
+  start(): Promise<void> {
+    this.#election.enter()
+    return this.#ready.promise
+  }
+
+  get mirror(): Mirror {
+    return this.#source?.mirror as Mirror
+  }
+
+  /** The peer itself, while this tab runs it. */
+  get ownPeer(): Peer | undefined {
+    return this.#election.leader?.peer
+  }
+
+  get isStopped(): boolean {
+    return this.#stopping !== undefined
+  }
+
+  /** True until this tab first reaches the peer. */
+  get isEarly(): boolean {
+    return !this.#wasLinked && !this.isStopped
+  }
+
+  /** Reads from the database; `undefined` if the peer has to answer. */
+  async readEarly<Result>(read: (reads: EarlyReads) => Promise<Result | undefined>): Promise<Result | undefined> {
+    const reads = this.isEarly ? await this.#early : undefined
+    return reads && read(reads).catch(() => undefined)
+  }
+
+  /** True if the peer's code is slow to arrive. Otherwise a read had better wait and ask the owners. */
+  isLoadingSlowly(): Promise<boolean> {
+    this.#patience ??= new Promise(resolve => {
+      this.platform.clock.schedule(loadWaitMs, () => resolve(true))
+      this.#loading?.then(() => resolve(false)).catch(() => resolve(true))
+    })
+    return this.#patience
+  }
+
+  /** For a call that nobody awaits. */
+  report(error: unknown): void {
+    if (!isStoreError(error) || error.code === 'ERR_ABORTED' || this.isStopped) return
+    this.options.logger.warn(error.message, { code: error.code })
+    this.events.emit('error', { code: error.code, message: error.message, outcome: error.outcome })
+  }
+
+  stop(reason = new StoreError('ERR_CLOSED', 'The peer was stopped. Create a new one to go on.')): Promise<void> {
+    this.#stopping ??= this.#stop(reason)
+    return this.#stopping
+  }
+
+  async #stop(reason: StoreError): Promise<void> {
+    const drained = Promise.withResolvers<void>()
+    const cancel = this.platform.clock.schedule(drainMs, drained.resolve)
+    void this.calls.drain(reason).then(drained.resolve)
+    await this.#election.stop(drained.promise.then(() => this.calls.close(reason)))
+    cancel()
+    this.#release()
+    this.#ready.reject(reason)
+  }
+
+  #linked(link: Link | undefined): void {
+    const before = this.#source?.mirror
+    // The mirror of a peer that has resigned would say that it is stopped.
+    this.#source = link ?? (before && { mirror: { ...before } })
+    if (link !== undefined && before?.status.networkCut === true) this.ownPeer?.cutNetwork(true)
+    this.calls.linked(link)
+    if (link === undefined) return
+    // Followers fetch the code too, so that a takeover is quick and works offline.
+    if (!this.#wasLinked) this.platform.clock.schedule(tickMs / 2, () => void this.platform.load?.().catch(() => undefined))
+    this.#wasLinked = true
+    this.calls.run('join', [this.join]).then(this.#ready.resolve, (error: unknown) => {
+      if (before === undefined && isStoreError(error)) this.#refused(error)
+    })
+    // Events were missed while there was no link.
+    const self = link.mirror.members.find(member => member.self)
+    if (self !== undefined) this.events.emit('members:changed', self)
+  }
+
+  async #startEarly(): Promise<EarlyReads | undefined> {
+    const run = this.isEarly ? await readLastRun(this.platform.rows, this.#runName).catch(() => undefined) : undefined
+    if (run === undefined || !this.isEarly) return undefined
+    this.#source = run
+    this.#ready.resolve()
+    return new EarlyReads(this.platform.rows, run)
+  }
+
+  #waited(): void {
+    this.calls.waited()
+    if (this.platform.load !== undefined || this.#source !== undefined) return
+    // A service worker would wait for ever.
+    const check = (lock: Lock | null): void => (lock === null && ++this.#lonelyTicks < 30 ? undefined : this.#refused(noTab()))
+    navigator.locks.request(this.platform.name, { ifAvailable: true }, check).catch(() => this.#refused(noTab()))
+  }
+
+  async #failed(error: StoreError): Promise<void> {
+    await this.#early
+    if (this.#source !== undefined && error.retryable) this.report(error)
+    else this.#refused(error)
+  }
+
+  #refused(error: StoreError): void {
+    this.report(error)
+    void this.stop(error)
+  }
+}
+
+/** One for each secret, so that tabs still share while a secret is rotated. Secrets are too strong to be guessed from a hash. */
+function fingerprintsOf({ cluster, secrets, isLocalOnly, partitions, replicas, r, w, durable }: CheckedPeerOptions): readonly string[] {
+  return (secrets.length > 0 ? secrets : ['']).map(secret => digest([cluster, secret, isLocalOnly, partitions, replicas, r, w, durable]))
+}
+
+function digest(value: unknown): string {
+  return toHex(sha256(new TextEncoder().encode(JSON.stringify(value))).subarray(0, 8))
+}
