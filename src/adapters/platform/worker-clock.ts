@@ -135,7 +135,8 @@ class WorkerClock implements Clock {
 
   #dismissWorker(): void {
     this.#worker?.terminate()
-    URL.revokeObjectURL(this.#url)
+    // A service worker has no object URLs.
+    if (this.#url !== '') URL.revokeObjectURL(this.#url)
     this.#worker = undefined
     this.#isReady = false
   }
