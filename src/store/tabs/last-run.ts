@@ -24,7 +24,7 @@ interface Row {
 export function lastRunRow(runName: string, running: Mirror, seal: ContextSeal): StorageOperation {
   const mirror: Mirror = {
     ...running,
-    status: { ...running.status, state: 'isolated', addresses: [], connections: [], networkCut: false },
+    status: { ...running.status, state: 'isolated', addresses: [], connections: [], links: [], joinFailures: [], networkCut: false },
     members: running.members.map(member => (member.self ? member : { ...member, reachability: 'unknown', connection: undefined })),
     metrics: {},
     sync: 'waiting for the network'

@@ -225,6 +225,10 @@ export class TabPeer extends EventTarget implements Api.Peer {
     return this.#tab.stop()
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop()
+  }
+
   override addEventListener(name: string, listener: unknown, options?: unknown): void {
     const { events, calls } = this.#tab
     events.add(name, listener, options)
