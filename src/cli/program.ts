@@ -26,8 +26,11 @@ const commands: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['plan', async () => (await import('./commands/plan.ts')).planCommand],
   ['leave', async () => (await import('./commands/leave.ts')).leaveCommand],
   ['evict', async () => (await import('./commands/evict.ts')).evictCommand],
+  ['revoke', async () => (await import('./commands/revoke.ts')).revokeCommand],
   ['repair', async () => (await import('./commands/repair.ts')).repairCommand],
   ['secret', async () => (await import('./commands/secret.ts')).secretCommand],
+  ['key', async () => (await import('./commands/key.ts')).keyCommand],
+  ['ticket', async () => (await import('./commands/ticket.ts')).ticketCommand],
   ['demo', async () => (await import('./commands/demo.ts')).demoCommand],
   ['simulate', async () => (await import('./commands/simulate.ts')).simulateCommand]
 ])

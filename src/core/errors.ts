@@ -71,6 +71,7 @@ interface ErrorTable {
   ERR_MEMBER_REACHABLE: 'InvalidArgumentError'
   ERR_DUPLICATE_IDENTITY: 'ProtocolError'
   ERR_NOT_ADMITTED: 'NotAdmittedError'
+  ERR_FORBIDDEN: 'NotAdmittedError'
   ERR_CLUSTER_CONFIG_MISMATCH: 'ConfigError'
   ERR_CONFIG: 'ConfigError'
   ERR_BOOTSTRAP_ADDR: 'ConfigError'
@@ -142,6 +143,7 @@ const CODES: { readonly [Code in ErrorCode]: readonly [errorClass: ErrorTable[Co
   ERR_MEMBER_REACHABLE: ['InvalidArgumentError', false],
   ERR_DUPLICATE_IDENTITY: ['ProtocolError', false],
   ERR_NOT_ADMITTED: ['NotAdmittedError', false],
+  ERR_FORBIDDEN: ['NotAdmittedError', false],
   ERR_CLUSTER_CONFIG_MISMATCH: ['ConfigError', false],
   ERR_CONFIG: ['ConfigError', false],
   ERR_BOOTSTRAP_ADDR: ['ConfigError', false],

@@ -34,6 +34,11 @@ export function asPeerId(text: string): PeerId {
   return Object.keys(names)[0] as PeerId
 }
 
+/** True for the whole peer id of an Ed25519 key. */
+export function isKeyId(text: string): boolean {
+  return /^12D3KooW[1-9A-HJ-NP-Za-km-z]{44}$/.test(text)
+}
+
 /** The actor of `replica` in `epoch`. */
 export function actorOf(replica: ReplicaId, epoch: number): Actor {
   return `${replica}${wordAsHex(epoch)}` as Actor

@@ -260,6 +260,16 @@ export const dialsOfHostPerMinuteMax = 120
 export const clusterKeysMax = 4
 /** Key prefixes that one ticket grants. (*wire*) */
 export const grantsMax = 32
+/** Longest lifetime of a client's ticket, and so the time for which its revocation must be remembered. */
+export const clientTicketMsMax: number = 30 * 86_400_000
+/** Clients that are connected to one peer. They do not count among its other connections. */
+export const clientsMax = 2048
+/** Revocations that a peer remembers. */
+export const revocationsMax = 16_384
+/** Revocations in one message. */
+export const revocationBatchMax = 256
+/** Parts of the list of revocations that are compared separately. */
+export const revocationBranches = 64
 /** Longest message of a refusal in UTF-8 bytes. (*wire*) */
 export const refusalBytesMax = 2048
 /** Connections of a Node.js peer; past it newcomers are turned away and nobody is dialled. */

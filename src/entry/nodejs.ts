@@ -20,6 +20,7 @@ import { createPeerOn } from '../store/create-peer.ts'
 import type { Platform } from '../store/platform.ts'
 
 export * from './public.ts'
+export { authorityOf, createKey, issueTicket } from './authority.ts'
 export { filesystemStorage } from '../adapters/filesystem/filesystem-storage.ts'
 
 /** The Node.js platform. */

@@ -60,6 +60,8 @@ export type {
 } from '../store/member-api.ts'
 export type { MoveCount, MoveProgress } from '../protocol/machine/move-progress.ts'
 export type { PartitionMove, RingChange, RingHealth, Spread } from '../core/ring/change-plan.ts'
+export type { Role } from '../core/members/ticket.ts'
+export type { RevokeResult, TicketGrant, TicketInfo, TicketOptions, TicketSource } from '../store/access/access-api.ts'
 export type { Logger } from '../ports/logger.ts'
 export type { JoinFailure, Link } from '../store/links.ts'
 export type { ConnectionInfo, IceServer, Obstacle } from '../ports/network.ts'

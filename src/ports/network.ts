@@ -84,6 +84,8 @@ export interface NetworkHandlers {
   gossip(peer: PeerId, bytes: Uint8Array): 'accept' | 'ignore' | 'reject'
   /** Addresses of a peer that is dialled only when something is sent to it; `undefined` for all others, wanted ones included. */
   distant(peer: PeerId): readonly string[] | undefined
+  /** The admitted peers that are clients. They have their own limit, and cannot be reached through this peer's relay. @default none */
+  readonly clients?: { readonly size: number; has(peer: PeerId): boolean }
   /** A distant peer could not be dialled. Messages queued for it are lost. */
   unreachable(peer: PeerId): void
   /** This peer's own addresses changed. */
@@ -114,6 +116,8 @@ export interface Network {
    * the connection limit.
    */
   want(peers: readonly WantedPeer[]): void
+  /** Closes the connections to a peer. The next one needs a new hello. */
+  disconnect(peer: PeerId): void
   /** Connections to admitted peers. */
   connections(): readonly ConnectionInfo[]
   /** Own addresses that others can dial, in text form with the peer id. */

@@ -14,6 +14,8 @@ import type { Ring } from '../core/ring/ring.ts'
 import { Absence } from './absence/absence.ts'
 import { Departure } from './absence/departure.ts'
 import { Discard } from './absence/discard.ts'
+import { Gate } from './access/gate.ts'
+import { Revocations, type RevocationsOptions } from './access/revocations.ts'
 import { AntiEntropy } from './anti-entropy/anti-entropy.ts'
 import { DamagedRows } from './anti-entropy/damaged-rows.ts'
 import { scrub } from './anti-entropy/scrub.ts'
@@ -57,7 +59,7 @@ import { isReply, type Message, type PutCall, type Reply } from './wire/messages
 import { refusalOf } from './wire/refusals.ts'
 
 /** Who a peer is, what its storage holds, and its limits. */
-export interface RingPeerOptions extends MembershipOptions, Pick<NeighbourhoodOptions, 'ringOf' | 'neighboursMax'> {
+export interface RingPeerOptions extends MembershipOptions, RevocationsOptions, Pick<NeighbourhoodOptions, 'ringOf' | 'neighboursMax'> {
   readonly configuration: ClusterConfiguration
   /** First epoch that was never leased. */
   readonly epochLease: number
@@ -93,6 +95,8 @@ export class RingPeer implements Routing {
   readonly random: Prng
   readonly fixedRows: readonly BatchOperation[]
   readonly admission: AdmissionControl
+  readonly gate: Gate
+  readonly revocations: Revocations
   readonly time: ClusterTime
   readonly detector: FailureDetector
   readonly rpc: Rpc
@@ -133,6 +137,8 @@ export class RingPeer implements Routing {
     this.io = new Io(options.random.fork('tokens').uint32())
     this.fixedRows = options.fixedRows ?? []
     this.admission = new AdmissionControl(this)
+    this.gate = new Gate(this, options)
+    this.revocations = new Revocations(this, options)
     this.time = new ClusterTime(absenceRows.contact, options.tombstoneGraceMs)
     this.detector = new FailureDetector(this)
     this.rpc = new Rpc(this)
@@ -174,6 +180,7 @@ export class RingPeer implements Routing {
     this.discard.begin()
     this.membership.start()
     this.transfer.start()
+    this.revocations.start()
     new AntiEntropy(this).start()
     for (const task of [this.index.run(), this.#reaper.run(), scrub(this.io, this.damaged)]) spawn(task)
     this.damaged.found(this.#damagedAtStart)
@@ -190,13 +197,16 @@ export class RingPeer implements Routing {
   }
 
   receive(from: PeerId, message: Message): void {
-    if (from !== this.self) {
+    const isMember = this.gate.isMember(from)
+    if (isMember && from !== this.self) {
       this.absence.met(from)
       this.detector.heard(from)
     }
     try {
-      if (isReply(message)) this.rpc.replied(from, message)
-      else this.#dispatch(from, message)
+      const allowed = isMember ? message : this.gate.fromClient(from, message)
+      if (allowed === undefined) return
+      if (isReply(allowed)) this.rpc.replied(from, allowed)
+      else this.#dispatch(from, allowed)
     } catch (error) {
       if (!isStoreError(error) || error.code === 'ERR_INTERNAL') throw error
       this.io.count(`refused.${error.code}`)
@@ -214,6 +224,9 @@ export class RingPeer implements Routing {
       case 'view-summary':
       case 'view-records':
         return this.membership.receive(from, message)
+      case 'tickets':
+        this.revocations.receive(from, message)
+        return this.gate.renewed(from, message.ticket)
       case 'transfer-done':
         return this.completion.given(from, message)
       case 'transfer-query':
@@ -241,12 +254,16 @@ export class RingPeer implements Routing {
 
   /** A connection to an admitted peer opened. `greeting` is from its hello. */
   connected(peer: PeerId, greeting: Greeting | undefined): void {
+    const isMember = this.gate.connected(peer, greeting)
+    this.revocations.connected(peer)
+    if (!isMember) return
     this.absence.met(peer, greeting?.timeMs)
     this.membership.connected(peer, greeting?.member)
     this.detector.connected(peer)
   }
 
   disconnected(peer: PeerId): void {
+    this.gate.disconnected(peer)
     this.detector.disconnected(peer)
     for (const lease of this.watches.leases.values()) lease.unsent(peer)
     // A suspect could still have answered on that connection.

@@ -7,6 +7,7 @@ import type { ConnectionInfo, IceServer } from '../ports/network.ts'
 import type { Storage, StorageStatus } from '../ports/storage.ts'
 import type { JoinFailure, Link } from './links.ts'
 import type { MoveProgress } from '../protocol/machine/move-progress.ts'
+import type { RevokeResult, TicketInfo, TicketSource } from './access/access-api.ts'
 import type { Encrypted } from './collections/encrypted.ts'
 import type { DataType } from './data-types/data-types.ts'
 import type { Live } from './live.ts'
@@ -37,6 +38,17 @@ export interface PeerOptions {
    * @default none: the cluster stays on this machine
    */
   readonly secret?: string | readonly string[] | undefined
+  /**
+   * In place of a secret: the public half of the key that signs this cluster's tickets, from `authorityOf(key)`. A list accepts several.
+   * @default none
+   */
+  readonly authority?: string | readonly string[] | undefined
+  /**
+   * With `authority`: this peer's ticket, or a function of `{ peerId, signal }` that fetches one. It is called at the start, when half of
+   * the ticket's time is left, and again after a failure. A client's ticket overrides `weight`, `durable`, `listen` and `relay`.
+   * @default none
+   */
+  readonly ticket?: string | TicketSource | undefined
   /** True lets anyone who can reach a peer read and write everything. @default false */
   readonly open?: boolean | undefined
   /**
@@ -339,6 +351,8 @@ export interface JoinRefusal {
 }
 
 export interface PeerStatus {
+  /** In a cluster with an authority, once this peer has one. */
+  readonly ticket?: TicketInfo | undefined
   readonly peerId: string
   readonly replicaId: string
   readonly cluster: string
@@ -388,6 +402,10 @@ export interface PeerEvents {
   'member:reachable': MemberInfo
   /** Follows each of the `member:` events above. */
   'members:changed': MemberInfo
+  /** A peer was locked out. Clients hear only of members. */
+  'peer:revoked': { readonly peer: string }
+  /** The `ticket` function gave no ticket. It is tried again, and writes stay on this device once the last ticket has expired. */
+  'ticket:failed': { readonly message: string }
   /**
    * Views were exchanged with another member for the first time since the start: `members()` and `ring()` now include that member's view.
    */
@@ -775,6 +793,20 @@ export interface Peer extends EventTarget {
    * @example await peer.evict(lost.peerId)
    */
   evict(peer: string, options?: EvictOptions): Promise<EvictResult>
+  /**
+   * Locks a peer out: all peers close their connections to it and refuse its tickets, and others take over its partitions. `peer` is a
+   * whole peer id, or names a member as in `evict`. With an authority this needs the role `operator` (`ERR_FORBIDDEN`). With a secret,
+   * replace the secret as well.
+   *
+   * @example await peer.revoke(lost.peerId)
+   */
+  revoke(peer: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<RevokeResult>
+  /**
+   * Calls the `ticket` function now, as after a login or a change of grants. Rejects with `ERR_NOT_ADMITTED` if that gives no ticket.
+   *
+   * @example await peer.renewTicket()
+   */
+  renewTicket(): Promise<void>
   /**
    * Stops; the data and the place in the ring stay. Calls in flight settle first. Stopping twice is fine.
    *

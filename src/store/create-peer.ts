@@ -15,6 +15,7 @@ import { mintingIdOf } from '../protocol/membership/minting-id.ts'
 import type { MoveProgress } from '../protocol/machine/move-progress.ts'
 import { watchNamesOf } from '../protocol/requests/watch-server.ts'
 import { RingPeer, type RingPeerOptions } from '../protocol/ring-peer.ts'
+import { TicketHolder } from './access/ticket-holder.ts'
 import type { Peer } from './api.ts'
 import { Calls } from './calls.ts'
 import { counters } from './counters.ts'
@@ -73,7 +74,7 @@ export async function createPeerOn(platform: Platform, options: unknown, { waits
   }
   await run.indexed
   // A returning device can serve its local copies at once.
-  const isNewcomer = !run.hasMetOthers && checked.join.length > 0
+  const isNewcomer = !run.hasMetOthers && checked.join.length > 0 && run.tickets?.isAwaited !== true
   if (isNewcomer) await firstReadable(run, lasting.events, platform.clock, checked)
   else if (checked.join.length > 0 && run.ringPeer.ring().members.every(({ peerId }) => peerId === run.ringPeer.self))
     await firstMet(run, lasting.events, platform.clock)
@@ -126,23 +127,33 @@ interface PeerRun extends LocalPeerParts {
 
 async function startOn(
   platform: Platform,
-  options: CheckedPeerOptions,
+  given: CheckedPeerOptions,
   storage: Storage,
   lasting: LastingParts,
   remembered: RememberedPeer | undefined
 ): Promise<PeerRun> {
   const { metrics, events, watchers } = lasting
-  const { cluster, partitions, replicas, logger } = options
+  const { cluster, partitions, replicas, logger, authorities } = given
+  const hasAuthority = authorities.length > 0
   const issuers = await lasting.issuers
-  const configuration: ClusterConfiguration = { cluster, partitions, replicas, keys: issuers.map(({ peerId }) => peerId) }
+  const configuration: ClusterConfiguration = {
+    cluster,
+    partitions,
+    replicas,
+    hasAuthority,
+    keys: [...authorities, ...issuers.map(({ peerId }) => peerId)]
+  }
   const { inspection } = platform
   const state = await loadStorageState(storage, configuration, platform.random, {
     remembered,
     recordOf: inspection?.recordOf,
     issuers,
-    mayBeUnguarded: !options.isLocalOnly
+    mayBeUnguarded: !given.isLocalOnly
   })
-  const ringPeer = createRingPeer(platform, options, configuration, state, issuers)
+  const tickets = hasAuthority ? new TicketHolder(platform, given, storage, platform.identity(state.seed).peerId) : undefined
+  if (tickets !== undefined) await tickets.load()
+  const options = tickets?.isClient === true ? { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] } : given
+  const ringPeer = createRingPeer(platform, options, configuration, state, issuers, tickets)
   inspection?.starts(ringPeer)
   const { usable: join, problems } = sortAddresses(platform, options.join)
   for (const problem of problems) logger.warn('an address to join by cannot be used', { problem })
@@ -190,17 +201,28 @@ async function startOn(
   const ended = new AbortController()
   const isolation = new Isolation(platform.clock, network, events, ended.signal, options.durable)
   const { clock, random } = platform
-  const reads = new Reads({ ringPeer, driver, calls, metrics, clock, storage, kept, isolation, options })
+  const reads = new Reads({ ringPeer, driver, calls, metrics, clock, storage, kept, isolation, options, tickets })
   const expiry = new Expiry({ ringPeer, driver, calls, clock, storage, options, random })
   const tell = reporter({ ringPeer, network, events, metrics, watchers, options, reclaimer, reads, expiry })
   void kept.load()
   driver.step(() => ringPeer.start())
+  tickets?.keep({
+    renewed: ticket => {
+      driver.step(() => ringPeer.gate.present(ticket))
+      network.redial?.()
+    },
+    failed: ({ message }) => {
+      logger.warn('the ticket could not be renewed', { message })
+      events.emit('ticket:failed', { message })
+    }
+  })
   try {
     const seal = helloSeal(issuers, platform.random)
-    await network.start(handlers({ platform, configuration, ringPeer, network, driver, events, metrics, options, entrance, seal }))
+    await network.start(handlers({ platform, configuration, ringPeer, network, driver, events, metrics, options, entrance, seal, tickets }))
   } catch (error) {
     index.done()
     expiry.stop()
+    tickets?.stop()
     await network.stop()
     await driver.stop()
     throw error
@@ -222,11 +244,13 @@ async function startOn(
     isolation,
     entrance,
     calls,
-    seal: sealOf(cluster, issuers),
+    tickets,
+    seal: hasAuthority ? contextSeal(cluster, tickets?.held?.contextKey) : sealOf(cluster, issuers),
     clock,
     random,
     release: () => {
       reclaimer.stop()
+      tickets?.stop()
       expiry.stop()
       ended.abort()
     },
@@ -254,10 +278,12 @@ function createRingPeer(
   options: CheckedPeerOptions,
   configuration: ClusterConfiguration,
   state: StorageState,
-  issuers: readonly Identity[]
+  issuers: readonly Identity[],
+  tickets: TicketHolder | undefined
 ): RingPeer {
   const identity = platform.identity(state.seed)
-  const ticket = ownTicket(configuration.cluster, identity.peerId, issuers)
+  const isClient = tickets?.isClient === true
+  const ticket = tickets?.held?.ticket ?? ownTicket(configuration.cluster, identity.peerId, issuers)
   const { weight, durable, zone, keysMax, evictAfterMs, tombstoneGraceMs } = options
   const own = state.view.get(identity.peerId)
   // A peer that is new, or was not up when it stopped, lacks its keys. Known members or `join` peers may have them.
@@ -271,7 +297,8 @@ function createRingPeer(
     verifier: platform.verifier,
     random: prng(toHex(platform.random.bytes(16))),
     own: {
-      ...nextRun(own),
+      // No view has a client's records, so each of its runs is a first one.
+      ...nextRun(isClient ? undefined : own),
       status: mustJoin ? 'joining' : 'up',
       weight,
       durable,
@@ -283,6 +310,8 @@ function createRingPeer(
     epochLease: state.epochLease,
     settledRing: state.settledRing,
     hintRows: state.hintRows,
+    revocationRows: state.revocationRows,
+    isClient,
     damagedRows: state.damagedRows,
     sums: state.sums,
     fixedRows: [...state.fixedRows, expiryMark],
@@ -376,6 +405,8 @@ function reporter({
         return event.peers.forEach(memberChanged)
       case 'members-known':
         return events.emit('members:known', { members: ringPeer.view.size })
+      case 'revoked':
+        return events.emit('peer:revoked', { peer: event.peer })
       case 'ring-changed':
         metrics.count('ring.changed')
         return events.hears('ring:changed') ? events.emit('ring:changed', ringInfo(ringPeer.ring())) : undefined

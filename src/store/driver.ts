@@ -144,6 +144,8 @@ export class Driver {
         return this.#write(effect)
       case 'settle':
         return this.#parts.settle(effect.call, effect.outcome)
+      case 'disconnect':
+        return this.#parts.network.disconnect(effect.peer)
       case 'want':
         return this.#parts.network.want(effect.peers)
       case 'report':

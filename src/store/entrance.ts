@@ -13,7 +13,7 @@ import type { PeerEventEmitter } from './peer-events.ts'
 /** Transient refusals: overload and timeout. */
 const passing: ReadonlySet<string> = new Set(['ERR_OVERLOADED', 'ERR_WIRE_IDLE'])
 
-type EntranceOptions = Pick<CheckedPeerOptions, 'cluster' | 'secrets' | 'join' | 'logger'>
+type EntranceOptions = Pick<CheckedPeerOptions, 'cluster' | 'secrets' | 'authorities' | 'join' | 'logger'>
 
 export class Entrance {
   readonly #options: EntranceOptions
@@ -76,9 +76,11 @@ export class Entrance {
   }
 
   #words(peer: PeerId | undefined, { code, message, by }: Refusal): string {
-    const { cluster, secrets } = this.#options
+    const { cluster, secrets, authorities } = this.#options
     const name = `The peer ${peer ?? 'at an address to join by'}`
     if (code !== 'ERR_NOT_ADMITTED') return `${name} and this one cannot connect: ${message}`
+    if (authorities.length > 0 || /revoked|no ticket\.$/.test(message))
+      return `${name} ${by === 'self' ? 'was refused here' : 'refused this one'}. ${message}`
     if (by === 'self')
       return `${name} does not show that it knows the secret that was given here: it has none, or another one. Give both the same secret, or neither one.`
     return secrets.length === 0

@@ -9,6 +9,8 @@ import { partitionOfKey } from '../protocol/partition/routing.ts'
 import { decodeRow, keyOfRow, rowKey } from '../protocol/machine/storage-layout.ts'
 import type { PeerId } from '../core/identifiers.ts'
 import { watchName, type Watched } from '../protocol/requests/watch-server.ts'
+import type { RevokeResult } from './access/access-api.ts'
+import { mustBeOperator, revoke } from './access/revoking.ts'
 import type {
   CodecCollection,
   CodecCollectionOptions,
@@ -269,6 +271,7 @@ export class LocalPeer extends EventTarget implements Peer {
       cluster: options.cluster,
       state: peerState(ringPeer, this.#phase, options.join.length > 0),
       refusal: entrance.refusal,
+      ticket: this.#parts.tickets?.info,
       addresses: network.addresses(),
       connections: network.connections(),
       links: links(ringPeer, network),
@@ -318,6 +321,7 @@ export class LocalPeer extends EventTarget implements Peer {
   async evict(peer: string, options?: EvictOptions): Promise<EvictResult> {
     this.#mustRun()
     const { calls, driver, ringPeer } = this.#parts
+    mustBeOperator(ringPeer, 'evict')
     const { member, signal } = checkEviction(ringPeer, peer, options)
     const { peerId } = member
     if (isGone(member.status)) return { peerId, changed: false }
@@ -328,6 +332,16 @@ export class LocalPeer extends EventTarget implements Peer {
       )
     )
     return { peerId, changed: true }
+  }
+
+  async revoke(peer: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<RevokeResult> {
+    this.#mustRun()
+    return revoke(this.#parts, peer, signalOf('revoke', options))
+  }
+
+  async renewTicket(): Promise<void> {
+    this.#mustRun()
+    await this.#parts.tickets?.renew()
   }
 
   async leave(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {

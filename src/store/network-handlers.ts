@@ -6,6 +6,7 @@ import { RecentMap } from '../core/recent-map.ts'
 import type { Admission, NetworkHandlers } from '../ports/network.ts'
 import { encodeHello, judgeHello, type ClusterConfiguration, type Greeting } from '../protocol/membership/hello.ts'
 import type { RingPeer } from '../protocol/ring-peer.ts'
+import type { TicketHolder } from './access/ticket-holder.ts'
 import type { counters } from './counters.ts'
 import type { Driver } from './driver.ts'
 import type { Entrance } from './entrance.ts'
@@ -25,6 +26,7 @@ export interface HandlerParts {
   readonly options: CheckedPeerOptions
   readonly entrance: Entrance
   readonly seal: HelloSeal
+  readonly tickets: TicketHolder | undefined
 }
 
 /** The handlers of one run of a peer. */
@@ -38,7 +40,8 @@ export function handlers({
   metrics,
   options,
   entrance,
-  seal
+  seal,
+  tickets
 }: HandlerParts): NetworkHandlers {
   // Bounded, because a peer that disconnects during the handshake leaves its greeting here.
   const admitted = new RecentMap<PeerId, Greeting>(greetedPeersMax)
@@ -49,13 +52,17 @@ export function handlers({
       return seal.close(ringPeer.self, encodeHello(configuration, { member, timeMs: time.latestMs }))
     },
     admit: (peer, hello): Admission => {
-      const judged = judgeHello(configuration, peer, () => seal.open(peer, hello), platform.verifier, platform.clock.wallMs())
+      // A visitor's clock may be far behind, so it checks only the expiry, in its gate.
+      const nowMs = ringPeer.gate.isClient ? 0 : platform.clock.wallMs()
+      const judged = judgeHello(configuration, peer, () => seal.open(peer, hello), platform.verifier, nowMs)
       if ('refusal' in judged) return { admit: false, ...judged.refusal }
+      const refusal = ringPeer.gate.refusal(peer, judged.greeting, platform.clock.wallMs())
+      if (refusal !== undefined) return { admit: false, ...refusal }
       admitted.set(peer, judged.greeting)
       return { admit: true }
     },
     frame: (peer, _lane, frame) => driver.frame(peer, frame),
-    partMoved: peer => driver.step(() => ringPeer.detector.partMoved(peer)),
+    partMoved: peer => driver.step(() => ringPeer.gate.isMember(peer) && ringPeer.detector.partMoved(peer)),
     connected: peer => {
       entrance.admitted()
       const greeting = admitted.take(peer)
@@ -69,6 +76,7 @@ export function handlers({
     },
     refused: (peer, refusal) => {
       metrics.count('hello.refused')
+      if (refusal.by === 'other' && refusal.code === 'ERR_NOT_ADMITTED') tickets?.doubt()
       // If this peer refuses members and has no other connection, the cluster has rotated its secret: this peer is the one locked out.
       const isMember = peer !== undefined && ringPeer.view.get(peer) !== undefined
       if ((!refusal.isGuest || (isMember && !entrance.isOpen)) && entrance.refused(peer, refusal)) return
@@ -76,9 +84,10 @@ export function handlers({
       options.logger.warn('a peer was refused', { peer, code, message })
       events.emit('peer:refused', { peer, code, message })
     },
+    clients: ringPeer.gate.clients,
     distant: peer => (ringPeer.neighbourhood.isDistant(peer) ? ringPeer.view.get(peer)?.addresses : undefined),
     unreachable: peer => driver.step(() => ringPeer.detector.unreachable(peer)),
-    gossip: (_peer, bytes) => driver.step(() => ringPeer.membership.gossip(bytes)) ?? 'ignore',
+    gossip: (peer, bytes) => driver.step(() => (ringPeer.gate.isMember(peer) ? ringPeer.membership.gossip(bytes) : 'ignore')) ?? 'ignore',
     addresses: addresses => {
       driver.step(() => ringPeer.membership.setAddresses(addresses))
     }

@@ -1,6 +1,6 @@
 /** The options of a peer and of its requests: read once, checked once, all problems reported together. */
 import { shownAddress } from '../core/errors.ts'
-import type { RequestId } from '../core/identifiers.ts'
+import { type RequestId, isKeyId, type PeerId } from '../core/identifiers.ts'
 import {
   clusterKeysMax,
   evictAfterMsDefault,
@@ -21,6 +21,7 @@ import type { Logger } from '../ports/logger.ts'
 import type { IceServer } from '../ports/network.ts'
 import type { Storage } from '../ports/storage.ts'
 import { iceServersOption } from './ice-servers.ts'
+import type { TicketSource } from './access/access-api.ts'
 import { OptionReader } from './option-reader.ts'
 import type { Platform } from './platform.ts'
 import { partBytes } from './key-input.ts'
@@ -32,7 +33,9 @@ export interface CheckedPeerOptions {
   readonly cluster: string
   /** The first is the new one. */
   readonly secrets: readonly string[]
-  /** True if the cluster has no secret and is not open. */
+  readonly authorities: readonly PeerId[]
+  readonly ticket: string | TicketSource | undefined
+  /** True if the cluster has neither a secret nor an authority, and is not open. */
   readonly isLocalOnly: boolean
   readonly join: readonly string[]
   readonly storage: string | Storage
@@ -59,6 +62,8 @@ export interface CheckedPeerOptions {
 const PEER_OPTIONS = [
   'cluster',
   'secret',
+  'authority',
+  'ticket',
   'open',
   'join',
   'storage',
@@ -97,12 +102,14 @@ export function checkPeerOptions(platform: Pick<Platform, 'defaults' | 'isLocal'
   if (reader.get('cluster') === undefined) reader.problem('ERR_OPTIONS', 'cluster is missing: name the cluster')
   const replicas = reader.integer('replicas', 3, 1, replicasMax)
   const secrets = secretsOption(reader)
-  const isLocalOnly = secrets.length === 0 && !reader.boolean('open', false)
+  const authority = authorityOptions(reader)
+  const isLocalOnly = secrets.length + authority.authorities.length === 0 && !reader.boolean('open', false)
   // Other peers should not wait for a peer that loses its data on exit.
   const keepsData = reader.get('storage') !== 'memory'
   const checked: CheckedPeerOptions = {
     cluster: reader.text('cluster', 'unnamed', nameBytesMax),
     secrets,
+    ...authority,
     isLocalOnly,
     join: joinOption(reader, 'join'),
     storage: storageOption(reader),
@@ -149,6 +156,22 @@ function joinOption(reader: OptionReader, name: string): readonly string[] {
 
 function beyond(address: string): string {
   return `${JSON.stringify(shownAddress(address))} reaches beyond this machine, and this cluster has no secret: give all its peers the same one (option secret; "npx dynamesh secret" makes one), or say open: true to let in everybody`
+}
+
+/** A wrong authority is not quoted: it may be the key. */
+function authorityOptions(reader: OptionReader): Pick<CheckedPeerOptions, 'authorities' | 'ticket'> {
+  const [given, ticket] = [reader.get('authority'), reader.get('ticket')]
+  if (given === undefined && ticket === undefined) return { authorities: [], ticket }
+  const authorities = (typeof given === 'string' ? [given] : reader.texts('authority', [], clusterKeysMax)).map(
+    text => text.trim() as PeerId
+  )
+  if (authorities.length === 0 || !authorities.every(isKeyId))
+    reader.problem('ERR_OPTIONS', 'authority must be what authorityOf(key) returns, and never the key itself')
+  if (typeof ticket !== 'string' && typeof ticket !== 'function')
+    reader.problem('ERR_OPTIONS', `ticket must be a text or a function that fetches one, got ${kindOf(ticket)}`)
+  if (reader.get('secret') !== undefined || reader.get('open') === true)
+    reader.problem('ERR_OPTIONS', 'a cluster with an authority has no secret and is not open')
+  return { authorities, ticket: ticket as string | TicketSource }
 }
 
 /** Returns the valid secrets. Invalid ones are reported without being quoted. */

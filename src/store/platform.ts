@@ -17,6 +17,8 @@ export interface JoiningNetwork extends Network {
   join(addresses: readonly string[]): void
   /** Why a peer, or an address to join by, is not reached directly. @default not known */
   obstacle?(target: string): Obstacle | undefined
+  /** This peer has a new ticket, so peers that refused it are dialled again at once. */
+  redial?(): void
 }
 
 export interface NetworkSettings {

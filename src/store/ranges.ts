@@ -53,6 +53,7 @@ export class Ranges {
   }
 
   async read(range: CheckedRange, asked: CheckedRequestOptions, shown?: RangeReading): Promise<RangeReading> {
+    this.#parts.tickets?.mustGrant('list', listPrefix(range.list))
     const { kept } = this.#parts
     const { itemsLost } = kept
     const reading = await this.#read(range, asked, shown)

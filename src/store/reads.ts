@@ -17,6 +17,7 @@ import { valueRowsOf, withStoredValues } from '../protocol/replica/value-rows.ts
 import { ownersOf, partitionOfKey } from '../protocol/partition/routing.ts'
 import type { RingPeer } from '../protocol/ring-peer.ts'
 import { decodeRow, rowKey } from '../protocol/machine/storage-layout.ts'
+import type { TicketHolder } from './access/ticket-holder.ts'
 import { aborted, type Calls } from './calls.ts'
 import { countedOwners } from './counted-peers.ts'
 import type { Driver } from './driver.ts'
@@ -34,6 +35,8 @@ export interface ReadParts {
   readonly storage: Storage
   readonly kept: KeptCopies
   readonly isolation: Isolation
+  /** Only in a cluster with an authority. */
+  readonly tickets: TicketHolder | undefined
   readonly options: CheckedPeerOptions
 }
 
@@ -61,6 +64,7 @@ export class Reads {
 
   /** `known` holds values that the caller has already read; they are not transferred again. */
   async read(key: Uint8Array, asked: CheckedRequestOptions, known?: WholeRecord): Promise<Reading> {
+    this.#parts.tickets?.mustGrant('read', key)
     const isFirm = mustBeMet(asked, 'r')
     const r = isFirm ? asked.r : this.quorum(key, asked.r)
     const request = r === asked.r ? asked : { ...asked, r }

@@ -313,6 +313,7 @@ export class Requests {
   #put(key: Uint8Array, seen: Seen, value: Uint8Array | undefined, options: CheckedRequestOptions, isUpdate = false): Promise<PutOutcome> {
     const { calls, driver, ringPeer, metrics, isolation } = this.#parts
     const { timeoutMs, sloppy, signal } = options
+    this.#parts.tickets?.mustGrant('write', key)
     let put: PutCall
     let counted: number
     const begin: BeginCall = (call, failed, leftMs) => {

@@ -129,6 +129,7 @@ const tooBusy =
 const PUT_ERRORS: { readonly [Status in Exclude<PutOutcome['status'], 'ok'>]: readonly [code: ErrorCode, message: string] } = {
   quorum: ['ERR_WRITE_QUORUM', ''],
   overloaded: ['ERR_OVERLOADED', tooBusy],
+  forbidden: ['ERR_FORBIDDEN', 'The ticket that the owners know of this peer has no grant to write this key.'],
   full: ['ERR_QUOTA', 'No reachable peer has room for this write. Delete something or raise storageBytesMax, then try again.'],
   failed: [
     'ERR_IO',

@@ -10,6 +10,7 @@ import { issueTicket } from '../core/members/ticket.ts'
 import type { Identity } from '../ports/identity.ts'
 import type { Random } from '../ports/random.ts'
 import type { Storage, StorageOperation, StorageRow } from '../ports/storage.ts'
+import { revocationKey } from '../protocol/access/revocations.ts'
 import type { ClusterConfiguration } from '../protocol/membership/hello.ts'
 import { contactKey } from '../protocol/membership/contact-note.ts'
 import { expiryMark } from '../protocol/replica/tombstone-index.ts'
@@ -61,6 +62,7 @@ export interface StorageState {
   readonly settledRing: string
   readonly absenceRows: RingPeerOptions['absenceRows']
   readonly hintRows: readonly StorageRow[]
+  readonly revocationRows: readonly StorageRow[]
   /** The minting id that the last run saved for this one. */
   readonly mintingId: Uint8Array | undefined
   /** Storage keys of rows that were found damaged and left out. */
@@ -75,7 +77,7 @@ export interface StorageState {
 /** Meta row naming the cluster keys that issued the tickets in the stored member records. */
 const keysKey = metaKey('ticket-keys')
 const secretMissing =
-  'This storage belongs to a cluster that has a secret: pass the same one (option secret). To give the secret up for good, say open: true.'
+  'This storage belongs to a cluster that has a secret: pass the same one (option secret), or its authority and a ticket. To give the secret up for good, say open: true.'
 
 /** Irreplaceable values are stored in two rows each. A damaged row is restored from the other. */
 const seedKeys = twoKeys('seed')
@@ -114,8 +116,8 @@ export async function loadStorageState(
   const keptSeed = seed ?? keepTwice(seedKeys, remembered?.seed ?? random.bytes(32))
   const members = isNew && remembered !== undefined ? remembered.view : await loadView(storage, recordOf, found)
   const { ticketKeys, hasExpiries } = await loadMarks(storage)
-  const newKeys = changedKeys(ticketKeys, issuers, mayBeUnguarded)
-  const view = newKeys === undefined ? members : withTickets(members, configuration.cluster, issuers)
+  const newKeys = changedKeys(ticketKeys, configuration, mayBeUnguarded)
+  const view = newKeys === undefined ? members : withTickets(members, configuration, issuers)
   if (newKeys !== undefined) made.push(newKeys)
   if (newKeys !== undefined || isNew) made.push(...memberRows(view))
   const state = {
@@ -125,6 +127,7 @@ export async function loadStorageState(
     ...memory,
     hasExpiries,
     view,
+    revocationRows: (configuration.keys ?? []).length === 0 ? [] : await collect(intactRows(storage, { prefix: revocationKey() }, found)),
     hintRows: await collect(intactRows(storage, { prefix: prefixes.hint }, found)),
     damagedRows
   }
@@ -303,8 +306,12 @@ async function loadMarks(storage: Storage): Promise<{ readonly ticketKeys: Uint8
 }
 
 /** The row that names the cluster's keys, if they changed since the last run. */
-function changedKeys(stored: Uint8Array | undefined, issuers: readonly Identity[], mayBeUnguarded: boolean): StorageOperation | undefined {
-  const keys = issuers.map(({ peerId }) => peerId).join(' ')
+function changedKeys(
+  stored: Uint8Array | undefined,
+  configuration: ClusterConfiguration,
+  mayBeUnguarded: boolean
+): StorageOperation | undefined {
+  const keys = (configuration.keys ?? []).join(' ')
   const before = textOf(stored ?? new Uint8Array())
   if (keys === '' && before !== '' && !mayBeUnguarded) throw new StoreError('ERR_SECRET_REQUIRED', secretMissing)
   return keys === before ? undefined : { type: 'put', key: keysKey, value: utf8(keys) }
@@ -319,7 +326,8 @@ export function ownTicket(cluster: string, peer: PeerId, issuers: readonly Ident
  * The stored members, with tickets reissued under the current keys. Otherwise members that have not restarted with a new secret would drop
  * out of the ring until they do.
  */
-function withTickets(view: MembershipView, cluster: string, issuers: readonly Identity[]): MembershipView {
+function withTickets(view: MembershipView, { cluster, hasAuthority }: ClusterConfiguration, issuers: readonly Identity[]): MembershipView {
+  if (hasAuthority === true) return view
   return viewOf(view.all().map(record => ({ ...record, ticket: ownTicket(cluster, record.issuer, issuers) })))
 }
 

@@ -64,7 +64,8 @@ export class SyncStates {
     const { self, hints, operations } = ringPeer
     const owners = ownersOf(ringPeer, key)
     const servers = owners.filter(owner => owner !== self && ringPeer.isDurable(owner))
-    if (servers.length === 0) return undefined
+    // Owners take from a client only what it has minted, and that has its hints.
+    if (servers.length === 0 || ringPeer.gate.isClient) return undefined
     const targets = owners.includes(self) ? servers : owners
     return new Promise<void>(resolve => {
       // The write is acknowledged, even if the disk here fails or hangs.

@@ -5,6 +5,7 @@
  * A slow reader always gets the latest state: changes are coalesced while it is busy. Each read is merged into the state already shown, so
  * a stale replica cannot roll it back. Only a kept copy, or state from before a long absence, is replaced by the owners' answer.
  */
+import { isStoreError } from '../core/errors.ts'
 import { equalContexts } from '../core/versions/causal-context.ts'
 import { emptyRecord, isDeleted, mergeRecords } from '../core/versions/record.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -159,10 +160,11 @@ async function* readings<State extends Sourced>(
 async function isLate(reading: Promise<unknown>, clock: Clock): Promise<boolean> {
   return new Promise(resolve => {
     const cancel = clock.schedule(firstWaitMs, () => resolve(true))
-    void reading.then(() => {
+    const settled = (): void => {
       cancel()
       resolve(false)
-    })
+    }
+    reading.then(settled, settled)
   })
 }
 
@@ -177,11 +179,12 @@ export function versionOfReading({ record: { siblings } }: Reading): string {
   return siblings.map(({ dot }) => `${dot.actor}:${dot.counter}`).join()
 }
 
-/** A failed read counts as no change; the next may succeed. */
+/** A failed read counts as no change; the next may succeed. A missing grant ends the watch. */
 async function readOnce<State>(read: () => Promise<State | undefined>): Promise<State | undefined> {
   try {
     return await read()
-  } catch {
+  } catch (error) {
+    if (isStoreError(error) && error.code === 'ERR_FORBIDDEN') throw error
     return undefined
   }
 }

@@ -110,6 +110,7 @@ export class SmallStore {
       if (this.fail !== undefined) throw this.fail
       return { peerId: peer, changed: true }
     },
+    revoke: async peer => ({ peerId: peer, changed: true, confirmed: true, warnings: [] }),
     leave: async options => {
       if (this.hold) await this.#untilAborted(options?.signal)
     }

@@ -54,11 +54,11 @@ describe('a ticket', () => {
     const terms: TicketTerms = {
       role: 'client',
       grants: [
-        { prefix: encodeUtf8('user:42/'), write: true },
-        { prefix: new Uint8Array(), write: false }
+        { prefix: encodeUtf8('user:42/'), read: true, write: true },
+        { prefix: new Uint8Array(), read: true, write: false }
       ],
       expiresMs: 1000,
-      serial: 7
+      issuedMs: 7
     }
     const ticket = issueTicket('shop', ada.peerId, [oldKey], terms)
     expect(judge(ticket, ada.peerId, shop, 1000)).toEqual(terms)
@@ -66,7 +66,7 @@ describe('a ticket', () => {
   })
 
   test('that was altered anywhere lets nobody in', () => {
-    const ticket = issueTicket('shop', ada.peerId, [oldKey], { ...memberTerms, serial: 300 })
+    const ticket = issueTicket('shop', ada.peerId, [oldKey], { ...memberTerms, issuedMs: 300 })
     fc.assert(
       fc.property(fc.nat({ max: ticket.length * 8 - 1 }), bit => {
         const altered = ticket.slice()

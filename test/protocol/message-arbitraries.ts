@@ -52,7 +52,7 @@ const ticket = fc
   .record({
     role: fc.constantFrom('replica', 'client', 'operator'),
     expiresMs: fc.nat(),
-    serial: fc.nat(),
+    issuedMs: fc.nat(),
     signed: fc.uint8Array({ maxLength: 64 })
   })
   .map(({ signed, ...terms }) => issueTicket('shop', 'ada' as PeerId, [{ sign: () => signed }], { ...terms, grants: [] }))
@@ -222,6 +222,15 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     entries: fc.array(entry, { maxLength: 3 }),
     isEnd: fc.boolean(),
     hasGaps: fc.boolean()
+  }),
+  tickets: fc.record({
+    type: fc.constant('tickets'),
+    ticket: key,
+    revocations: fc.array(fc.record({ peer, atMs: fc.nat(), wasMember: fc.boolean(), issuer: peer, signature: key, ticket: key }), {
+      maxLength: 2
+    }),
+    digests: fc.uint8Array({ minLength: 256, maxLength: 256 }),
+    isAnswer: fc.boolean()
   }),
   reap: reap('reap', 1),
   reaped: reap('reaped', 0)

@@ -59,7 +59,8 @@ export function loneParts(io: Io): MembershipParts {
   const others = {
     detector: { connectedPeers: () => [], ping: nothing },
     neighbourhood: { neighbours: new Set<PeerId>() },
-    departure: { heard: nothing }
+    departure: { heard: nothing },
+    gate: { isClient: false, accepts: () => true, isOperator: () => true }
   }
   return { io, ...others, viewsAgreed: nothing, membersChanged: nothing, rolledBack: nothing }
 }

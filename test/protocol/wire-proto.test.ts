@@ -43,9 +43,9 @@ const member: MemberRecord = {
   signature: new Uint8Array(64).fill(9),
   ticket: issueTicket('shop', ada, [{ sign: () => new Uint8Array(64).fill(8) }], {
     role: 'client',
-    grants: [{ prefix: encodeUtf8('user:42/'), write: true }],
+    grants: [{ prefix: encodeUtf8('user:42/'), read: true, write: true }],
     expiresMs: 1_700_000_000_000,
-    serial: 12
+    issuedMs: 12
   })
 }
 
@@ -117,6 +117,13 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
   'fetch-range': { type: 'fetch-range', id: 9, list: key, from: key, before: key, limit: 100, isBackwards: true, isDigest: true },
   'fetched-range': { type: 'fetched-range', id: 9, status: 'ok', entries: [{ key, record }], isEnd: true, hasGaps: true },
   reap: { type: 'reap', id: 7, ring, entries: [{ key, hash: ring }], isOrder: true },
+  tickets: {
+    type: 'tickets',
+    ticket: key,
+    revocations: [{ peer: member.peerId, atMs: 1, wasMember: true, issuer: member.peerId, signature: key, ticket: key }],
+    digests: new Uint8Array(256),
+    isAnswer: true
+  },
   reaped: { type: 'reaped', id: 7, ring, entries: [{ key, hash: ring }], isOrder: true }
 }
 

@@ -135,6 +135,12 @@ export class ConnectionSupervisor {
     }
   }
 
+  /** Ends all penalties and backoffs. */
+  pardon(): void {
+    for (const target of this.#targets.values()) target.punishedUntilMs = 0
+    this.hurry()
+  }
+
   /** The network may be back: skips the backoff, except for penalised peers. */
   hurry(): void {
     const now = this.#options.clock.monotonicMs()

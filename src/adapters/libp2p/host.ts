@@ -14,7 +14,7 @@ import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
 import { shownAddress, StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { relayGrantsMax, strangersMax } from '../../core/limits.ts'
+import { relayGrantsMax, strangersMax, clientsMax } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { IceServer } from '../../ports/network.ts'
 import { patientDialMs } from './dial-plan.ts'
@@ -39,6 +39,7 @@ export interface HostOptions {
   readonly entrance: Entrance
   /** True for peers that may receive gossip. */
   isAdmitted(peer: PeerId): boolean
+  isClient(peer: PeerId): boolean
   /** Resolves once the other end of a connection is admitted; rejects when it is not. */
   admission(connection: Connection): Promise<void>
   /** True while nobody may connect. */
@@ -148,7 +149,7 @@ async function settings(options: HostOptions): Promise<Libp2pOptions> {
     streamMuxers: [sturdyYamux()],
     // The network enforces its own limits: libp2p's would refuse members while strangers hold the slots.
     connectionManager: {
-      maxConnections: connectionsMax + 2 * strangersMax,
+      maxConnections: connectionsMax + clientsMax + 2 * strangersMax,
       maxIncomingPendingConnections: Number.MAX_SAFE_INTEGER,
       inboundConnectionThreshold: Number.MAX_SAFE_INTEGER,
       maxDialQueueLength: dialsWaitingMax,
@@ -161,6 +162,7 @@ async function settings(options: HostOptions): Promise<Libp2pOptions> {
     connectionGater: {
       denyDialMultiaddr: isCut,
       denyDialPeer: isCut,
+      denyInboundRelayReservation: peer => options.isClient(peer.toString() as PeerId),
       denyInboundConnection: isCut,
       denyInboundUpgradedConnection: isCut,
       denyOutboundUpgradedConnection: isCut

@@ -146,7 +146,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     const isCut = (): boolean => this.#isCut
     const isAdmitted = (peer: PeerId): boolean => this.#table.current(peer) !== undefined
     const admission = async ({ id }: Connection): Promise<void> => this.#sessions.get(id)?.ready ?? Promise.reject(notInUse())
-    const judges = { isCut, isAdmitted, admission, entrance: this.#entrance() }
+    const isClient = (peer: PeerId): boolean => handlers.clients?.has(peer) === true
+    const judges = { isCut, isClient, isAdmitted, admission, entrance: this.#entrance() }
     const host = await startHost({
       seed,
       listen: this.#options.listen,
@@ -213,6 +214,16 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     const isOffline =
       this.#isCut || (this.#options.transports.isOffline?.() === true && this.#table.current(target as PeerId) === undefined)
     return isOffline ? { reason: 'offline', message: 'This device is offline.' } : obstacle
+  }
+
+  disconnect(peer: PeerId): void {
+    const sessions = [...this.#sessions.values()].filter(session => session.peer === peer)
+    // Deferred, because this may be called while a session opens or delivers a frame.
+    this.#options.transports.afterTurn(() => sessions.forEach(session => session.abort(undefined)))
+  }
+
+  redial(): void {
+    this.#supervisor.pardon()
   }
 
   connections(): readonly ConnectionInfo[] {
@@ -423,7 +434,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   get #connections(): number {
-    return this.#table.all().length
+    return this.#table.all().length - (this.#handlers?.clients?.size ?? 0)
   }
 
   #createSupervisor(): ConnectionSupervisor {

@@ -132,6 +132,11 @@ class HubNetwork implements MemoryNetwork {
     this.#dialAll()
   }
 
+  disconnect(peer: PeerId): void {
+    const link = this.#links.get(peer)
+    if (link !== undefined) this.#drop(link.other)
+  }
+
   connections(): readonly ConnectionInfo[] {
     return [...this.#links.keys()].map(peer => ({ peer, transport: 'memory', relayed: false, address: memoryAddress(peer) }))
   }

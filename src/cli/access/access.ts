@@ -2,6 +2,7 @@
  * How a command reaches the ring: through the control socket of a peer that runs on this machine, or as a client peer of its own
  * that stores nothing. Both look the same to the command.
  */
+import type { RevokeResult } from '../../store/access/access-api.ts'
 import type {
   DeleteOptions,
   DeleteResult,
@@ -35,6 +36,7 @@ export interface Access {
   status(): Promise<PeerStatus>
   planChange(change: MembershipChange): Promise<ChangePlan>
   evict(peer: string, options: EvictOptions): Promise<EvictResult>
+  revoke(peer: string, signal: AbortSignal): Promise<RevokeResult>
   close(): Promise<void>
 }
 

@@ -64,6 +64,7 @@ function peerAccess(peer: Peer, w: number): Access {
     status: async () => peer.status(),
     planChange: async change => peer.planChange(change),
     evict: (member, options) => peer.evict(member, options),
+    revoke: (name, signal) => peer.revoke(name, { signal }),
     close: () => leave(peer)
   }
 }

@@ -29,7 +29,7 @@ export function localAccess(invocation: Invocation, terminal: Terminal): Promise
 
 async function openAccess(invocation: Invocation, terminal: Terminal): Promise<Access> {
   if (!invocation.has('join')) {
-    const stray = ['cluster', 'partitions', 'replicas', 'secret-file', 'open'].find(name => invocation.has(name))
+    const stray = ['cluster', 'partitions', 'replicas', 'secret-file', 'key-file', 'open'].find(name => invocation.has(name))
     if (stray !== undefined)
       throw usageError(`--${stray} is for a client over the network; add --join ADDR, or leave it out to ask the peer of --data.`)
     return localAccess(invocation, terminal)

@@ -22,6 +22,16 @@ const portFlag = { kind: 'integer', value: 'PORT', min: 0, max: 65_535 } as cons
 const configFlags: Flags = {
   data: { kind: 'text', value: 'FOLDER', help: `Folder for the data; made if it is not there. Default: ${dataFolderDefault}.` },
   ...clusterFlags,
+  authority: {
+    kind: 'list',
+    value: 'ID',
+    help: 'In place of a secret: what `dynamesh key` printed; may be repeated while the key is replaced.'
+  },
+  'ticket-file': {
+    kind: 'text',
+    value: 'FILE',
+    help: 'With --authority: file with the output of `dynamesh ticket`. It is read again before the ticket expires.'
+  },
   port: { ...portFlag, help: `TCP port; 0 for any free one. Default: ${defaultPorts.tcp}.` },
   'ws-port': { ...portFlag, help: `WebSocket port, for browsers; 0 for any free one. Default: ${defaultPorts.webSocket}.` },
   host: { kind: 'text', value: 'IP', help: 'Address to listen on. Default: 127.0.0.1, this machine only; 0.0.0.0 is all of its networks.' },

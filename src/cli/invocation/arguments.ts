@@ -7,7 +7,7 @@ import { StoreError } from '../../core/errors.ts'
 import { Invocation, type Command, type Flag, type Flags, type FlagValue } from './command.ts'
 import { suggestion } from './did-you-mean.ts'
 
-const DURATION_UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000 }
+const DURATION_UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
 interface OptionToken {
   readonly name: string
@@ -100,7 +100,7 @@ function parseInteger(flag: Flag, where: string, text: string): number {
 }
 
 function parseDuration(where: string, text: string): number {
-  const [, digits, unit = ''] = /^(\d{1,9}(?:\.\d{1,3})?)(ms|s|m)$/.exec(text) ?? []
+  const [, digits, unit = ''] = /^(\d{1,9}(?:\.\d{1,3})?)(ms|s|m|h|d)$/.exec(text) ?? []
   const valueMs = Math.round(Number(digits) * (DURATION_UNITS_MS[unit] ?? Number.NaN))
   if (Number.isSafeInteger(valueMs)) return valueMs
   throw usageError(`${where} takes a time with its unit, like 500ms, 5s or 1m, and '${text}' is not one.`)

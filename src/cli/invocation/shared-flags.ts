@@ -21,6 +21,11 @@ export const clusterFlags: Flags = {
     value: 'FILE',
     help: 'File with the secret of the cluster, which `dynamesh secret` makes. Default: the variable DYNAMESH_SECRET.'
   },
+  'key-file': {
+    kind: 'text',
+    value: 'FILE',
+    help: 'In place of a secret: the file that `dynamesh key` made. This peer is then an operator. Default: the variable DYNAMESH_KEY.'
+  },
   open: { kind: 'switch', help: 'The cluster has no secret, and whoever reaches a peer may read and write everything.' },
   partitions: {
     kind: 'integer',

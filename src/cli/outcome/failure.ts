@@ -20,7 +20,9 @@ const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   ERR_OVERLOADED: 'try again in a moment',
   ERR_HINTS_FULL: 'try again when the owners of the key are back',
   ERR_STORE_LOCKED: 'stop the peer that runs on this folder, or name another folder with --data',
-  ERR_NOT_ADMITTED: 'a peer gets the secret by --secret-file FILE or in DYNAMESH_SECRET',
+  ERR_NOT_ADMITTED:
+    'a peer gets the secret by --secret-file FILE or in DYNAMESH_SECRET; with an authority, "dynamesh ticket" issues its ticket',
+  ERR_FORBIDDEN: 'act as an operator, with --join ADDR --cluster NAME --key-file FILE',
   ERR_INTERNAL: 'run it again with --verbose and report what it prints'
 }
 

@@ -171,7 +171,8 @@ export function checkMember(record: MemberRecord, admittance: Admittance, verifi
   if (record.signature.length > signatureBytesMax) throw invalid('its signature is too long')
   if (!verifier.verify(record.issuer, memberSigningBytes(record, admittance.cluster), record.signature))
     throw invalid('its signature is not of its issuer')
-  if (!hasSameTicket(record, known)) checkTicket(record.ticket, record.issuer, admittance, verifier)
+  if (!hasSameTicket(record, known) && checkTicket(record.ticket, record.issuer, admittance, verifier).role === 'client')
+    throw invalid('its issuer is a client')
 }
 
 function hasSameTicket({ issuer, ticket }: MemberRecord, known: MemberRecord | undefined): boolean {

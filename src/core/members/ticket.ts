@@ -11,25 +11,20 @@ import { Reader, Writer } from '../codec.ts'
 import { StoreError } from '../errors.ts'
 import type { PeerId } from '../identifiers.ts'
 import { clusterKeysMax, grantsMax, keyBytesMax } from '../limits.ts'
+import type { Grant } from './grants.ts'
 
 /** What a peer may do: a *replica* keeps others' data, a *client* only makes requests, an *operator* may also evict, revoke and issue. */
 export type Role = 'replica' | 'client' | 'operator'
 
-/** Read access, and optionally write access, to the keys that begin with `prefix`. */
-export interface Grant {
-  readonly prefix: Uint8Array
-  readonly write: boolean
-}
-
 /** The content of a ticket, apart from its holder. */
 export interface TicketTerms {
   readonly role: Role
-  /** Empty: all keys. */
+  /** Of a client. Other roles may read and write every key. */
   readonly grants: readonly Grant[]
   /** Milliseconds since 1970; 0 for never. */
   readonly expiresMs: number
-  /** Identifies the ticket for revocation; 0 for those that peers issue themselves. */
-  readonly serial: number
+  /** Milliseconds since 1970; 0 for those that peers issue themselves. */
+  readonly issuedMs: number
 }
 
 /** The admission policy: the cluster's name, and the keys whose tickets count. Without keys it is open to everybody who can reach it. */
@@ -37,6 +32,8 @@ export interface Admittance {
   readonly cluster: string
   /** Public keys, spelled as peer ids. @default none */
   readonly keys?: readonly PeerId[]
+  /** True if only an operator holds the keys. @default false */
+  readonly hasAuthority?: boolean
 }
 
 /** A holder of a cluster's key. */
@@ -48,13 +45,16 @@ interface Verifier {
   verify(key: PeerId, bytes: Uint8Array, signature: Uint8Array): boolean
 }
 
-const ROLES: readonly Role[] = ['replica', 'client', 'operator']
+/** How far the clock of a ticket's issuer may be ahead. */
+export const clockSkewMsMax = 60_000
+
+export const roles: readonly Role[] = ['replica', 'client', 'operator']
 const GRANTS = 2
 const SIGNATURES = 5
 const signatureBytesMax = 512
 
 /** The terms of a ticket that a peer issues to itself from the secret. */
-export const memberTerms: TicketTerms = { role: 'replica', grants: [], expiresMs: 0, serial: 0 }
+export const memberTerms: TicketTerms = { role: 'replica', grants: [], expiresMs: 0, issuedMs: 0 }
 
 /** Longest ticket: that of a replica has 66 bytes. */
 export const ticketBytesMax: number = 16 * 1024
@@ -69,25 +69,45 @@ export function issueTicket(cluster: string, peer: PeerId, issuers: readonly Iss
 }
 
 /**
- * The terms of a ticket that is valid for `peer` in this cluster. `nowMs` is compared with its expiry, if any.
+ * The terms of a ticket that is valid for `peer` in this cluster. Its dates are compared with `nowMs`, unless that is 0.
  *
  * @throws `ERR_NOT_ADMITTED` when it is missing, for another peer or cluster, signed by another key, or expired
  */
 export function checkTicket(
   ticket: Uint8Array | undefined,
   peer: PeerId,
-  { cluster, keys = [] }: Admittance,
+  { cluster, keys = [], hasAuthority = false }: Admittance,
   verifier: Verifier,
   nowMs = 0
 ): TicketTerms {
   if (keys.length === 0) return memberTerms
-  if (ticket === undefined) throw refused('the peer shows no ticket: this cluster has a secret, and that peer was given none')
+  if (ticket === undefined)
+    throw refused(`the peer shows no ticket${hasAuthority ? '' : ': this cluster has a secret, and that peer was given none'}`)
   const { terms, signatures } = readTicket(ticket)
   const signed = signingBytes(cluster, peer, terms)
   if (!signatures.some(signature => keys.some(key => verifier.verify(key, signed, signature))))
-    throw refused('the ticket of the peer is not of this cluster: another secret, or another cluster name')
-  if (terms.expiresMs !== 0 && terms.expiresMs < nowMs) throw refused('the ticket of the peer has expired')
+    throw refused(
+      hasAuthority
+        ? 'the ticket is for another peer or cluster, or of another authority'
+        : 'the ticket of the peer is not of this cluster: another secret, or another cluster name'
+    )
+  if (hasExpired(terms, nowMs)) throw refused('the ticket of the peer has expired')
+  if (nowMs > 0 && terms.issuedMs > nowMs + clockSkewMsMax)
+    throw refused('the ticket of the peer is dated in the future: the clock of its issuer is ahead, or that of the refusing peer is behind')
   return terms
+}
+
+export function hasExpired({ expiresMs }: TicketTerms, nowMs: number): boolean {
+  return expiresMs !== 0 && expiresMs < nowMs
+}
+
+/** What a ticket says, whoever signed it; `undefined` for bytes that are none. */
+export function termsOf(ticket: Uint8Array | undefined): TicketTerms | undefined {
+  try {
+    return ticket && readTicket(ticket).terms
+  } catch {
+    return undefined
+  }
 }
 
 /** The signed bytes are bound to their purpose, the cluster and the peer. */
@@ -100,46 +120,48 @@ function signingBytes(cluster: string, peer: PeerId, terms: TicketTerms): Uint8A
   return out.finish()
 }
 
-function writeTerms(out: Writer, { role, grants, expiresMs, serial }: TicketTerms): void {
-  out.uint(1, ROLES.indexOf(role) + 1)
-  for (const { prefix, write } of grants)
+function writeTerms(out: Writer, { role, grants, expiresMs, issuedMs }: TicketTerms): void {
+  out.uint(1, roles.indexOf(role) + 1)
+  for (const { prefix, read, write } of grants)
     out.message(GRANTS, nested => {
       nested.bytes(1, prefix, true)
       nested.bool(2, write)
+      nested.bool(3, read)
     })
   out.uint(3, expiresMs)
-  out.uint(4, serial)
+  out.uint(4, issuedMs)
 }
 
 function readTicket(bytes: Uint8Array): { readonly terms: TicketTerms; readonly signatures: readonly Uint8Array[] } {
   const reader = new Reader(bytes)
   let role = 0
   let expiresMs = 0
-  let serial = 0
+  let issuedMs = 0
   const grants: Grant[] = []
   const signatures: Uint8Array[] = []
   for (let field = reader.field([GRANTS, SIGNATURES]); field !== 0; field = reader.field([GRANTS, SIGNATURES])) {
-    if (field === 1) role = reader.uint(ROLES.length)
+    if (field === 1) role = reader.uint(roles.length)
     else if (field === GRANTS) append(grants, readGrant(reader.message(keyBytesMax + 16)), grantsMax)
     else if (field === 3) expiresMs = reader.uint()
-    else if (field === 4) serial = reader.uint()
+    else if (field === 4) issuedMs = reader.uint()
     else if (field === SIGNATURES) append(signatures, reader.bytes(signatureBytesMax), clusterKeysMax)
     else reader.unknown(field)
   }
-  const named = ROLES[role - 1]
+  const named = roles[role - 1]
   if (named === undefined) throw new StoreError('ERR_WIRE_MALFORMED', 'A ticket names no role.')
-  return { terms: { role: named, grants, expiresMs, serial }, signatures }
+  return { terms: { role: named, grants, expiresMs, issuedMs }, signatures }
 }
 
 function readGrant(reader: Reader): Grant {
   let prefix: Uint8Array = new Uint8Array()
-  let write = false
+  let [read, write] = [false, false]
   for (let field = reader.field(); field !== 0; field = reader.field()) {
     if (field === 1) prefix = reader.bytes(keyBytesMax).slice()
     else if (field === 2) write = reader.bool()
+    else if (field === 3) read = reader.bool()
     else reader.unknown(field)
   }
-  return { prefix, write }
+  return { prefix, read, write }
 }
 
 function append<Item>(items: Item[], item: Item, most: number): void {

@@ -93,6 +93,8 @@ export class Completion extends Machine<CompletionParts> {
     const rings = digestOfBoth(routing.rings())
     this.#timer.after(completionMs.look)
     for (const member of neighbourhood.concerned()) {
+      // Nobody owes a client anything.
+      if (this.parts.gate.isClient) this.#given.set(member, rings)
       if (!routing.isReachable(member) || this.#given.get(member) === rings) continue
       this.#ping(member)
       const last = this.#queried.get(member)

@@ -1,7 +1,9 @@
 /** Takes the copies that another peer hands off, for whatever reason, and acknowledges those that are durable. */
 import type { PeerId } from '../../core/identifiers.ts'
-import { bytesAtHand, isWhole, sizesOnly } from '../../core/versions/record-values.ts'
+import { bytesAtHand, isWhole, sizesOnly, siblingsAlone } from '../../core/versions/record-values.ts'
 import { recordHash, type StoredRecord } from '../../core/versions/record.ts'
+import { isMintedBy } from '../access/client-writes.ts'
+import type { Gate } from '../access/gate.ts'
 import type { Io } from '../machine/io.ts'
 import { all, wait, type Task } from '../machine/task.ts'
 import type { ComparisonServer } from '../partition/comparison-server.ts'
@@ -13,6 +15,7 @@ import type { HintedHandoff } from './hinted-handoff.ts'
 export interface ReceiverParts {
   readonly io: Io
   readonly routing: Routing
+  readonly gate: Gate
   readonly operations: ReplicaOperations
   readonly hints: HintedHandoff
   readonly comparisonServer: ComparisonServer
@@ -26,7 +29,9 @@ export function* receiveHandoff(parts: ReceiverParts, from: PeerId, { id, entrie
 
 /** For an offer whose values are missing here, the result is the copy that is here. The sender then sends the rest. */
 function* store(parts: ReceiverParts, from: PeerId, { key, record }: KeyCopy): Task<'stored' | 'refused' | KeyCopy> {
-  const { routing, operations, hints, comparisonServer } = parts
+  const { routing, operations, hints, comparisonServer, gate } = parts
+  if (!gate.mayHandOff(from, { key, record })) return 'refused'
+  const isMember = gate.isMember(from)
   // The sender may drop its copy. If non-owners accepted, two peers with different rings could rely on each other and both drop it.
   if (!ownersOf(routing, key).includes(routing.self)) return 'refused'
   // An owner that offers an older version is owed the newer one.
@@ -36,11 +41,16 @@ function* store(parts: ReceiverParts, from: PeerId, { key, record }: KeyCopy): T
   const result = yield* wait<'stored' | 'refused' | KeyCopy>(resume =>
     operations.merge(from, key, record, {
       hints: merged => (isStale(merged) ? hints.store([from], key, merged) : []),
-      lacks: copy => (here = { key, record: sizesOnly(copy) }),
+      // A client may have no grant to read, so it is told only of its own writes.
+      lacks: copy =>
+        (here = {
+          key,
+          record: sizesOnly(isMember ? copy : siblingsAlone(copy.siblings.filter(({ dot }) => isMintedBy(from, dot.actor))))
+        }),
       settled: () => resume(here ?? 'stored'),
       fail: () => resume('refused')
     })
   )
-  if (result === 'stored') comparisonServer.took(from, key, key.length + bytesAtHand(record))
+  if (result === 'stored' && isMember) comparisonServer.took(from, key, key.length + bytesAtHand(record))
   return result
 }

@@ -28,6 +28,7 @@ const unsettled: BatchOperation = { type: 'delete', key: settledRingKey }
 
 export interface TransferParts extends SenderParts {
   readonly sender: Sender
+  readonly gate: { readonly isClient: boolean }
   readonly gaps: Gaps
   readonly completion: { answerQueries(): void }
 }
@@ -239,6 +240,8 @@ export class Transfer extends Machine<TransferParts> {
   }
 
   #heldPartitions(): readonly number[] {
+    // A client may not compare. All that it holds has hints.
+    if (this.parts.gate.isClient) return []
     return Array.from({ length: this.parts.index.trie.partitions }, (_, partition) => partition).filter(each => !this.#isEmpty(each))
   }
 

@@ -84,6 +84,7 @@ export type ProtocolEvent =
   /** Views were exchanged with another member for the first time since the start. */
   | { readonly type: 'members-known' }
   | { readonly type: 'ring-changed' }
+  | { readonly type: 'revoked'; readonly peer: PeerId }
   | { readonly type: 'reachability'; readonly peer: PeerId; readonly reachable: boolean }
   /** The failure detector now checks the peer. */
   | { readonly type: 'reply-overdue'; readonly peer: PeerId }
@@ -136,6 +137,7 @@ export type Effect =
     }
   /** Answer a caller of this peer. */
   | { readonly kind: 'settle'; readonly call: number; readonly outcome: CallOutcome }
+  | { readonly kind: 'disconnect'; readonly peer: PeerId }
   /** Stay connected to these peers. */
   | { readonly kind: 'want'; readonly peers: readonly { readonly peer: PeerId; readonly addresses: readonly string[] }[] }
   | { readonly kind: 'report'; readonly event: ProtocolEvent }

@@ -6,7 +6,7 @@ import { Reader, Writer } from '../../core/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { nameBytesMax, partitionsMax, replicasMax } from '../../core/limits.ts'
-import { checkTicket, type Admittance, type Role } from '../../core/members/ticket.ts'
+import { checkTicket, type Admittance } from '../../core/members/ticket.ts'
 import { checkMember, readMember, encodeMember, type MemberRecord } from '../../core/members/member-record.ts'
 import { codecOf, needed, nested, text, uint } from '../wire/fields.ts'
 
@@ -33,9 +33,6 @@ export interface Hello {
   readonly configuration: ClusterConfiguration
   readonly greeting: Greeting
 }
-
-/** Roles that this version knows how to serve. */
-const served: readonly Role[] = ['replica']
 
 const helloCodec = codecOf('a hello', {
   versionMin: uint(1),
@@ -77,8 +74,7 @@ export function judgeHello(
   try {
     const hello = decodeHello(read())
     const { member } = hello.greeting
-    const { role } = checkTicket(member.ticket, peer, own, verifier, nowMs)
-    if (!served.includes(role)) return { refusal: { code: 'ERR_NOT_ADMITTED', message: `Not admitted: this version has no role ${role}.` } }
+    checkTicket(member.ticket, peer, own, verifier, nowMs)
     const refusal = versionRefusal(hello) ?? configurationRefusal(own, hello.configuration)
     if (refusal !== undefined) return { refusal }
     if (member.peerId !== peer || member.issuer !== peer) {

@@ -77,6 +77,7 @@ export interface MembershipParts {
   readonly detector: Pick<FailureDetector, 'connectedPeers' | 'ping'>
   readonly neighbourhood: Pick<Neighbourhood, 'neighbours'>
   readonly departure: { heard(from: PeerId): void }
+  readonly gate: { readonly isClient: boolean; accepts(record: MemberRecord): boolean; isOperator(ticket: Uint8Array | undefined): boolean }
   /** This peer is joining, and has exchanged views with a member: it knows the ring. */
   viewsAgreed(): void
   membersChanged(peers: readonly PeerId[]): void
@@ -89,7 +90,7 @@ export class Membership extends Machine<MembershipParts> {
   #own: OwnMember
   #sequence: number
   #addresses: readonly string[] = []
-  readonly #options: MembershipOptions
+  #options: MembershipOptions
   /** Heartbeats before this time do not gossip the own record. */
   #broadcastAtMs = Number.NEGATIVE_INFINITY
   /** Members without a connection, and since when. */
@@ -147,7 +148,7 @@ export class Membership extends Machine<MembershipParts> {
       if (peer !== undefined) this.compare(peer)
     })
     this.#every(membershipMs.heartbeat, () => {
-      this.#evictAbsent()
+      if (!this.parts.gate.isClient) this.#evictAbsent()
       if (this.nowMs >= this.#broadcastAtMs) this.#broadcast()
     })
   }
@@ -183,12 +184,25 @@ export class Membership extends Machine<MembershipParts> {
     this.#publish()
   }
 
+  setTicket(ticket: Uint8Array): void {
+    this.#options = { ...this.#options, signer: { ...this.#options.signer, ticket } }
+    if (this.#own.status !== 'left') this.#publish()
+  }
+
+  /** Tells a client what it lacks, and changes nothing here. */
+  answerClient(client: PeerId, message: MessageOf<'view-summary' | 'view-records'>): void {
+    const view = this.shared
+    if (message.type === 'view-records') this.#sendRecords(client, [...new Set(message.wanted)])
+    else if (message.branches.length !== branchDigestBytes) this.io.send(client, answerSummary(view, message))
+    else this.io.send(client, toHex(message.branches) === view.digest ? viewDigest(view) : summaryOf(view))
+  }
+
   /** `record` is from the hello of the new connection. */
   connected(peer: PeerId, record: MemberRecord | undefined): void {
     if (record !== undefined) {
       const isForgotten = this.#mayBeForgotten(record)
       this.#merge([record])
-      if (isForgotten) this.evict(peer)
+      if (isForgotten && !this.parts.gate.isClient) this.evict(peer)
     }
     this.compare(peer)
   }
@@ -211,7 +225,7 @@ export class Membership extends Machine<MembershipParts> {
       const known = this.#view.get(record.peerId)
       // Known and outdated records need no signature check.
       if (known === record || (known !== undefined && equalBytes(encodeMember(known), bytes))) return 'accept'
-      if (compareVersions(record, known) < 0) return 'ignore'
+      if (compareVersions(record, known) < 0 || !this.parts.gate.accepts(record)) return 'ignore'
       checkMember(record, this.#options.configuration, this.#options.verifier, known)
       this.#merge([record])
       return 'accept'
@@ -243,7 +257,7 @@ export class Membership extends Machine<MembershipParts> {
     for (const peer of this.parts.neighbourhood.neighbours) {
       const record = this.#view.get(peer)
       if (record === undefined || connected.has(peer)) continue
-      const isMeantToStay = record.durable && record.status !== 'leaving'
+      const isMeantToStay = record.durable && (record.status !== 'leaving' || !this.parts.gate.isOperator(this.record?.ticket))
       if (isMeantToStay || isGone(record.status)) continue
       const sinceMs = before.get(peer) ?? this.nowMs
       this.#absentSinceMs.set(peer, sinceMs)
@@ -354,7 +368,7 @@ export class Membership extends Machine<MembershipParts> {
       }
       if ((index + 1) % checksMax === 0) yield* this.io.sleep(0)
     }
-    this.#merge(news)
+    this.#merge(news.filter(record => this.parts.gate.accepts(record)))
     // Where another version wins, such as one of two evictions, the sender is told. It may never begin a comparison itself.
     const outdone = news.flatMap(record => (this.shared.get(record.peerId) === record ? [] : [record.peerId]))
     this.#sendRecords(from, outdone)
@@ -363,6 +377,8 @@ export class Membership extends Machine<MembershipParts> {
   }
 
   #knowsMembers(): void {
+    // A client's view may differ for ever, because nobody takes its records.
+    if (this.parts.gate.isClient) this.#agreed()
     if (this.#firstExchange === undefined) return
     this.#firstExchange = undefined
     this.io.report({ type: 'members-known' })

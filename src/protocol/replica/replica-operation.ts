@@ -1,5 +1,6 @@
 /** The two ways in which a write changes a row: the coordinator mints a dot, and other replicas merge the record. */
 import { toMapKey } from '../../core/bytes.ts'
+import { StoreError } from '../../core/errors.ts'
 import { covers, mayFollow, stampOf, withDot, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
@@ -24,6 +25,7 @@ import { mergeHeld } from '../../core/versions/record-parts.ts'
 import { bytesAtHand, isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
 import type { Prng } from '../../core/prng.ts'
 import { RecentMap } from '../../core/recent-map.ts'
+import { clientMintingId, confirmedRecord, confirmedSeen } from '../access/client-writes.ts'
 import { Machine, type Io } from '../machine/io.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import type { BatchOperation, Effect } from '../machine/effect.ts'
@@ -43,6 +45,8 @@ export interface ReplicaOperationsParts {
   readonly lease: EpochLease
   readonly reaped: ReapedKeys
   readonly time: ClusterTime
+  readonly self: PeerId
+  readonly gate: { readonly isClient: boolean; isMember(peer: PeerId): boolean }
   /** Makes further replica ids. */
   readonly random: Prng
 }
@@ -57,7 +61,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
 
   constructor(parts: ReplicaOperationsParts, replicaId: ReplicaId, keysMax: number = keysMaxDefault) {
     super(parts)
-    this.mintingId = replicaId
+    this.mintingId = this.#ownId(replicaId)
     this.#keysMax = keysMax
   }
 
@@ -67,8 +71,10 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
    */
   mint(from: PeerId, write: PutCall, listener: MintListener): void {
     let isMinted = false
+    const isTrusted = this.parts.gate.isMember(from)
     const apply: RowOperation['apply'] = row => {
-      const change = this.#mint(row, write, listener)
+      const put = isTrusted ? write : { ...write, seen: confirmedSeen(from, write.seen, row?.record ?? emptyRecord) }
+      const change = this.#mint(row, put, listener)
       if (change === 'wait') return change
       if (typeof change === 'string') {
         listener.refused(change)
@@ -78,7 +84,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       return change
     }
     const fail = (failure: ReplicaFailure): void => {
-      if (isMinted) this.mintingId = freshReplicaId(this.#random)
+      if (isMinted) this.mintingId = this.#ownId(freshReplicaId(this.#random))
       listener.fail(failure)
     }
     this.parts.replica.change(write.key, { from, bytes: write.value?.length ?? 0, apply, fail })
@@ -87,10 +93,11 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   /** Merges a record from another peer into the copy. */
   merge(from: PeerId, key: Uint8Array, record: StoredRecord, listener: MergeListener): void {
     const { settled, fail } = listener
+    const isTrusted = this.parts.gate.isMember(from)
     this.parts.replica.change(key, {
       from,
       bytes: bytesAtHand(record),
-      apply: row => this.#merge(row, key, record, listener),
+      apply: row => this.#merge(row, key, isTrusted ? record : this.#ofClient(from, record, row), listener),
       settled,
       fail
     })
@@ -114,6 +121,25 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     if (crowded(merged, record)) return 'too-many-siblings'
     this.#noteSuperseded(write.key, record, merged)
     return storing({ epoch: mint.epoch, minted: mint.minted, record: merged }, dot, delta, times.wallTime, listener)
+  }
+
+  #ownId(random: ReplicaId): ReplicaId {
+    return this.parts.gate.isClient ? clientMintingId(this.parts.self, random) : random
+  }
+
+  /** A client's offline write has the limits of a put. If it is refused, the client keeps it and tries again. */
+  #ofClient(client: PeerId, record: StoredRecord, row: LocalRow | undefined): StoredRecord {
+    const copy = row?.record ?? emptyRecord
+    const confirmed = confirmedRecord(client, record, copy)
+    const merged = mergeRecords(copy, confirmed)
+    if (row === undefined && this.parts.index.keys >= this.#keysMax)
+      throw new StoreError('ERR_MAX_KEYS', 'There is no room for another key.')
+    // Deletes and hidden siblings take room too.
+    const isFull =
+      merged.siblings.length > Math.max(2 * siblingsMax, copy.siblings.length) ||
+      valueBytes(merged) > Math.max(recordBytesMax, valueBytes(copy))
+    if (isFull || crowded(merged, copy)) throw new StoreError('ERR_TOO_MANY_SIBLINGS', 'The key has too many siblings.')
+    return confirmed
   }
 
   #noteSuperseded(key: Uint8Array, before: StoredRecord, after: StoredRecord): void {

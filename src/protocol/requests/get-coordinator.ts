@@ -51,6 +51,8 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
 
   override finish(): void {
     super.finish()
+    // Owners take only its own writes from a client.
+    if (this.parts.gate.isClient) return
     const { routing, replica } = this.parts
     const { key } = this.asked
     // The current owners: a peer that has lost the key since it replied would refuse the repair.

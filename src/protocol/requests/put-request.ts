@@ -6,16 +6,15 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { InFlightMap } from '../../core/in-flight-map.ts'
+import { putOffline } from '../access/offline-put.ts'
 import type { PutOutcome } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { nextCoordinator, ownersOf, partitionOfKey, waits } from '../partition/routing.ts'
 import type { PutCall, PutStatus } from '../wire/messages.ts'
 import { nothingWritten } from '../wire/refusals.ts'
-import type { PutAnswer, PutCoordinator } from './put-coordinator.ts'
-import type { RequestParts } from './quorum-request.ts'
+import type { PutAnswer, PutCoordinatorParts } from './put-coordinator.ts'
 
-export interface PutRequestParts extends RequestParts {
-  readonly coordinator: PutCoordinator
+export interface PutRequestParts extends PutCoordinatorParts {
   /** The open puts of this peer's callers, by the number of the call. */
   readonly puts: InFlightMap<number, PutRequest>
 }
@@ -86,16 +85,27 @@ export class PutRequest extends Machine<PutRequestParts> {
   #next(): void {
     if (this.#state !== 'waiting') return
     const { routing, coordinator } = this.parts
-    const chosen = this.#chooseCoordinator()
+    const chosen = this.#chooseCoordinator() ?? (this.#staysHere() ? routing.self : undefined)
     if (chosen === undefined) return this.#exhausted()
     this.#tried.add(chosen)
     if (chosen !== routing.self) return this.#forward(chosen)
     this.#state = 'coordinating'
-    coordinator.start(chosen, { ...this.put, timeoutMs: Math.max(this.#deadlineMs - this.nowMs, 1) }, answer => {
+    const answered = (answer: PutAnswer): void => {
       if (this.#state === 'ended') return
       this.#state = 'waiting'
       this.#answered(chosen, answer)
-    })
+    }
+    if (this.parts.gate.isClient) putOffline(this.parts, this.put, answered)
+    else coordinator.start(chosen, { ...this.put, timeoutMs: Math.max(this.#deadlineMs - this.nowMs, 1) }, answered)
+  }
+
+  /** True for a client's write that nobody has answered. */
+  #staysHere(): boolean {
+    const { gate, routing } = this.parts
+    const { w, sloppy, timeoutMs } = this.put
+    // A connection may be about to open.
+    const waitsOn = w > 1 && this.#forwards.length === 0 && timeoutMs > waits.replyMs && this.nowMs < this.#startedMs + waits.replyMs
+    return gate.isClient && sloppy && !waitsOn && this.#refusal === 'quorum' && !this.#tried.has(routing.self)
   }
 
   /** A peer that doubts its copies prefers any other coordinator. A peer whose disk hangs prefers any other durable one. */

@@ -15,6 +15,7 @@ import type { Message, Reply } from '../wire/messages.ts'
 export interface RequestParts {
   readonly io: Io
   readonly rpc: Rpc
+  readonly gate: { readonly isClient: boolean }
   readonly routing: Routing
   readonly detector: FailureDetector
 }

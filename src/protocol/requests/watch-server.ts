@@ -7,6 +7,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { watchersMax } from '../../core/limits.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
+import type { Gate } from '../access/gate.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { partitionOfKey, partitionOfList, type Routing } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
@@ -29,7 +30,7 @@ interface Watcher {
   notices: number
 }
 
-export class WatchServer extends Machine<{ readonly routing: Routing }> {
+export class WatchServer extends Machine<{ readonly routing: Routing; readonly gate: Gate }> {
   readonly #watchers = new Map<string, Map<PeerId, Watcher>>()
   #count = 0
 
@@ -52,7 +53,8 @@ export class WatchServer extends Machine<{ readonly routing: Routing }> {
     for (const name of watchNamesOf(key))
       for (const watcher of this.#watchers.get(name)?.values() ?? []) {
         watcher.version = this.io.nextId()
-        if (watcher.notices === 0) this.#notify(watcher)
+        if (!this.parts.gate.mayRead(watcher.from, key)) watcher.untilMs = 0
+        else if (watcher.notices === 0) this.#notify(watcher)
       }
   }
 

@@ -19,9 +19,12 @@ import {
   timeoutMsMax,
   valueBytesMax,
   viewBranchesMax,
-  watchMsMax
+  watchMsMax,
+  revocationBatchMax,
+  revocationBranches
 } from '../../core/limits.ts'
-import { encodeMember, readMember, type MemberRecord } from '../../core/members/member-record.ts'
+import { encodeMember, readMember, type MemberRecord, signatureBytesMax } from '../../core/members/member-record.ts'
+import { ticketBytesMax } from '../../core/members/ticket.ts'
 import { branchDigestBytes } from '../../core/members/view-branches.ts'
 import { dotBytesMax, readDot, writeDot } from '../../core/versions/context-codec.ts'
 import type { Dot } from '../../core/versions/dot.ts'
@@ -51,7 +54,7 @@ import {
 } from './fields.ts'
 import { digestBytes, entryBytes, packPrefixes, prefixBytes, unpackPrefixes } from './trie-lists.ts'
 
-const replicaStatuses = ['ok', 'overloaded', 'full', 'failed', 'hints-full', 'max-keys', 'not-owner'] as const
+const replicaStatuses = ['ok', 'overloaded', 'full', 'failed', 'hints-full', 'max-keys', 'not-owner', 'forbidden'] as const
 const putStatuses = [...replicaStatuses, 'quorum', 'too-many-siblings'] as const
 
 export type ReplicaStatus = (typeof replicaStatuses)[number]
@@ -81,13 +84,26 @@ export const parts = {
     entries: bytes(3, listedEntriesMax * entryBytes, entryBytes)
   },
   /** A tombstone, by the hash of its record. */
-  ReapEntry: { key: key(1), hash: digest(2) }
+  ReapEntry: { key: key(1), hash: digest(2) },
+  /** Locks a peer out. */
+  Revocation: {
+    peer: peer(1),
+    /** By the issuer's wall clock. */
+    atMs: uint(2),
+    wasMember: bool(3),
+    issuer: peer(4),
+    /** The issuer's, over the JSON array of "dynamesh revocation 1", the cluster, and the first three fields. */
+    signature: bytes(5, signatureBytesMax),
+    /** The issuer's. */
+    ticket: bytes(6, ticketBytesMax)
+  }
 }
 
 const keyCopy = (number: number): Field<KeyCopy | undefined> => part(number, 'KeyCopy', codecOf('a record with its key', parts.KeyCopy))
 const viewEntry = part(1, 'ViewEntry', codecOf('a view entry', parts.ViewEntry))
 const trieNode = part(4, 'TrieNode', codecOf('a trie node', parts.TrieNode))
 const reapEntry = part(3, 'ReapEntry', codecOf('a tombstone', parts.ReapEntry))
+const revocation = part(2, 'Revocation', codecOf('a revocation', parts.Revocation))
 const member = nested<MemberRecord>(1, 'Member', (out, said) => out.raw(encodeMember(said)), readMember)
 
 /** Tombstones that are older than the grace period. */
@@ -101,10 +117,12 @@ const tombstones = {
 const isAboutSome = ({ entries }: { readonly entries: readonly unknown[] }): boolean => entries.length > 0
 
 /**
- * The allowed senders of a message; from any other peer it has no effect. A `member` is a peer whose hello was accepted. A reply counts
- * only from the peer that was `asked` (`membership/rpc.ts`). The `first owner` is that of each key in the message.
+ * The allowed senders of a message; from any other peer it has no effect. A `member` has the role replica or operator. Only `anyone`
+ * includes clients, under their grants (`access/gate.ts`).
+ *
+ * A reply counts only from the member that was `asked` (`membership/rpc.ts`). The `first owner` is that of each key in the message.
  */
-type Senders = 'member' | 'asked' | 'first owner'
+type Senders = 'anyone' | 'member' | 'asked' | 'first owner'
 
 interface Definition<Table, From = Senders> {
   readonly number: number
@@ -124,7 +142,7 @@ function message<Table extends Fields, From extends Senders>(
 
 export const messages = {
   /** Asks the receiver to coordinate a put and mint its dot. */
-  'forward-put': message(1, 'member', {
+  'forward-put': message(1, 'anyone', {
     id: id(),
     key: key(2),
     /** What the caller has read. */
@@ -163,7 +181,7 @@ export const messages = {
     hintFor: peers(4)
   }),
   replicated: message(4, 'asked', { id: id(), status: word(2, replicaStatuses) }),
-  fetch: message(5, 'member', {
+  fetch: message(5, 'anyone', {
     id: id(),
     key: key(2),
     /** Asks for the values from this dot on, as many as fit. Absent: only a small record comes with its values. */
@@ -190,7 +208,7 @@ export const messages = {
     version: uint(5)
   }),
   /** Asks for one page of a list. */
-  'fetch-range': message(7, 'member', {
+  'fetch-range': message(7, 'anyone', {
     id: id(),
     /** The common prefix of the list's keys. */
     list: needed(bytes(2, rangeBoundBytesMax)),
@@ -216,7 +234,7 @@ export const messages = {
     hasGaps: bool(5)
   }),
   /** Copies for an owner, or parts of them, for whatever reason they move. */
-  handoff: message(9, 'member', { id: id(), entries: list(keyCopy(2)) }, isAboutSome),
+  handoff: message(9, 'anyone', { id: id(), entries: list(keyCopy(2)) }, isAboutSome),
   'handed-off': message(10, 'asked', {
     id: id(),
     /** Indexes of the entries that are durable, one bit each. */
@@ -264,7 +282,7 @@ export const messages = {
   reap: message(15, 'first owner', tombstones, isAboutSome),
   /** The tombstones that the sender holds, or has dropped. */
   reaped: message(16, 'asked', tombstones),
-  ping: message(17, 'member', {
+  ping: message(17, 'anyone', {
     id: id(),
     /** The latest cluster time that the sender has heard of; 0 where that does not matter. */
     timeMs: uint(2),
@@ -283,7 +301,7 @@ export const messages = {
   /** The versions of the sender's member records, or only the digests of the view's branches. */
   'view-summary': message(
     19,
-    'member',
+    'anyone',
     {
       entries: list(viewEntry),
       /**
@@ -301,7 +319,17 @@ export const messages = {
         : entries.length + covers.length === 0 && isBranchCount(branches.length / branchDigestBytes)
   ),
   /** Records that the receiver lacks, and members whose records the sender wants. */
-  'view-records': message(20, 'member', { records: list(member), wanted: peers(2) })
+  'view-records': message(20, 'anyone', { records: list(member), wanted: peers(2) }),
+  /** News of who may get in. Of a client, only its ticket counts. */
+  tickets: message(21, 'anyone', {
+    /** Replaces the one in the sender's hello. */
+    ticket: bytes(1, ticketBytesMax),
+    revocations: list(revocation, revocationBatchMax),
+    /** 4 bytes for each of 64 branches of the sender's revocations. The receiver sends its own revocations of those that differ. */
+    digests: bytes(3, 4 * revocationBranches, 4 * revocationBranches),
+    /** The digests answer the receiver's. */
+    isAnswer: bool(4)
+  })
 }
 
 type Table = typeof messages
@@ -313,6 +341,8 @@ export type MessageOf<Type extends Message['type']> = Extract<Message, { readonl
 /** What a caller asks for when it writes. */
 export type PutCall = Omit<MessageOf<'forward-put'>, 'type' | 'id'>
 export type Reply = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] extends 'asked' ? Type : never }[keyof Table]>
+export type ClientMessage = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] extends 'anyone' ? Type : never }[keyof Table]>
+export type Revocation = ValuesOf<typeof parts.Revocation>
 export type KeyCopy = ValuesOf<typeof parts.KeyCopy>
 export type TrieNode = ValuesOf<typeof parts.TrieNode>
 export type ReapEntry = ValuesOf<typeof parts.ReapEntry>
@@ -328,6 +358,14 @@ for (const [type, { number, fields, isSound }] of Object.entries(messages as unk
 /** A plain read of a key. */
 export function fetchOf(id: number, key: Uint8Array, known?: Uint8Array, isDigest = false): MessageOf<'fetch'> {
   return { type: 'fetch', id, key, from: undefined, known, isDigest, waitMs: 0, version: 0, isList: false }
+}
+
+export function ticketsOf(news: Partial<Of<'tickets'>>): MessageOf<'tickets'> {
+  return { type: 'tickets', ticket: new Uint8Array(), revocations: [], digests: new Uint8Array(), isAnswer: false, ...news }
+}
+
+export function isForAnyone(message: Message): message is ClientMessage {
+  return messages[message.type].from === 'anyone'
 }
 
 export function isReply(message: Message): message is Reply {

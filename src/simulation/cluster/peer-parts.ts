@@ -4,6 +4,7 @@ import type { Prng } from '../../core/prng.ts'
 import type { Effect, ProtocolEvent } from '../../protocol/machine/effect.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
+import type { PeerOptions } from '../../store/api.ts'
 import type { SharedWork } from './shared-work.ts'
 import type { SimulatedNetwork } from './simulated-network.ts'
 import type { SimulatedStorage } from './simulated-storage.ts'
@@ -16,6 +17,8 @@ export interface PeerProfile {
   /** @default true */
   readonly durable?: boolean
   readonly zone?: string
+  /** How it gets in. @default an open cluster */
+  readonly entry?: Pick<PeerOptions, 'secret' | 'authority' | 'ticket'>
   /** Error of its wall clock at the start. @default 0 */
   readonly wallSkewMs?: number
   /** True if its storage may be restored from an older snapshot. @default false */

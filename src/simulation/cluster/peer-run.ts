@@ -111,6 +111,7 @@ export class PeerRun {
     const { weight = 1, durable = true, zone, keysMax } = profile
     return createPeerOn(this.#platform(), {
       ...configuration,
+      ...profile.entry,
       storage: this.#storage(),
       join: this.#host.entrances(),
       weight,
@@ -222,6 +223,7 @@ export class PeerRun {
       },
       publish: bytes => network.publish(peer, bytes),
       want: members,
+      disconnect: other => this.#host.parts.time.after(0, () => network.reset(peer, other)),
       connections: () => network.connectionsOf(peer).map(connectionTo),
       addresses: () => [],
       cut: isCut => (isCut ? network.isolate(peer) : network.reconnect(peer)),

@@ -2,6 +2,7 @@
  * A command's side of the control socket: the methods of a peer, each as one request. What travels and how is in `call.ts`.
  */
 import { toBase64Url } from '../../../core/bytes.ts'
+import type { RevokeResult } from '../../../store/access/access-api.ts'
 import type { DeleteOptions, DeleteResult, GetOptions, KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../../store/api.ts'
 import type { ChangePlan, EvictResult, MemberInfo } from '../../../store/member-api.ts'
 import type { KeyRange, LeaveProgress, LocalAccess } from '../access.ts'
@@ -36,6 +37,7 @@ export async function controlClient(folder: string, { signal: over, silenceMs }:
     planChange: async change => (await ask('plan', { change })) as ChangePlan,
     evict: async (peer, { force, signal }) =>
       parse(await call(socket, 'evict', { peer, force: force === true }, noBytes, signal)) as unknown as EvictResult,
+    revoke: async (peer, signal) => parse(await call(socket, 'revoke', { peer }, noBytes, signal)) as unknown as RevokeResult,
     leave: async (tell, signal) => {
       for await (const line of callLines(socket, 'leave', {}, signal)) tell(JSON.parse(line) as LeaveProgress)
     },

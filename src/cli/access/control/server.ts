@@ -33,7 +33,7 @@ export interface ControlServer {
 /** What the endpoint needs of a peer. */
 export type ControlledPeer = Pick<
   Peer,
-  'get' | 'put' | 'delete' | 'keys' | 'members' | 'ring' | 'place' | 'status' | 'planChange' | 'evict' | 'leave'
+  'get' | 'put' | 'delete' | 'keys' | 'members' | 'ring' | 'place' | 'status' | 'planChange' | 'evict' | 'revoke' | 'leave'
 >
 
 interface Call {
@@ -62,6 +62,7 @@ const OPERATIONS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
   plan: async ({ peer, head, response }) => sendJson(response, peer.planChange(head['change'] as MembershipChange)),
   evict: async ({ peer, head, signal, response }) =>
     sendJson(response, await peer.evict(textField(head, 'peer') ?? '', { force: head['force'] === true, signal })),
+  revoke: async ({ peer, head, signal, response }) => sendJson(response, await peer.revoke(textField(head, 'peer') ?? '', { signal })),
   leave: streamLeave
 }
 

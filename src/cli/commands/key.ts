@@ -1,0 +1,39 @@
+/** `dynamesh key`: makes the key of a cluster with an authority. */
+import { writeFile } from 'node:fs/promises'
+import { resolve } from 'node:path'
+import { authorityOf, createKey } from '../../entry/authority.ts'
+import { readPrivateFile } from '../access/secrets.ts'
+import { usageError } from '../invocation/arguments.ts'
+import type { Command } from '../invocation/command.ts'
+import { commonFlags } from '../invocation/shared-flags.ts'
+import { exitCode } from '../outcome/exit-code.ts'
+import { printableJson } from '../terminal/escape.ts'
+
+export const keyCommand: Command = {
+  name: 'key',
+  summary: 'Make the key that signs the tickets of a cluster.',
+  description: [
+    'Writes a new key to FILE, which only you can read, and prints its public half: the authority that every peer is given. A key that is there already is kept.',
+    'Whoever has the key can issue any ticket. Only your login server and your operators need it.'
+  ],
+  arguments: [{ name: 'FILE', required: true }],
+  flags: commonFlags,
+  examples: [
+    ['dynamesh key shop.key', 'make it, or print its authority again'],
+    ['dynamesh key shop.key --json', 'for programs']
+  ],
+  run: async (invocation, terminal) => {
+    const file = invocation.argument('FILE') ?? ''
+    if (file.startsWith('dynamesh-key-')) throw usageError("key takes a file's name, not the key itself.")
+    let created = true
+    await writeFile(resolve(terminal.folder, file), `${createKey()}\n`, { flag: 'wx', mode: 0o600, flush: true }).catch(
+      (error: unknown) => {
+        if (!(error instanceof Error && 'code' in error && error.code === 'EEXIST')) throw error
+        created = false
+      }
+    )
+    const authority = authorityOf(await readPrivateFile(terminal, file, 'key'))
+    await terminal.print(invocation.switch('json') ? printableJson({ authority, created }) : authority)
+    return exitCode.ok
+  }
+}

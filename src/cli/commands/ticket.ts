@@ -1,0 +1,51 @@
+/** `dynamesh ticket`: lets one peer into a cluster with an authority. */
+import type { Role } from '../../core/members/ticket.ts'
+import { issueTicket } from '../../entry/authority.ts'
+import { clusterKey } from '../access/secrets.ts'
+import { usageError } from '../invocation/arguments.ts'
+import type { Command } from '../invocation/command.ts'
+import { commonFlags } from '../invocation/shared-flags.ts'
+import { exitCode } from '../outcome/exit-code.ts'
+import { printableJson } from '../terminal/escape.ts'
+
+export const ticketCommand: Command = {
+  name: 'ticket',
+  summary: 'Issue a ticket for one peer.',
+  description: [
+    'Prints a ticket for the peer with the id PEER. `dynamesh start --authority ID --ticket-file FILE` prints that id while the file is missing.',
+    'A client may touch only the keys under its prefixes. A replica keeps the data of others. An operator may also evict and revoke.'
+  ],
+  arguments: [{ name: 'PEER', required: true }],
+  flags: {
+    cluster: { kind: 'text', value: 'NAME', help: 'Name of the cluster.' },
+    'key-file': { kind: 'text', value: 'FILE', help: 'File that `dynamesh key` made. Default: the variable DYNAMESH_KEY.' },
+    role: { kind: 'text', value: 'ROLE', help: 'client, replica or operator. Default: client.' },
+    read: { kind: 'list', value: 'PREFIX', help: 'Keys that a client may read; may be repeated.' },
+    write: { kind: 'list', value: 'PREFIX', help: 'Keys that a client may write; may be repeated.' },
+    lifetime: {
+      kind: 'duration',
+      value: 'TIME',
+      help: 'Time until it expires, like 12h or 30d. Default: 1h for a client, else no expiry.'
+    },
+    ...commonFlags
+  },
+  examples: [
+    ['dynamesh ticket 12D3Koo… --cluster shop --key-file shop.key --role replica', 'for an edge peer'],
+    ['dynamesh ticket 12D3Koo… --cluster shop --key-file shop.key --read user:42 --write user:42', 'for one user']
+  ],
+  run: async (invocation, terminal) => {
+    const [cluster, key] = [invocation.text('cluster'), await clusterKey(invocation, terminal)]
+    if (cluster === undefined || key === undefined) throw usageError('ticket needs --cluster NAME and --key-file FILE.')
+    const [read, write] = [invocation.list('read'), invocation.list('write')]
+    const grants = [...new Set([...read, ...write])].map(prefix => ({ prefix, read: read.includes(prefix), write: write.includes(prefix) }))
+    const ticket = issueTicket(key, {
+      cluster,
+      peerId: invocation.argument('PEER') ?? '',
+      role: invocation.text('role') as Role | undefined,
+      grants: grants.length > 0 ? grants : undefined,
+      lifetimeMs: invocation.number('lifetime')
+    })
+    await terminal.print(invocation.switch('json') ? printableJson({ ticket }) : ticket)
+    return exitCode.ok
+  }
+}

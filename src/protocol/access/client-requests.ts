@@ -1,0 +1,31 @@
+/** What a client's ticket must grant for each request. The compiler demands a case for every message that the table opens to clients. */
+import { equalBytes } from '../../core/bytes.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { contextActorsMax, hintBatchMax, siblingsMax } from '../../core/limits.ts'
+import { grantsKey, grantsList, type Grant } from '../../core/members/grants.ts'
+import type { ClientMessage, KeyCopy } from '../wire/messages.ts'
+import { isMintedBy } from './client-writes.ts'
+
+export type ClientRequest = Exclude<ClientMessage, { readonly type: 'ping' | 'view-summary' | 'view-records' | 'tickets' }>
+
+export function isGranted(grants: readonly Grant[], request: ClientRequest): boolean {
+  switch (request.type) {
+    case 'forward-put':
+      return grantsKey(grants, 'write', request.key)
+    case 'fetch':
+      return request.isList && request.waitMs > 0 ? grantsList(grants, request.key) : grantsKey(grants, 'read', request.key)
+    case 'fetch-range': {
+      const { list, from = list, before = list } = request
+      return grantsList(grants, list) && [from, before].every(bound => equalBytes(bound.subarray(0, list.length), list))
+    }
+    case 'handoff':
+      // Each entry is judged by itself, so that one without a grant does not hold the others back.
+      return request.entries.length <= hintBatchMax
+  }
+}
+
+/** True for an entry of a handoff that holds the client's own writes, under its grants. */
+export function isOwnWrite(client: PeerId, grants: readonly Grant[], { key, record: { siblings, context } }: KeyCopy): boolean {
+  if (siblings.length > 2 * siblingsMax || context.vector.size > contextActorsMax + siblings.length) return false
+  return grantsKey(grants, 'write', key) && siblings.every(({ dot }) => isMintedBy(client, dot.actor))
+}

@@ -1,0 +1,67 @@
+/**
+ * What an owner believes of a client's write.
+ *
+ * A client's word counts only for its own dots. Of all others it may supersede those that the owner's copy knows. So a forged context
+ * cannot cover a write that has yet to be made. If an honest client has read a write that this copy still lacks, the new sibling names that
+ * write's request, which hides it (`record.ts`).
+ */
+import { toHex } from '../../core/bytes.ts'
+import { encodeUtf8 } from '../../core/codec.ts'
+import { sha256 } from '../../core/hash.ts'
+import { replicaOf, type Actor, type PeerId, type ReplicaId } from '../../core/identifiers.ts'
+import { counterOf, covers, nextStamp, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
+import { compareDots, type Dot } from '../../core/versions/dot.ts'
+import type { Seen, StoredRecord, SupersededWrite } from '../../core/versions/record.ts'
+import type { VectorEntry } from '../../core/versions/version-vector.ts'
+
+/** Replaces a dot that cannot be confirmed. No replica has the id 0. */
+const unknownDot: Dot = { actor: '1'.padStart(24, '0') as Actor, counter: 1 }
+/** In the year 2109. Later writes need room above it. */
+const wallTimeMax = 2 ** 52
+
+/** A minting id that owners can tell to be this client's: 3 bytes of `random`, and 5 of a hash over them and the peer id. */
+export function clientMintingId(client: PeerId, random: ReplicaId): ReplicaId {
+  const salt = random.slice(0, 6)
+  return (salt + toHex(sha256(encodeUtf8(`dynamesh minting id ${salt} ${client}`)).subarray(0, 5))) as ReplicaId
+}
+
+export function isMintedBy(client: PeerId, actor: Actor): boolean {
+  return clientMintingId(client, replicaOf(actor)) === replicaOf(actor)
+}
+
+/** The part of what a client says it has seen that `copy` confirms. */
+export function confirmedSeen(client: PeerId, { context, writes }: Seen, copy: StoredRecord): Seen {
+  const confirmed = confirmedContext(client, context, copy.context)
+  return { context: confirmed, writes: confirmedWrites(writes, confirmed, copy.context) }
+}
+
+/** The record to merge for one that a client hands off. The gate has checked that all its siblings are the client's. */
+export function confirmedRecord(client: PeerId, record: StoredRecord, copy: StoredRecord): StoredRecord {
+  const context = confirmedContext(client, record.context, copy.context)
+  const siblings = record.siblings.flatMap(sibling => {
+    // A dot keeps the value that it came with first.
+    if (covers(copy.context, sibling.dot)) return copy.siblings.filter(held => compareDots(held.dot, sibling.dot) === 0)
+    const superseded = confirmedWrites(sibling.superseded, context, copy.context)
+    return [{ ...sibling, superseded, clusterMs: 0, wallTime: Math.min(sibling.wallTime, wallTimeMax) }]
+  })
+  // A context without a write would delete values and leave no tombstone.
+  return siblings.length === 0 ? copy : { context, siblings }
+}
+
+function confirmedContext(client: PeerId, claimed: CausalContext, held: CausalContext): CausalContext {
+  const own = new Set([...claimed.vector.keys()].filter(actor => isMintedBy(client, actor)))
+  const loose = [...claimed.loose.filter(dot => own.has(dot.actor) || covers(held, dot)), ...held.loose.filter(dot => covers(claimed, dot))]
+  const withLoose = new Set(loose.map(({ actor }) => actor))
+  const stampMax = nextStamp(held)
+  const vector = new Map<Actor, VectorEntry>()
+  for (const [actor, entry] of claimed.vector) {
+    const counter = own.has(actor) ? entry.counter : Math.min(entry.counter, counterOf(held, actor))
+    if (counter > 0 || withLoose.has(actor)) vector.set(actor, { counter, stamp: Math.min(entry.stamp, stampMax) })
+  }
+  return withDots({ vector, loose: [] }, loose, 0)
+}
+
+/** A retry, or a record that travels in parts, puts these dots into contexts. */
+function confirmedWrites(writes: readonly SupersededWrite[], ...known: readonly CausalContext[]): readonly SupersededWrite[] {
+  return writes.map(write => (known.some(context => covers(context, write.dot)) ? write : { ...write, dot: unknownDot }))
+}

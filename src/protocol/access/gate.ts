@@ -1,0 +1,191 @@
+/**
+ * The one place that decides whether a message of another peer is processed. It holds the ticket of each connection.
+ *
+ * A peer without a valid ticket is disconnected. A client may send only what the table of messages opens to `anyone`, under its grants.
+ * Clients are in no view and unknown to the failure detector. So they are never owners, fallbacks or vouchers, their presence lets no
+ * cluster time pass, and their tickets reach only the peers that they connect to.
+ */
+import { equalBytes } from '../../core/bytes.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { clientsMax } from '../../core/limits.ts'
+import { grantsKey } from '../../core/members/grants.ts'
+import { isGone, type MemberRecord, type MemberVerifier } from '../../core/members/member-record.ts'
+import { checkTicket, hasExpired, termsOf, type Admittance, type TicketTerms } from '../../core/members/ticket.ts'
+import { Machine, Timer, type Io } from '../machine/io.ts'
+import type { Greeting, Refusal } from '../membership/hello.ts'
+import type { Membership } from '../membership/membership.ts'
+import { isForAnyone, ticketsOf, type ClientMessage, type KeyCopy, type Message, type MessageOf } from '../wire/messages.ts'
+import { refusalOf } from '../wire/refusals.ts'
+import { isGranted, isOwnWrite, type ClientRequest } from './client-requests.ts'
+
+/** The longest time between two looks at the wall clock, the least between two tickets of a peer, and when a new ticket is sent again. */
+const gateMs = { look: 5000, renewal: 100, repeats: [500, 3000, 10_000] } as const
+
+interface Pass {
+  terms: TicketTerms
+  ticket: Uint8Array
+  checkedAtMs: number
+}
+
+export interface GateOptions {
+  readonly configuration: Admittance
+  readonly verifier: MemberVerifier
+  /** True if this peer runs in the role `client`. @default false */
+  readonly isClient?: boolean
+}
+
+export interface GateParts {
+  readonly io: Io
+  readonly self: PeerId
+  readonly membership: Membership
+  readonly revocations: { has(peer: PeerId): boolean }
+  readonly absence: { pinged(from: PeerId, ping: MessageOf<'ping'>): void }
+}
+
+export class Gate extends Machine<GateParts> {
+  readonly isClient: boolean
+  /** An open cluster has no tickets. */
+  readonly isOpen: boolean
+  /** Connected replicas and operators. */
+  readonly members: Map<PeerId, Pass> = new Map()
+  readonly clients: Map<PeerId, Pass> = new Map()
+  readonly #options: GateOptions
+  readonly #expiry = new Timer(this.io, () => {
+    for (const [peer, { terms }] of [...this.members, ...this.clients]) this.#watchExpiry(peer, terms)
+  })
+
+  constructor(parts: GateParts, options: GateOptions) {
+    super(parts)
+    this.#options = options
+    this.isClient = options.isClient ?? false
+    this.isOpen = (options.configuration.keys ?? []).length === 0
+  }
+
+  /** Why a peer with a valid hello is not let in. */
+  refusal(peer: PeerId, { member: { ticket } }: Greeting, wallMs: number): Refusal | undefined {
+    if (this.isOpen) return undefined
+    if (this.parts.revocations.has(peer)) return { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: the peer was revoked.' }
+    const terms = termsOf(ticket)
+    if (terms === undefined || hasExpired(terms, wallMs))
+      return { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: the ticket of the peer has expired.' }
+    if (terms.role !== 'client') return undefined
+    if (this.isClient) return { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: clients do not connect to each other.' }
+    if (this.clients.size < clientsMax || this.clients.has(peer)) return undefined
+    return { code: 'ERR_OVERLOADED', message: `The peer serves ${clientsMax} clients already; try again later.` }
+  }
+
+  /** True if the new connection is to a member. */
+  connected(peer: PeerId, greeting: Greeting | undefined): boolean {
+    if (this.isOpen) return true
+    this.disconnected(peer)
+    const ticket = greeting?.member.ticket
+    const terms = termsOf(ticket)
+    if (ticket === undefined || terms === undefined || this.parts.revocations.has(peer)) this.disconnect(peer)
+    else {
+      const passes = terms.role === 'client' ? this.clients : this.members
+      passes.set(peer, { terms, ticket, checkedAtMs: Number.NEGATIVE_INFINITY })
+      this.#watchExpiry(peer, terms)
+    }
+    return this.members.has(peer)
+  }
+
+  disconnected(peer: PeerId): void {
+    this.members.delete(peer)
+    this.clients.delete(peer)
+  }
+
+  disconnect(peer: PeerId): void {
+    this.disconnected(peer)
+    this.io.emit({ kind: 'disconnect', peer })
+  }
+
+  /** True for a replica or operator with a valid ticket, and for this peer. Any other gets no more trust than a client. */
+  isMember(peer: PeerId): boolean {
+    if (this.isOpen || peer === this.parts.self) return true
+    const pass = this.members.get(peer)
+    return pass !== undefined && !hasExpired(pass.terms, this.io.now.wallMs)
+  }
+
+  /** Takes a message of a peer that is no member. Returns it if it is a request to be served. */
+  fromClient(from: PeerId, message: Message): ClientRequest | undefined {
+    if (this.#termsOfClient(from) === undefined) this.disconnect(from)
+    else if (isForAnyone(message)) return this.#screen(from, message)
+    this.io.count('refused.ERR_FORBIDDEN')
+    return undefined
+  }
+
+  /** Asked before a watcher is notified, because a lease may outlive the ticket that it was taken under. */
+  mayRead(peer: PeerId, key: Uint8Array): boolean {
+    return this.isMember(peer) || grantsKey(this.#termsOfClient(peer)?.grants ?? [], 'read', key)
+  }
+
+  mayHandOff(peer: PeerId, entry: KeyCopy): boolean {
+    return this.isMember(peer) || isOwnWrite(peer, this.#termsOfClient(peer)?.grants ?? [], entry)
+  }
+
+  /** With a secret every member is one. */
+  isOperator(ticket: Uint8Array | undefined): boolean {
+    return this.#options.configuration.hasAuthority !== true || termsOf(ticket)?.role === 'operator'
+  }
+
+  /**
+   * Whether a checked member record may enter the view. A revoked peer stays evicted, and only an operator evicts any other durable member.
+   * A record about this peer always enters, so that it is refuted.
+   */
+  accepts(record: MemberRecord): boolean {
+    const { self, revocations, membership } = this.parts
+    if (record.peerId === self) return !this.isClient
+    if (revocations.has(record.peerId)) return isGone(record.status)
+    if (record.status !== 'evicted' || this.isOperator(record.ticket)) return true
+    return !record.durable && membership.view.get(record.peerId)?.durable !== true
+  }
+
+  /** Shows this peer's new ticket on its open connections. */
+  present(ticket: Uint8Array): void {
+    this.parts.membership.setTicket(ticket)
+    const show = (): void => {
+      if (this.parts.membership.record?.ticket !== ticket) return
+      for (const peer of [...this.members.keys(), ...this.clients.keys()]) this.io.send(peer, ticketsOf({ ticket }))
+    }
+    show()
+    for (const ms of gateMs.repeats) this.io.at(this.nowMs + ms, show)
+  }
+
+  /** Takes another peer's new ticket. Throws if it is not valid. */
+  renewed(peer: PeerId, ticket: Uint8Array): void {
+    const pass = this.members.get(peer) ?? this.clients.get(peer)
+    if (pass === undefined || ticket.length === 0 || equalBytes(ticket, pass.ticket)) return
+    if (this.nowMs - pass.checkedAtMs < gateMs.renewal) return
+    pass.checkedAtMs = this.nowMs
+    const { configuration, verifier } = this.#options
+    const terms = checkTicket(ticket, peer, configuration, verifier, this.isClient ? 0 : this.io.now.wallMs)
+    if ((terms.role === 'client') !== this.clients.has(peer)) return this.disconnect(peer)
+    pass.terms = terms
+    pass.ticket = ticket.slice()
+    this.#watchExpiry(peer, terms)
+  }
+
+  /** A client is told the time and the members. What it says about them is ignored. */
+  #screen(from: PeerId, message: ClientMessage): ClientRequest | undefined {
+    if (message.type === 'tickets') this.renewed(from, message.ticket)
+    else if (message.type === 'ping') this.parts.absence.pinged(from, { ...message, timeMs: 0, missed: [] })
+    else if (message.type === 'view-summary' || message.type === 'view-records') this.parts.membership.answerClient(from, message)
+    else if (isGranted(this.#termsOfClient(from)?.grants ?? [], message)) return message
+    else {
+      this.io.count('refused.ERR_FORBIDDEN')
+      this.io.send(from, refusalOf(message, 'forbidden'))
+    }
+    return undefined
+  }
+
+  #termsOfClient(peer: PeerId): TicketTerms | undefined {
+    const terms = this.clients.get(peer)?.terms
+    return terms === undefined || hasExpired(terms, this.io.now.wallMs) ? undefined : terms
+  }
+
+  #watchExpiry(peer: PeerId, terms: TicketTerms): void {
+    const { wallMs } = this.io.now
+    if (hasExpired(terms, wallMs)) this.disconnect(peer)
+    else if (terms.expiresMs > 0) this.#expiry.by(this.nowMs + Math.min(terms.expiresMs + 1 - wallMs, gateMs.look))
+  }
+}

@@ -1,0 +1,50 @@
+/** The public types of tickets, grants and revocation. */
+import type { Role } from '../../core/members/ticket.ts'
+
+/** Fetches a ticket for this peer from your server. `signal` aborts when the peer has stopped waiting. */
+export type TicketSource = (request: { readonly peerId: string; readonly signal: AbortSignal }) => string | Promise<string>
+
+/** Rights to some keys. */
+export interface TicketGrant {
+  /**
+   * Covers this key or list, and all that continue it with `/` or `:`. A two-part key counts as `list/item`. So `'user:4'` covers
+   * `'user:4/cart'`, `['user:4', 'cart']` and `collection('user').in('4')`, and nothing of `'user:42'`. `[list, item]` covers one item, and
+   * `[]` every key. A room's presence is `':presence:room'`. Ids that users choose must contain neither `/` nor `:`.
+   */
+  readonly prefix: string | readonly string[]
+  /** Get, range and watch. @default false */
+  readonly read?: boolean | undefined
+  /** Put. An update, a delete and a collection of a data type also need `read`. @default false */
+  readonly write?: boolean | undefined
+}
+
+/** What a ticket says. */
+export interface TicketOptions {
+  readonly cluster: string
+  /** The one peer that can use it. */
+  readonly peerId: string
+  /** A `replica` keeps others' data and may read and write every key. An `operator` may also evict and revoke. @default 'client' */
+  readonly role?: Role | undefined
+  /** Up to 32, for a client only. @default none: it may touch no key */
+  readonly grants?: readonly TicketGrant[] | undefined
+  /** Milliseconds until it expires: at least 1,000, for a client at most 30 days. @default an hour for a client, no expiry for others */
+  readonly lifetimeMs?: number | undefined
+}
+
+/** The ticket that a peer holds. */
+export interface TicketInfo {
+  readonly role: Role
+  /** Milliseconds since 1970; `undefined` for never. */
+  readonly expiresAt: number | undefined
+}
+
+/** What `revoke` did. */
+export interface RevokeResult {
+  readonly peerId: string
+  /** False if it was revoked already. */
+  readonly changed: boolean
+  /** True once another member has it, or this peer is the only one. Otherwise it spreads when this peer next meets a member. */
+  readonly confirmed: boolean
+  /** What else must be done. With a secret, that is to replace it. */
+  readonly warnings: readonly string[]
+}

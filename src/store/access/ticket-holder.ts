@@ -1,0 +1,199 @@
+/**
+ * This peer's ticket in a cluster with an authority. It is fetched at the start and when half of its time is left. The last one is stored,
+ * so a peer that starts offline knows its role and grants.
+ */
+import { StoreError } from '../../core/errors.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { grantsKey, grantsList, type Right } from '../../core/members/grants.ts'
+import { checkTicket, type TicketTerms } from '../../core/members/ticket.ts'
+import type { Storage } from '../../ports/storage.ts'
+import { metaKey } from '../../protocol/machine/storage-layout.ts'
+import type { CheckedPeerOptions } from '../options.ts'
+import type { Platform } from '../platform.ts'
+import { reasonOf, textOf, utf8 } from '../text.ts'
+import type { TicketInfo } from './access-api.ts'
+import { parseTicketText, ticketText, type TicketParts } from './ticket-text.ts'
+
+const ticketKey = metaKey('ticket')
+/** How long a start with a stored ticket waits for a fresh one, the longest fetch, the pauses before a retry, and the longest sleep. */
+const ticketMs = { start: 500, fetch: 30_000, retry: 500, retryMax: 30_000, sleep: 86_400_000 } as const
+
+interface HeldTicket extends TicketParts {
+  readonly terms: TicketTerms
+}
+
+interface Listener {
+  renewed(ticket: Uint8Array): void
+  failed(error: StoreError): void
+}
+
+export class TicketHolder {
+  held: HeldTicket | undefined
+  /** Fixed at the start, because the role decides what a peer owns. A device without a ticket starts as a client. */
+  isClient = false
+  readonly #platform: Platform
+  readonly #options: CheckedPeerOptions
+  readonly #storage: Storage
+  readonly #peerId: PeerId
+  readonly #stopped = new AbortController()
+  #hasStarted = false
+  #listener: Listener | undefined
+  #fetching: Promise<StoreError | undefined> | undefined
+  #fetchedAtMs = 0
+  #pauseMs: number = ticketMs.retry
+  #cancel: () => void = () => undefined
+
+  constructor(platform: Platform, options: CheckedPeerOptions, storage: Storage, peerId: PeerId) {
+    this.#platform = platform
+    this.#options = options
+    this.#storage = storage
+    this.#peerId = peerId
+  }
+
+  get info(): TicketInfo | undefined {
+    const terms = this.held?.terms
+    return terms && { role: terms.role, expiresAt: terms.expiresMs > 0 ? terms.expiresMs : undefined }
+  }
+
+  /** True while the ticket function is being retried. A device works offline meanwhile. */
+  get isAwaited(): boolean {
+    return typeof this.#options.ticket === 'function' && (this.held === undefined || this.#leftMs <= 0)
+  }
+
+  /** @throws `ERR_NOT_ADMITTED` for a wrong ticket text, and for a durable peer that has never had a ticket */
+  async load(): Promise<void> {
+    const { ticket, durable, timeoutMs } = this.#options
+    try {
+      const [stored] = await this.#storage.read([ticketKey])
+      this.held = this.#checked(stored && textOf(stored))
+    } catch {
+      // There is none, or it is of another authority.
+    }
+    const late = Promise.withResolvers<undefined>()
+    const cancel = this.#platform.clock.schedule(this.held === undefined ? timeoutMs : ticketMs.start, () => late.resolve(undefined))
+    const failure = await Promise.race([this.#fetch(), late.promise])
+    cancel()
+    if (typeof ticket === 'string' ? failure !== undefined : this.held === undefined && durable) {
+      this.stop()
+      throw failure ?? this.#failure('the ticket function did not answer in time')
+    }
+    this.isClient = (this.held?.terms.role ?? 'client') === 'client'
+    this.#hasStarted = true
+  }
+
+  /** Keeps the ticket fresh from now on. */
+  keep(listener: Listener): void {
+    this.#listener = listener
+    if (this.#fetching === undefined) this.#schedule()
+  }
+
+  async renew(): Promise<void> {
+    // A fetch that is under way may have begun before the login.
+    await this.#fetching
+    const failure = await this.#fetch()
+    if (failure !== undefined) throw failure
+  }
+
+  /** A peer refused this one. The ticket may have expired while this device slept. */
+  doubt(): void {
+    if (this.#platform.clock.monotonicMs() - this.#fetchedAtMs > ticketMs.retryMax) void this.#fetch()
+  }
+
+  stop(): void {
+    this.#stopped.abort()
+    this.#cancel()
+  }
+
+  /** Refuses what the owners would refuse, also offline. `list` stands for reading the list with this prefix. */
+  mustGrant(right: Right | 'list', key: Uint8Array): void {
+    const terms = this.held?.terms
+    if (terms?.role !== 'client' || (right === 'list' ? grantsList(terms.grants, key) : grantsKey(terms.grants, right, key))) return
+    const what = right === 'list' ? 'read this list' : `${right} this key`
+    throw new StoreError(
+      'ERR_FORBIDDEN',
+      `The ticket of this peer has no grant to ${what}. If the grants have changed, call renewTicket().`
+    )
+  }
+
+  #fetch(): Promise<StoreError | undefined> {
+    this.#fetching ??= this.#take().then(
+      () => this.#fetched(undefined),
+      (error: unknown) => this.#fetched(this.#failure(reasonOf(error), error))
+    )
+    return this.#fetching
+  }
+
+  async #take(): Promise<void> {
+    const held = this.#checked(await this.#ask())
+    if (this.#hasStarted && this.isClient !== (held.terms.role === 'client'))
+      throw new StoreError('ERR_NOT_ADMITTED', `its new role ${held.terms.role} needs a restart`)
+    if (this.#stopped.signal.aborted || (this.held !== undefined && ticketText(held) === ticketText(this.held))) return
+    this.held = held
+    this.#listener?.renewed(held.ticket)
+    // Without the row, the next start waits for a ticket.
+    await this.#storage.write([{ type: 'put', key: ticketKey, value: utf8(ticketText(held)) }]).catch(() => undefined)
+  }
+
+  async #ask(): Promise<unknown> {
+    const { ticket } = this.#options
+    if (typeof ticket !== 'function') return ticket
+    const [asking, over] = [new AbortController(), new AbortController()]
+    const late = Promise.withResolvers<never>()
+    const giveUp = (): void => {
+      late.reject(new StoreError('ERR_ABORTED', 'the ticket function did not answer in time'))
+      asking.abort()
+    }
+    const cancel = this.#platform.clock.schedule(ticketMs.fetch, giveUp)
+    this.#stopped.signal.addEventListener('abort', giveUp, { signal: over.signal })
+    try {
+      return await Promise.race([ticket({ peerId: this.#peerId, signal: asking.signal }), late.promise])
+    } finally {
+      cancel()
+      over.abort()
+    }
+  }
+
+  #fetched(failure: StoreError | undefined): StoreError | undefined {
+    this.#fetching = undefined
+    this.#fetchedAtMs = this.#platform.clock.monotonicMs()
+    if (this.#stopped.signal.aborted) return failure
+    // If this clock is ahead, fresh tickets look expired.
+    const pauseMsMax = failure === undefined ? Math.min(this.#leftMsAt(0) / 2, ticketMs.retryMax) : ticketMs.retryMax
+    if (failure === undefined && this.#leftMs > 0) this.#pauseMs = 0
+    else this.#pauseMs = Math.min(Math.max(2 * this.#pauseMs, ticketMs.retry), pauseMsMax)
+    if (failure !== undefined) this.#listener?.failed(failure)
+    if (this.#listener !== undefined) this.#schedule()
+    return failure
+  }
+
+  get #leftMs(): number {
+    return this.#leftMsAt(this.#platform.clock.wallMs())
+  }
+
+  /** Never more than the whole lifetime, so a clock that is behind does no harm. */
+  #leftMsAt(wallMs: number): number {
+    const { expiresMs = 0, issuedMs = 0 } = this.held?.terms ?? {}
+    return expiresMs === 0 ? Number.POSITIVE_INFINITY : expiresMs - Math.max(issuedMs, wallMs)
+  }
+
+  #schedule(): void {
+    this.#cancel()
+    if (typeof this.#options.ticket !== 'function') return
+    const delayMs = this.#pauseMs > 0 ? this.#pauseMs : Math.min(Math.max(this.#leftMs / 2, ticketMs.retry), ticketMs.sleep)
+    this.#cancel = this.#platform.clock.schedule(delayMs, () => void this.#fetch())
+  }
+
+  #checked(text: unknown): HeldTicket {
+    const { cluster, authorities: keys } = this.#options
+    const parts = parseTicketText(text)
+    return { ...parts, terms: checkTicket(parts.ticket, this.#peerId, { cluster, keys, hasAuthority: true }, this.#platform.verifier) }
+  }
+
+  #failure(why: string, cause?: unknown): StoreError {
+    const peerId = this.#peerId
+    return new StoreError('ERR_NOT_ADMITTED', `The peer ${peerId} got no ticket: ${why.replace(/\.$/, '')}.`, {
+      details: { peerId },
+      cause
+    })
+  }
+}
