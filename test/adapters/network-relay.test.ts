@@ -86,3 +86,17 @@ describe('a peer that cannot be dialled', () => {
     expect(isRelayed(a.network.addresses())).toBe(false)
   })
 })
+
+test('a relay gives a client no reservation, and clients take no place of a member', async () => {
+  const clients = new Set<string>()
+  const relay = testNetwork({ relay: true, connectionsMax: 1 })
+  onTestFinished(() => relay.stop())
+  await relay.start({ ...new NetworkRecorder().handlers, clients, connected: peer => void (clients.size === 0 && clients.add(peer)) })
+  const denied = Promise.withResolvers<void>()
+  const note = (_message: string, details?: object): void =>
+    JSON.stringify({ details }).includes('PERMISSION_DENIED') ? denied.resolve() : undefined
+  const client = await run({ listen: ['/p2p-circuit'], join: relay.addresses(), logger: { debug: note, info: note, warn: note } })
+  await denied.promise
+  await (await run({ listen: ['/p2p-circuit'], join: relay.addresses() })).addresses(isRelayed)
+  expect(isRelayed(client.network.addresses())).toBe(false)
+})

@@ -166,7 +166,7 @@ describe('bad input from the wire', () => {
     ['a varint where bytes belong', wrapped(5, out => [out.uint(1, 1), out.uint(2, 7)])],
     ['bytes where a varint belongs', wrapped(10, out => out.bytes(1, Uint8Array.of(1)))],
     ['a fixed64', Uint8Array.of(0x52, 0x09, 0x09, 1, 2, 3, 4, 5, 6, 7, 8)],
-    ['a status that does not exist', wrapped(4, out => [out.uint(1, 1), out.uint(2, 8)])],
+    ['a status that does not exist', wrapped(4, out => [out.uint(1, 1), out.uint(2, 9)])],
     [
       'a negative status',
       wrapped(4, out => [out.uint(1, 1), out.raw(Uint8Array.of(0x10, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01))])
