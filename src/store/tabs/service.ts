@@ -62,6 +62,8 @@ function serviceOf(peer: LocalPeer) {
     sync: (caller: Caller<SyncState>, scope: SyncScope | undefined) => notifying(caller, peer.sync(scope).subscribe),
     join: async (_: Caller, addresses: readonly string[]) => peer.join(addresses),
     cutNetwork: async (_: Caller, isCut: boolean) => peer.cutNetwork(isCut),
+    revoke: ({ signal }: Caller, name: string) => peer.revoke(name, { signal }),
+    renewTicket: (_caller: Caller) => peer.renewTicket(),
     evict: ({ signal }: Caller, member: string, options: EvictOptions) => peer.evict(member, { ...options, signal }),
     leave: ({ signal }: Caller) => peer.leave({ signal })
   }

@@ -6,6 +6,7 @@ import { toHex, wordAsHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { joinAddressesMax } from '../../core/limits.ts'
 import { createRing, type Ring } from '../../core/ring/ring.ts'
+import type { RevokeResult } from '../access/access-api.ts'
 import type * as Api from '../api.ts'
 import { planChange } from '../change-plan.ts'
 import { Collections } from '../collections/collection.ts'
@@ -209,6 +210,14 @@ export class TabPeer extends EventTarget implements Api.Peer {
     const serving = createRing(rings.serving, rings.options)
     const ringPeer = { self, index, view: { all: () => members }, ring: () => ring, rings: () => ({ serving }) }
     return planChange({ ringPeer, cluster: this.cluster, bytes: status.storage.bytes }, change)
+  }
+
+  async revoke(peer: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<RevokeResult> {
+    return this.#tab.calls.run('revoke', [peer], split('revoke', options, ['signal']).wait)
+  }
+
+  async renewTicket(): Promise<void> {
+    await this.#tab.calls.run('renewTicket', [], split('renewTicket', undefined, []).wait)
   }
 
   async evict(peer: string, options?: EvictOptions): Promise<EvictResult> {
