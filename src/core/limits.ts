@@ -187,6 +187,14 @@ export const transferHintsMax = 512
 export const givenPartitionsMax = 8
 /** Peers that receive handoff at the same time after a ring change; the others wait. */
 export const givesMax = 8
+/** Keys whose requests are counted in one minute. At the bound the rarest are forgotten. */
+export const hotKeysMax = 1024
+/** Keys in one ranking of `dynamesh top`. */
+export const topKeysMax = 100
+/** Requests of `dynamesh top` and `dynamesh repair` that a peer serves at once. Further ones are refused. */
+export const inspectionsMax = 4
+/** Open requests whose times are measured for metrics. At the bound the oldest are not measured. */
+export const timedRequestsMax = 16_384
 /** Dropped rows that trigger a compaction; fewer are not worth the work. */
 export const reclaimAfterRows = 4096
 /** Rows compacted in one step. */

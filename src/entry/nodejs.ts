@@ -15,6 +15,7 @@ import { nodejsTransports } from '../adapters/libp2p/transports.nodejs.ts'
 import { memoryStorage } from '../adapters/memory/memory-storage.ts'
 import { systemClock } from '../adapters/platform/system-clock.ts'
 import { systemRandom } from '../adapters/platform/system-random.ts'
+import { Inspector } from '../protocol/inspection/inspector.ts'
 import type { Peer, PeerOptions } from '../store/api.ts'
 import { createPeerOn } from '../store/create-peer.ts'
 import type { Platform } from '../store/platform.ts'
@@ -47,6 +48,7 @@ export function nodejsPlatform(): Platform {
     },
     network: settings => libp2pNetwork({ ...settings, transports: nodejsTransports, clock, random }),
     clusterKey: nodejsClusterKey,
+    inspector: ringPeer => new Inspector(ringPeer),
     isLocal,
     checkAddress,
     onGoodbye: () => () => undefined

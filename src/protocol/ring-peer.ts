@@ -27,6 +27,7 @@ import { MoveTally } from './handoff/move-tally.ts'
 import { receiveHandoff } from './handoff/receiver.ts'
 import { Sender } from './handoff/sender.ts'
 import { Transfer } from './handoff/transfer.ts'
+import type { Inspector } from './inspection/inspector.ts'
 import { AdmissionControl } from './machine/admission-control.ts'
 import type { BatchOperation, ScannedRow } from './machine/effect.ts'
 import { Io } from './machine/io.ts'
@@ -57,6 +58,7 @@ import { WatchRequests } from './requests/watch-requests.ts'
 import { WatchServer } from './requests/watch-server.ts'
 import { isReply, type Message, type PutCall, type Reply } from './wire/messages.ts'
 import { refusalOf } from './wire/refusals.ts'
+import { WireVersions } from './wire/versions.ts'
 
 /** Who a peer is, what its storage holds, and its limits. */
 export interface RingPeerOptions extends MembershipOptions, RevocationsOptions, Pick<NeighbourhoodOptions, 'ringOf' | 'neighboursMax'> {
@@ -124,6 +126,9 @@ export class RingPeer implements Routing {
   readonly absence: Absence
   readonly departure: Departure
   readonly damaged: DamagedRows
+  readonly wireVersions: WireVersions = new WireVersions()
+  /** Set by platforms that serve operators. */
+  inspector: Inspector | undefined
   readonly #server: ReplicaServer
   readonly #rangeServer: RangeServer
   readonly #watchServer: WatchServer
@@ -214,6 +219,7 @@ export class RingPeer implements Routing {
   }
 
   #dispatch(from: PeerId, message: Exclude<Message, Reply>): void {
+    this.inspector?.received(message)
     const isServing = !this.isClosed() && this.status !== 'left'
     switch (message.type) {
       case 'ping':
@@ -247,6 +253,8 @@ export class RingPeer implements Routing {
         return this.#rangeServer.fetch(from, message)
       case 'handoff':
         return spawn(receiveHandoff(this, from, message))
+      case 'inspect':
+        return this.inspector === undefined ? this.io.send(from, refusalOf(message, 'failed')) : spawn(this.inspector.answer(from, message))
       case 'compare':
         return spawn(this.comparisonServer.answer(from, message))
     }
@@ -254,6 +262,7 @@ export class RingPeer implements Routing {
 
   /** A connection to an admitted peer opened. `greeting` is from its hello. */
   connected(peer: PeerId, greeting: Greeting | undefined): void {
+    if (greeting?.version !== undefined) this.wireVersions.set(peer, greeting.version)
     const isMember = this.gate.connected(peer, greeting)
     this.revocations.connected(peer)
     if (!isMember) return
@@ -263,6 +272,7 @@ export class RingPeer implements Routing {
   }
 
   disconnected(peer: PeerId): void {
+    this.wireVersions.delete(peer)
     this.gate.disconnected(peer)
     this.detector.disconnected(peer)
     for (const lease of this.watches.leases.values()) lease.unsent(peer)

@@ -154,6 +154,7 @@ async function startOn(
   if (tickets !== undefined) await tickets.load()
   const options = tickets?.isClient === true ? { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] } : given
   const ringPeer = createRingPeer(platform, options, configuration, state, issuers, tickets)
+  ringPeer.inspector = platform.inspector?.(ringPeer)
   inspection?.starts(ringPeer)
   const { usable: join, problems } = sortAddresses(platform, options.join)
   for (const problem of problems) logger.warn('an address to join by cannot be used', { problem })

@@ -155,13 +155,14 @@ export class Driver {
 
   #send({ to, lane, message }: Extract<Effect, { kind: 'send' }>): void {
     const { peer, network, metrics } = this.#parts
+    peer.inspector?.traffic?.sent(message)
     if (to === peer.self) {
       this.#queued.push(() => peer.receive(to, message))
       return
     }
     let sent = false
     try {
-      sent = network.send(to, lane, out => writeMessage(out, message))
+      sent = network.send(to, lane, out => writeMessage(out, message, peer.wireVersions.with(to)))
     } catch (error) {
       this.#threw(error)
     }

@@ -128,7 +128,7 @@ export class LocalPeer extends EventTarget implements Peer {
     this.#requests = this.#begin(parts)
   }
 
-  /** For `tabs/`, which serves more than the public calls. */
+  /** For `tabs/` and `operations/`, which need more than the public calls. */
   static inside(peer: LocalPeer): { readonly parts: LocalPeerParts; readonly requests: Requests } {
     return { parts: peer.#parts, requests: peer.#requests }
   }

@@ -88,6 +88,8 @@ export interface Platform {
   checkAddress(address: string): string | undefined
   /** Calls `goodbye` when the platform is about to end the process. Returns a function that unsubscribes. */
   onGoodbye(goodbye: () => void): () => void
+  /** Makes the part that serves operators. A page does without it. */
+  readonly inspector?: (ringPeer: RingPeer) => RingPeer['inspector']
   /** @default none */
   readonly inspection?: Inspection
 }

@@ -126,7 +126,7 @@ const notKnownYet =
 const tooBusy =
   'The peers that store this key have too much to do at the moment. Try again in a few seconds, and not more often than before.'
 
-const PUT_ERRORS: { readonly [Status in Exclude<PutOutcome['status'], 'ok'>]: readonly [code: ErrorCode, message: string] } = {
+export const PUT_ERRORS: { readonly [Status in Exclude<PutOutcome['status'], 'ok'>]: readonly [code: ErrorCode, message: string] } = {
   quorum: ['ERR_WRITE_QUORUM', ''],
   overloaded: ['ERR_OVERLOADED', tooBusy],
   forbidden: ['ERR_FORBIDDEN', 'The ticket that the owners know of this peer has no grant to write this key.'],

@@ -51,8 +51,8 @@ export class RunningProgram {
   readonly ended: Promise<number | string | null>
   readonly #watchers = new Set<() => void>()
 
-  constructor(words: readonly string[]) {
-    this.child = spawn(process.execPath, [mainFile, ...words, '--json'], { stdio: ['ignore', 'pipe', 'pipe'] })
+  constructor(words: readonly string[], program: string = mainFile) {
+    this.child = spawn(process.execPath, [program, ...words, '--json'], { stdio: ['ignore', 'pipe', 'pipe'] })
     this.ended = once(this.child, 'close').then(([code, signal]) => (signal ?? code) as number | string | null)
     this.#follow(this.child.stdout, line => this.lines.push(JSON.parse(line) as EventLine))
     this.#follow(this.child.stderr, line => this.notes.push(line))
@@ -105,8 +105,8 @@ export class RunningProgram {
 export class RunningPeer extends RunningProgram {
   readonly data: string
 
-  constructor(data: string, words: readonly string[]) {
-    super(['start', '--data', data, '--port', '0', '--ws-port', '0', ...words])
+  constructor(data: string, words: readonly string[], program?: string, port = 0) {
+    super(['start', '--data', data, '--port', String(port), '--ws-port', '0', ...words], program)
     this.data = data
   }
 

@@ -2,6 +2,7 @@
  * A minimal store behind a control socket: a Map with true siblings, whose contexts are lists of dots. Tests of the command line use it
  * where the ring does not matter; tests with real processes use real peers.
  */
+import assert from 'node:assert'
 import { compareBytes, toHex } from '../../src/core/bytes.ts'
 import { keyBytes } from '../../src/store/key-input.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
@@ -43,6 +44,8 @@ export class SmallStore {
   }
 
   readonly peer: ControlledPeer = {
+    top: () => assert.fail('top needs a real peer'),
+    repair: () => assert.fail('repair needs a real peer'),
     get: async (key, options) => this.#get(key, options ?? {}),
     put: async (key, before, value, options) => {
       this.lastOptions.push(options ?? {})

@@ -21,7 +21,18 @@ const arrows: Readonly<Record<Layer, readonly Layer[]>> = {
 /**
  * The folders of `protocol/`: each may import itself and those before it. The top-level files combine them, and no folder imports those.
  */
-const protocolFolders = ['wire', 'machine', 'membership', 'partition', 'replica', 'handoff', 'requests', 'absence', 'anti-entropy']
+const protocolFolders = [
+  'wire',
+  'machine',
+  'membership',
+  'partition',
+  'replica',
+  'handoff',
+  'requests',
+  'absence',
+  'anti-entropy',
+  'inspection'
+]
 
 /** Packages a layer may import; a layer that is not named may import any. */
 const packages: Readonly<Partial<Record<Layer, RegExp>>> = {

@@ -4,12 +4,13 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, symlinkSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { type Browser, chromium, type Page } from 'playwright'
 import ts from 'typescript'
 import { build, preview, type PreviewServer } from 'vite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { deployFile } from '../operating/scrape.ts'
 import { chromiumFlags, ensureBrowser } from '../setup/browser.ts'
 import { cleanEnvironment, installProject, type InstalledProject, run, tool } from './installed.ts'
 import { projectFolder } from './project.ts'
@@ -35,9 +36,19 @@ afterAll(() => installed?.dispose())
 
 describe('the tarball', () => {
   test('holds what is needed and nothing else', () => {
-    const strangers = project.packed.filter(path => !/^(dist\/|package\.json$|CHANGELOG\.md$|LICENSE$)/.test(path) && !pages.includes(path))
+    const strangers = project.packed.filter(
+      path => !/^(dist\/|src\/cli\/deploy\/|package\.json$|CHANGELOG\.md$|LICENSE$)/.test(path) && !pages.includes(path)
+    )
     expect(strangers).toEqual([])
-    for (const path of [...pages, 'CHANGELOG.md', 'LICENSE', 'dist/cli/main.js', 'dist/web/index.html', 'dist/entry/browser.d.ts']) {
+    for (const path of [
+      ...pages,
+      'CHANGELOG.md',
+      'LICENSE',
+      'src/cli/deploy/alerts.yml',
+      'dist/cli/main.js',
+      'dist/web/index.html',
+      'dist/entry/browser.d.ts'
+    ]) {
       expect(project.packed).toContain(path)
     }
   })
@@ -202,15 +213,16 @@ describe('the code of the pages', () => {
 })
 
 describe('a service manager', () => {
-  const textOf = (file: string): string => blocks.find(block => block.file === file)?.text ?? ''
+  const wordsOf = (file: string, line: RegExp): readonly string[] => line.exec(deployFile(file))?.[1]?.match(/[^", ]+/g) ?? []
   const commandLines: [file: string, words: readonly string[]][] = [
-    ['dynamesh.service', /^ExecStart=\/srv\/shop\/(.*)$/m.exec(textOf('dynamesh.service'))?.[1]?.split(' ') ?? []],
-    ['Dockerfile', JSON.parse(/^CMD (.*)$/m.exec(textOf('Dockerfile'))?.[1] ?? '[]') as readonly string[]]
+    ['dynamesh.service', wordsOf('dynamesh.service', /^ExecStart=(.*)$/m).map(word => basename(word))],
+    ['Dockerfile', [...wordsOf('Dockerfile', /^ENTRYPOINT \[(.*)"4303"\]$/m), '0', '--cluster', 'shop', '--data', 'edge-data']]
   ]
 
-  test.each(commandLines)('with %s starts a peer that ends cleanly on SIGTERM', async (_file, [program = '', ...words]) => {
+  test.each(commandLines)('with %s starts a peer that ends cleanly on SIGTERM', async (_file, [name = '', ...words]) => {
+    const program = join('node_modules', '.bin', name)
     const secret = run(project.folder, join(project.folder, program), ['secret']).stdout
-    project.save('shop.secret', secret)
+    project.save('config.json', '{"cluster": "shop"}')
     const child = spawn(join(project.folder, program), [...words, '--port', '0', '--ws-port', '0'], {
       cwd: project.folder,
       env: { ...cleanEnvironment(), DYNAMESH_SECRET: secret }

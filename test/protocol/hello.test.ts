@@ -3,14 +3,8 @@ import { describe, expect, test } from 'vitest'
 import { Writer } from '../../src/core/codec.ts'
 import type { PeerId, ReplicaId } from '../../src/core/identifiers.ts'
 import { encodeMember, signMember, type MemberRecord } from '../../src/core/members/member-record.ts'
-import {
-  decodeHello,
-  encodeHello,
-  judgeHello,
-  protocolVersions,
-  type ClusterConfiguration,
-  type Greeting
-} from '../../src/protocol/membership/hello.ts'
+import { decodeHello, encodeHello, judgeHello, type ClusterConfiguration, type Greeting } from '../../src/protocol/membership/hello.ts'
+import { protocolVersions } from '../../src/protocol/wire/versions.ts'
 import { simulatedSigner, simulatedVerifier } from '../../src/simulation/cluster/simulated-identity.ts'
 
 const ada = 'ada' as PeerId
@@ -47,7 +41,7 @@ function refusal(own: ClusterConfiguration, hello: Uint8Array, from: PeerId = be
 describe('a hello', () => {
   test('with the same configuration admits the peer, with its member record', () => {
     const judged = judgeHello(shop, ben, () => encodeHello(shop, greeting(ben)), simulatedVerifier)
-    expect(judged).toEqual({ greeting: greeting(ben) })
+    expect(judged).toEqual({ greeting: { ...greeting(ben), version: protocolVersions.max } })
   })
 
   test.each([

@@ -232,6 +232,26 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     digests: fc.uint8Array({ minLength: 256, maxLength: 256 }),
     isAnswer: fc.boolean()
   }),
+  inspect: fc.record({
+    type: fc.constant('inspect'),
+    id,
+    task: fc.constantFrom('hot', 'scan', 'repair'),
+    after: key,
+    owners: fc.array(peer, { maxLength: 1 }),
+    partitions: fc.subarray([0, 7, 8, 255])
+  }),
+  inspected: fc.record({
+    type: fc.constant('inspected'),
+    id,
+    status,
+    keys: fc.array(fc.record({ key, reads: fc.nat(), writes: fc.nat(), conflicts: fc.nat(), bytes: fc.nat(), siblings: fc.nat() }), {
+      maxLength: 3
+    }),
+    last: key,
+    copies: fc.nat(),
+    later: fc.subarray([0, 7, 8, 255]),
+    hints: fc.nat()
+  }),
   reap: reap('reap', 1),
   reaped: reap('reaped', 0)
 }

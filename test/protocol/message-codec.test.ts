@@ -5,6 +5,7 @@ import protobuf from 'protobufjs'
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8, Writer } from '../../src/core/codec.ts'
 import { isStoreError } from '../../src/core/errors.ts'
+import { codecOf, uint } from '../../src/protocol/wire/fields.ts'
 import { fetchOf, readMessage, type Message } from '../../src/protocol/wire/messages.ts'
 import { sample } from '../setup/sample.ts'
 import { anyMessage, bytesOf, messagesByType } from './message-arbitraries.ts'
@@ -106,6 +107,15 @@ function parts(bytes: Uint8Array): { readonly number: number; readonly body: Uin
   const number = reader.uint32() >>> 3
   return { number, body: reader.bytes() }
 }
+
+test('a field is left out for a peer whose wire version is older than the field', () => {
+  const codec = codecOf('a sample', { old: uint(1), added: { ...uint(2), since: 2 } })
+  const bodyIn = (version: number): readonly number[] => [...parts(wrapped(1, out => codec.write(out, { old: 7, added: 9 }, version))).body]
+  expect([bodyIn(1), bodyIn(2)]).toEqual([
+    [8, 7],
+    [8, 7, 16, 9]
+  ])
+})
 
 describe('random bytes', () => {
   test('are typed errors, or a message in canonical form', () => {

@@ -116,6 +116,17 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
   'transfer-done': { type: 'transfer-done', rings: ring + ring, lacking: [ada] },
   'fetch-range': { type: 'fetch-range', id: 9, list: key, from: key, before: key, limit: 100, isBackwards: true, isDigest: true },
   'fetched-range': { type: 'fetched-range', id: 9, status: 'ok', entries: [{ key, record }], isEnd: true, hasGaps: true },
+  inspect: { type: 'inspect', id: 8, task: 'repair', after: key, owners: [ada], partitions: [0, 1023] },
+  inspected: {
+    type: 'inspected',
+    id: 8,
+    status: 'ok',
+    keys: [{ key, reads: 1, writes: 2, conflicts: 3, bytes: 4, siblings: 5 }],
+    last: key,
+    copies: 6,
+    later: [7],
+    hints: 8
+  },
   reap: { type: 'reap', id: 7, ring, entries: [{ key, hash: ring }], isOrder: true },
   tickets: {
     type: 'tickets',

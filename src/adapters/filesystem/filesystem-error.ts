@@ -43,7 +43,7 @@ export function filesystemError(error: unknown, action: string, folder: string, 
 }
 
 function damaged(action: string, folder: string, cause: unknown): StoreError {
-  const message = `The storage ${folder} is damaged (found on ${action}). Run "npx dynamesh repair --data ${folder}": it tells what can be saved before it does anything.`
+  const message = `The storage ${folder} is damaged (found on ${action}). Run "npx dynamesh salvage --data ${folder}": it tells what can be saved before it does anything.`
   return new StoreError('ERR_RECORD_CORRUPT', message, { details: { folder, action }, cause, outcome: 'indeterminate' })
 }
 

@@ -165,7 +165,7 @@ function incompleteError(folder: string, problems: readonly string[]): StoreErro
   const shown = problems.length > 4 ? [...problems.slice(0, 3), `${problems.length - 3} more`] : problems
   const message =
     `The storage ${folder} is damaged: ${shown.join(', ')}. Nothing was changed. ` +
-    `Put back what is missing, or run "npx dynamesh repair --data ${folder}": it tells what can be saved before it does anything.`
+    `Put back what is missing, or run "npx dynamesh salvage --data ${folder}": it tells what can be saved before it does anything.`
   return new StoreError('ERR_RECORD_CORRUPT', message, { details: { folder, problems } })
 }
 

@@ -105,7 +105,7 @@ function checkFormat(path: string, format: string): void {
 }
 
 function formatError(path: string, state: 'damaged' | 'missing'): StoreError {
-  const message = `The file ${join(path, FORMAT_FILE)} is ${state}. Nothing was changed. Put it back, or run "npx dynamesh repair --data ${path}", which writes it again.`
+  const message = `The file ${join(path, FORMAT_FILE)} is ${state}. Nothing was changed. Put it back, or run "npx dynamesh salvage --data ${path}", which writes it again.`
   return new StoreError('ERR_RECORD_CORRUPT', message, { details: { folder: path, file: FORMAT_FILE } })
 }
 

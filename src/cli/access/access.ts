@@ -16,6 +16,7 @@ import type {
   RingInfo
 } from '../../store/api.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from '../../store/member-api.ts'
+import type { RingTools } from './ring-tools.ts'
 
 /** Which keys to list. */
 export interface KeyRange {
@@ -25,7 +26,7 @@ export interface KeyRange {
 }
 
 /** A peer from a command's point of view; see the methods of the same names in `Peer`. */
-export interface Access {
+export interface Access extends RingTools {
   get(key: Uint8Array, options: GetOptions): Promise<GetResult>
   put(key: Uint8Array, context: Uint8Array | undefined, value: Uint8Array, options: PutOptions): Promise<PutResult>
   delete(key: Uint8Array, context: Uint8Array | undefined, options: DeleteOptions): Promise<DeleteResult>

@@ -7,6 +7,7 @@ import { asContext, createPeer } from '../../entry/nodejs.ts'
 import type { GetOptions, GetResult, Peer } from '../../store/api.ts'
 import type { MemberInfo } from '../../store/member-api.ts'
 import type { Access } from './access.ts'
+import { ringTools } from './ring-tools.ts'
 import { entryOptions } from './secrets.ts'
 import type { Invocation } from '../invocation/command.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -54,6 +55,7 @@ export async function clientPeer(invocation: Invocation, terminal: Terminal, clu
  */
 function peerAccess(peer: Peer, w: number): Access {
   return {
+    ...ringTools(peer),
     get: (key, options) => getOnceMet(peer, key, options),
     put: (key, context, value, options) => peer.put(key, asContext(context), value, { w, ...options }),
     delete: (key, context, options) => peer.delete(key, asContext(context), { w, ...options }),

@@ -1,69 +1,92 @@
-/** `dynamesh repair`: tells what can be saved of a damaged data folder, and does it when asked to. */
-import { resolve } from 'node:path'
-import type { DataRepair } from '../../entry/nodejs-repair.ts'
+/** `dynamesh repair`: compares the owners of a range now, instead of waiting for anti-entropy. */
+import { concatBytes } from '../../core/bytes.ts'
 import { counted } from '../../core/counted.ts'
-import type { Command } from '../invocation/command.ts'
-import { invocationText, shellQuoted } from '../invocation/invocation-text.ts'
-import { commonFlags, dataFolderDefault } from '../invocation/shared-flags.ts'
+import { StoreError } from '../../core/errors.ts'
+import type { PartitionRange, RepairProgress } from '../../entry/nodejs-operations.ts'
+import type { Access } from '../access/access.ts'
+import { withAccess } from '../access/open-access.ts'
+import { usageError } from '../invocation/arguments.ts'
+import type { Command, Invocation } from '../invocation/command.ts'
+import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
-import { bytesText } from '../report/bytes-text.ts'
+import { shortPeer } from '../report/short-peer.ts'
+import { typedKey } from '../requests/request-options.ts'
 import { printableJson } from '../terminal/escape.ts'
-import { pairs } from '../terminal/table.ts'
+import { bar } from '../terminal/table.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+
+/** Interval between progress lines where there is no terminal. */
+const noteEveryMs = 5000
 
 export const repairCommand: Command = {
   name: 'repair',
-  summary: 'Save what can be saved of a damaged data folder.',
+  summary: 'Compare the owners of a range now, and send what they lack.',
   description: [
-    'For a folder that `dynamesh start` refuses because files are missing or damaged. Without --apply nothing is changed: it tells what would be saved. If you have the missing files, put them back instead.',
-    'With --apply the peer can start again with what was saved, and is given the rest by the other owners, where there are any. The old files are kept beside, until you delete them.',
-    'It needs room on the disk for another copy of the rows.'
+    'Each server that owns a partition compares it with the other owners. Exit code 0 means that the servers have stored all that was found; 75, that one could not be compared. It is safe to interrupt and to repeat.',
+    'Peers do the same in the background, so it needs no schedule. For a damaged data folder whose peer does not start, use `dynamesh salvage`.'
   ],
   arguments: [],
   flags: {
-    data: { kind: 'text', value: 'FOLDER', help: `The data folder; its peer must not run. Default: ${dataFolderDefault}.` },
-    apply: { kind: 'switch', help: 'Do it.' },
+    range: { kind: 'text', value: 'FIRST..LAST', help: 'Partition numbers, like 0..255 or 7. Default: the whole ring.' },
+    key: { kind: 'text', value: 'KEY', help: `The partition of this key, or of a list: '["list",""]'.` },
+    ...accessFlags,
     ...commonFlags
   },
   examples: [
-    ['dynamesh repair --data /var/lib/dynamesh', 'what would be saved?'],
-    ['dynamesh repair --data /var/lib/dynamesh --apply', 'save it']
+    ['dynamesh repair', 'the whole ring'],
+    ['dynamesh repair --range 0..255 --json', 'a quarter of it, with the progress as JSON lines'],
+    ['dynamesh repair --key cart:42', 'one partition']
   ],
   run: async (invocation, terminal) => {
-    const data = resolve(terminal.folder, invocation.text('data') ?? dataFolderDefault)
-    const { repairData } = await import('../../entry/nodejs-repair.ts')
-    const repair = await repairData(data)
-    try {
-      const isNeeded = repair.problems.length > 0 || !repair.isWhole
-      const kept = isNeeded && invocation.switch('apply') ? await repair.apply() : undefined
-      const call = invocationText(terminal.environment, process.argv[1] ?? 'dynamesh', terminal.folder)
-      const next = `${call} repair --data ${shellQuoted(data)} --apply`
-      await terminal.print(invocation.switch('json') ? repairJson(repair, kept) : repairText(repair, kept, isNeeded, next))
-    } finally {
-      await repair.end()
-    }
-    return exitCode.ok
+    const typed = typedRange(invocation)
+    return withAccess(invocation, terminal, async access => {
+      const range = typed ?? (await rangeOf(access, invocation.text('key')))
+      const result = await follow(access.repair(range, terminal.interrupted), terminal, invocation.switch('json'))
+      if (result?.incomplete === 0) return exitCode.ok
+      const message = `${counted(result?.incomplete ?? 0, 'partition')} could not be repaired on all servers. See \`dynamesh members\`, then repeat.`
+      throw new StoreError('ERR_READ_QUORUM', message, { details: { unfinished: result?.unfinished } })
+    })
   }
 }
 
-function repairJson({ problems, isWhole, keys, hints, bytes, bytesBefore, peerId, cluster }: DataRepair, kept: string | undefined): string {
-  return printableJson({ applied: kept !== undefined, problems, isWhole, keys, hints, bytes, bytesBefore, peerId, cluster, kept }, 2)
+function typedRange(invocation: Invocation): PartitionRange | undefined {
+  const text = invocation.text('range')
+  if (text === undefined) return undefined
+  if (invocation.has('key')) throw usageError('--range and --key both choose what to repair; give one of them.')
+  const [, first, last = first] = /^(\d{1,9})(?:\.\.(\d{1,9}))?$/.exec(text) ?? []
+  if (first === undefined) throw usageError(`--range takes partition numbers like 0..255 or 7, and '${text}' is not that.`)
+  return { first: Number(first), last: Number(last) }
 }
 
-/** `kept` is the folder of the old files once the repair is done; `next` the command that does it. */
-function repairText(repair: DataRepair, kept: string | undefined, isNeeded: boolean, next: string): string {
-  const { problems, isWhole, keys, hints, bytes, bytesBefore, peerId, cluster } = repair
-  if (!isNeeded) return `nothing is wrong: ${counted(keys, 'key')}, ${bytesText(bytes)}; nothing was changed`
-  const before = isWhole
-    ? ', which is all'
-    : bytesBefore === undefined
-      ? '; how much is missing is not known'
-      : ` of at least ${bytesText(bytesBefore)}`
-  const owner = peerId === undefined ? 'its key pair is lost: a start makes a new peer, and the old one is to be evicted' : peerId
-  return pairs([
-    ['damage', ...(problems.length === 0 ? ['rows that cannot be read'] : problems)],
-    [kept === undefined ? 'can save' : 'saved', `${counted(keys, 'key')}, ${counted(hints, 'hint')}, ${bytesText(bytes)}${before}`],
-    ['peer', owner],
-    ...(cluster === undefined ? [] : [['cluster', cluster] as const]),
-    kept === undefined ? ['to do it', next] : ['old files', kept]
-  ])
+async function rangeOf(access: Access, key: string | undefined): Promise<PartitionRange> {
+  if (key === undefined) return { first: 0, last: (await access.ring()).partitions - 1 }
+  const bytes = typedKey(key, '--key', true)
+  // Any item of a list is in the list's partition.
+  const { partition } = await access.place(/^\[.*""\s*\]\s*$/s.test(key) ? concatBytes(bytes, Uint8Array.of(0)) : bytes)
+  return { first: partition, last: partition }
+}
+
+async function follow(steps: AsyncIterable<RepairProgress>, terminal: Terminal, isJson: boolean): Promise<RepairProgress | undefined> {
+  let last: RepairProgress | undefined
+  let notedMs = performance.now()
+  try {
+    for await (last of steps) {
+      if (isJson) await terminal.print(printableJson(last))
+      else if (terminal.stderrIsTerminal) terminal.redraw(`${bar(last.compared / last.partitions, 20)}  ${progressText(last)}`)
+      else if (performance.now() - notedMs >= noteEveryMs) {
+        notedMs = performance.now()
+        terminal.note(progressText(last))
+      }
+    }
+  } finally {
+    terminal.redraw('')
+  }
+  if (isJson || last === undefined) return last
+  await terminal.print(progressText(last))
+  if (last.unfinished.length > 0) await terminal.print(`not reached or not up to date: ${last.unfinished.map(shortPeer).join(', ')}`)
+  return last
+}
+
+function progressText({ compared, partitions, copies }: RepairProgress): string {
+  return `${compared} of ${counted(partitions, 'partition')} compared, ${copies} ${copies === 1 ? 'copy' : 'copies'} sent`
 }

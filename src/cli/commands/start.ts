@@ -13,6 +13,7 @@ import { controlServer } from '../access/control/server.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { checkPort, defaultPorts, hostAddress, listenAddresses } from '../start/listen.ts'
 import { clusterFlags, commonFlags, dataFolderDefault } from '../invocation/shared-flags.ts'
+import { checkMetricsPort, operate } from '../start/operate.ts'
 import { reportEvents, reportJoined, reportMoves, reportReady, startLogger } from '../start/start-report.ts'
 import { untilInterrupted, type Terminal } from '../terminal/terminal.ts'
 
@@ -36,6 +37,8 @@ const configFlags: Flags = {
   'ws-port': { ...portFlag, help: `WebSocket port, for browsers; 0 for any free one. Default: ${defaultPorts.webSocket}.` },
   host: { kind: 'text', value: 'IP', help: 'Address to listen on. Default: 127.0.0.1, this machine only; 0.0.0.0 is all of its networks.' },
   announce: { kind: 'list', value: 'ADDR', help: 'Address to publish instead of those listened on, e.g. behind a proxy; may be repeated.' },
+  'metrics-port': { ...portFlag, help: 'HTTP port for /metrics (Prometheus), /health and /ready; 0 for any free one. Default: none.' },
+  'metrics-host': { kind: 'text', value: 'IP', help: 'Address of that port, which has no login. Default: 127.0.0.1, whatever --host is.' },
   weight: { kind: 'integer', value: 'WEIGHT', min: 0, max: weightMax, help: 'Share of the ring relative to other peers. Default: 4.' },
   zone: { kind: 'text', value: 'NAME', help: 'Failure zone; the owners of a key are in different zones while there are enough.' },
   r: { kind: 'integer', value: 'R', min: 1, max: replicasMax, help: 'Replies that a get waits for by default. Default: 2.' },
@@ -76,6 +79,7 @@ export const startCommand: Command = {
     const invocation = config === undefined ? given : given.withDefaults(await readConfigFile(terminal, config, configFlags))
     const data = resolve(terminal.folder, invocation.text('data') ?? dataFolderDefault)
     await refuseSecond(data)
+    await checkMetricsPort(invocation)
     const options = await peerOptions(invocation, terminal, data)
     if (invocation.list('join').length > 0 && tellsNews(invocation)) terminal.note('joining…')
     // The data folder holds the peer's private key: nobody else may read what is made in it.
@@ -111,8 +115,10 @@ async function serve(peer: Peer, data: string, invocation: Invocation, terminal:
   })
   if (isJson || tellsNews(invocation)) reportMoves(peer, terminal, isJson, over.signal)
   if (isJson || tellsNews(invocation)) reportEvents(peer, terminal, isJson, over.signal)
-  let control = controlServer(peer, data)
+  const operated = operate(peer, data, invocation, terminal, over.signal)
+  let control = operated.then(controlled => controlServer(controlled, data))
   await control.catch(async (error: unknown) => {
+    over.abort()
     await peer.stop()
     throw error
   })
@@ -120,7 +126,7 @@ async function serve(peer: Peer, data: string, invocation: Invocation, terminal:
   peer.addEventListener('storage:reopened', () => {
     control = control.then(async before => {
       await before.close(async () => {})
-      return controlServer(peer, data)
+      return controlServer(await operated, data)
     })
   })
   try {

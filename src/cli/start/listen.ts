@@ -11,10 +11,10 @@ import { usageError } from '../invocation/arguments.ts'
 export const defaultPorts: { readonly tcp: number; readonly webSocket: number } = { tcp: 4301, webSocket: 4302 }
 
 /** The IP address of `--host`. */
-export function hostAddress(host: string): string {
+export function hostAddress(host: string, flag = '--host'): string {
   if (host === 'localhost') return '127.0.0.1'
   if (isIP(host) !== 0) return host
-  throw usageError(`--host takes an IP address to listen on, like 127.0.0.1 or 0.0.0.0, and '${host}' is not one.`)
+  throw usageError(`${flag} takes an IP address to listen on, like 127.0.0.1 or 0.0.0.0, and '${host}' is not one.`)
 }
 
 /** Multiaddrs for TCP and WebSocket on `host`; port 0 is any free one. */
@@ -66,6 +66,7 @@ async function listenOnce(host: string, port: number): Promise<void> {
 export function listenError(host: string, port: number, flag: string, error: unknown): StoreError {
   const code = error instanceof Error && 'code' in error ? error.code : undefined
   const details = { host, port }
+  const hostFlag = flag === '--metrics-port' ? '--metrics-host' : '--host'
   if (code === 'EADDRINUSE') {
     const message = `Port ${port} on ${host} is in use by another program. Choose another with ${flag} PORT, or ${flag} 0 for any free one.`
     return new StoreError('ERR_LISTEN', message, { details, cause: error })
@@ -76,6 +77,9 @@ export function listenError(host: string, port: number, flag: string, error: unk
       cause: error
     })
   if (code === 'EADDRNOTAVAIL')
-    return new StoreError('ERR_LISTEN', `${host} is not an address of this machine. Choose another with --host.`, { details, cause: error })
+    return new StoreError('ERR_LISTEN', `${host} is not an address of this machine. Choose another with ${hostFlag}.`, {
+      details,
+      cause: error
+    })
   return new StoreError('ERR_LISTEN', `Port ${port} on ${host} cannot be listened on: ${String(error)}.`, { details, cause: error })
 }

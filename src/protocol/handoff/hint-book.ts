@@ -14,6 +14,8 @@ const hintRowBytes = 64
 export interface Hint {
   readonly key: Uint8Array
   readonly bytes: number
+  /** Monotonic time since which the target is owed this key. Not durable. */
+  readonly sinceMs: number
   /** What the target is known to hold of the key: this record, or some version. Not durable, and only saves sending values. */
   held: StoredRecord | 'some-version' | undefined
 }
@@ -61,7 +63,12 @@ export class HintBook<Parts> extends Machine<Parts> {
   restore(row: ScannedRow): void {
     const parsed = parseHintKey(row.key)
     if (parsed !== undefined)
-      this.#set(parsed.target, toMapKey(parsed.key), { key: parsed.key, bytes: decodeNumber(row.value), held: undefined })
+      this.#set(parsed.target, toMapKey(parsed.key), {
+        key: parsed.key,
+        bytes: decodeNumber(row.value),
+        sinceMs: this.nowMs,
+        held: undefined
+      })
   }
 
   /** Adds hints. Returns their rows, which must be written with the key's row. */
@@ -69,7 +76,8 @@ export class HintBook<Parts> extends Machine<Parts> {
     return targets.map(target => {
       const bytes = key.length + valueBytes(record) + hintRowBytes
       this.hasNews = true
-      this.#change(target, key, { key, bytes, held: held ?? this.find(target, key)?.held })
+      const before = this.find(target, key)
+      this.#change(target, key, { key, bytes, sinceMs: before?.sinceMs ?? this.nowMs, held: held ?? before?.held })
       return { type: 'put', key: hintKey(target, key), value: encodeNumber(bytes) }
     })
   }

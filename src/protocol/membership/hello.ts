@@ -9,9 +9,7 @@ import { nameBytesMax, partitionsMax, replicasMax } from '../../core/limits.ts'
 import { checkTicket, type Admittance } from '../../core/members/ticket.ts'
 import { checkMember, readMember, encodeMember, type MemberRecord } from '../../core/members/member-record.ts'
 import { codecOf, needed, nested, text, uint } from '../wire/fields.ts'
-
-/** Oldest and newest protocol version that this code speaks. */
-export const protocolVersions = { min: 1, max: 1 } as const
+import { protocolVersions } from '../wire/versions.ts'
 
 /** Settings that all peers share and that never change, and the accepted ticket issuers, which may change. */
 export interface ClusterConfiguration extends Admittance {
@@ -25,6 +23,8 @@ export interface Greeting {
   readonly member: MemberRecord
   /** The sender's cluster time; see `cluster-time.ts`. */
   readonly timeMs: number
+  /** The negotiated wire version, once the hello is accepted. */
+  readonly version?: number
 }
 
 export interface Hello {
@@ -81,7 +81,7 @@ export function judgeHello(
       return { refusal: { code: 'ERR_NOT_ADMITTED', message: 'The hello carries the member record of another peer.' } }
     }
     checkMember(member, own, verifier, member)
-    return { greeting: hello.greeting }
+    return { greeting: { ...hello.greeting, version: Math.min(hello.versionMax, protocolVersions.max) } }
   } catch (error) {
     if (!isStoreError(error)) throw error
     return { refusal: { code: error.code, message: error.message } }
@@ -92,7 +92,7 @@ function versionRefusal(hello: Hello): Refusal | undefined {
   if (hello.versionMin <= protocolVersions.max && hello.versionMax >= protocolVersions.min) return undefined
   return {
     code: 'ERR_WIRE_UNSUPPORTED',
-    message: `Protocol versions do not meet: the refusing peer speaks ${protocolVersions.min}..${protocolVersions.max}, the refused one ${hello.versionMin}..${hello.versionMax}.`
+    message: `Protocol versions do not meet: the refusing peer speaks ${protocolVersions.min}..${protocolVersions.max}, the refused one ${hello.versionMin}..${hello.versionMax}. Upgrade the older one, a release at a time.`
   }
 }
 

@@ -33,6 +33,7 @@ const valueBytesReturnedMax = 4096
 export type PutAnswer = Omit<MessageOf<'put-result'>, 'type' | 'id'>
 
 export interface PutCoordinatorParts extends RequestParts {
+  readonly inspector: { wrote(key: Uint8Array, siblings: number): void } | undefined
   readonly time: ClusterTime
   readonly admission: AdmissionControl
   readonly operations: ReplicaOperations
@@ -139,6 +140,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
       hints: record => hints.store(ownHints, key, record),
       minted: write => {
         this.#write = write
+        this.parts.inspector?.wrote(key, write.siblings)
         if (!coordinator.hasDiskFailed) this.#replicate()
         return acknowledgement(routing.self, this.id, key, ownHints)
       },

@@ -16,6 +16,8 @@ export interface Field<Value> {
   /** The value of an omitted field; `undefined` for a required one. */
   readonly absent: Value | undefined
   readonly isNeeded: boolean
+  /** The wire version that added this field to its message; see `versions.ts`. */
+  readonly since?: number
   write(out: Writer, value: Value): void
   /** Reads one occurrence. `before` has the earlier items of a list. */
   read(reader: Reader, before: Value): Value
@@ -214,7 +216,8 @@ export function packed<Item>(
 }
 
 export interface Codec<Value> {
-  write(out: Writer, value: Value): void
+  /** Leaves out the fields that are newer than `version`. */
+  write(out: Writer, value: Value, version?: number): void
   /** Reads to the end of the message. */
   read(reader: Reader): Value
 }
@@ -222,6 +225,7 @@ export interface Codec<Value> {
 interface NamedField {
   readonly name: string
   readonly field: Field<unknown>
+  readonly since: number
 }
 
 /** `what` names the message in errors. `isSound` checks rules across fields. `also` is added to every decoded message. */
@@ -231,15 +235,15 @@ export function codecOf<Table extends Fields>(
   isSound?: (message: ValuesOf<Table>) => boolean,
   also: object = {}
 ): Codec<ValuesOf<Table>> {
-  const named: readonly NamedField[] = Object.entries(table).map(([name, field]) => ({ name, field }))
+  const named: readonly NamedField[] = Object.entries(table).map(([name, field]) => ({ name, field, since: field.since ?? 1 }))
   const byNumber: (NamedField | undefined)[] = []
   for (const each of named) byNumber[each.field.number] = each
   const repeated = named.filter(({ field }) => field.proto.startsWith('repeated')).map(({ field }) => field.number)
   const blank = { ...also, ...Object.fromEntries(named.map(({ name, field }) => [name, field.absent])) }
   const mustHave = named.filter(({ field }) => field.isNeeded).map(({ name }) => name)
   return {
-    write: (out, message) => {
-      for (const { name, field } of named) field.write(out, (message as Record<string, unknown>)[name])
+    write: (out, message, version = Infinity) => {
+      for (const { name, field, since } of named) if (since <= version) field.write(out, (message as Record<string, unknown>)[name])
     },
     read: reader => {
       const message: Record<string, unknown> = Object.assign({}, blank)

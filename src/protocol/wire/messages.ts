@@ -12,11 +12,13 @@ import {
   keyBytesMax,
   listedEntriesMax,
   messageEntriesMax,
+  partitionsMax,
   rangeBoundBytesMax,
   rangeRowsMax,
   reapBatchMax,
   replicasMax,
   timeoutMsMax,
+  topKeysMax,
   valueBytesMax,
   viewBranchesMax,
   watchMsMax,
@@ -83,6 +85,15 @@ export const parts = {
     /** 16 bytes each: the first 8 of the position, and the hash of the record. */
     entries: bytes(3, listedEntriesMax * entryBytes, entryBytes)
   },
+  /** Reads, writes and conflicting writes a minute, and the stored size and siblings. The key may be the prefix of a list. */
+  KeyStats: {
+    key: needed(bytes(1, rangeBoundBytesMax)),
+    reads: uint(2),
+    writes: uint(3),
+    conflicts: uint(4),
+    bytes: uint(5),
+    siblings: uint(6)
+  },
   /** A tombstone, by the hash of its record. */
   ReapEntry: { key: key(1), hash: digest(2) },
   /** Locks a peer out. */
@@ -102,6 +113,7 @@ export const parts = {
 const keyCopy = (number: number): Field<KeyCopy | undefined> => part(number, 'KeyCopy', codecOf('a record with its key', parts.KeyCopy))
 const viewEntry = part(1, 'ViewEntry', codecOf('a view entry', parts.ViewEntry))
 const trieNode = part(4, 'TrieNode', codecOf('a trie node', parts.TrieNode))
+const keyStats = part(3, 'KeyStats', codecOf('the figures of a key', parts.KeyStats))
 const reapEntry = part(3, 'ReapEntry', codecOf('a tombstone', parts.ReapEntry))
 const revocation = part(2, 'Revocation', codecOf('a revocation', parts.Revocation))
 const member = nested<MemberRecord>(1, 'Member', (out, said) => out.raw(encodeMember(said)), readMember)
@@ -329,6 +341,31 @@ export const messages = {
     digests: bytes(3, 4 * revocationBranches, 4 * revocationBranches),
     /** The digests answer the receiver's. */
     isAnswer: bool(4)
+  }),
+  /** One step of `dynamesh top` or `dynamesh repair`. Peers in browsers refuse it. */
+  inspect: message(22, 'member', {
+    id: id(),
+    /** 1: the most requested keys. 2: the largest and most conflicting of a page of keys. 3: compare and hand off now. */
+    task: word(2, ['hot', 'scan', 'repair']),
+    /** The page begins after this key. */
+    after: bytes(3, keyBytesMax),
+    /** The one co-owner to repair. */
+    owners: list(peer(4), 1),
+    /** The partitions to repair, one bit each. */
+    partitions: numbers(5, partitionsMax)
+  }),
+  inspected: message(23, 'asked', {
+    id: id(),
+    status: word(2, replicaStatuses),
+    keys: list(keyStats, 3 * topKeysMax),
+    /** The last key of the page. */
+    last: bytes(4, keyBytesMax),
+    /** Copies in the page, 0 at the end; or copies that the repair found to differ. */
+    copies: uint(5),
+    /** Partitions to ask about again, one bit each. */
+    later: numbers(6, partitionsMax),
+    /** Hints that still wait for the co-owner. */
+    hints: uint(7)
   })
 }
 
@@ -344,6 +381,7 @@ export type Reply = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] exten
 export type ClientMessage = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] extends 'anyone' ? Type : never }[keyof Table]>
 export type Revocation = ValuesOf<typeof parts.Revocation>
 export type KeyCopy = ValuesOf<typeof parts.KeyCopy>
+export type KeyStats = ValuesOf<typeof parts.KeyStats>
 export type TrieNode = ValuesOf<typeof parts.TrieNode>
 export type ReapEntry = ValuesOf<typeof parts.ReapEntry>
 
@@ -372,11 +410,11 @@ export function isReply(message: Message): message is Reply {
   return messages[message.type].from === 'asked'
 }
 
-/** Appends `message`, without a length prefix. */
-export function writeMessage(out: Writer, message: Message): void {
+/** Appends `message`, without a length prefix, in this wire version or the newest. */
+export function writeMessage(out: Writer, message: Message, version?: number): void {
   const copy = 'record' in message ? message.record : undefined
   const start = out.begin(messages[message.type].number, copy && recordBytesGuess(copy))
-  codecs.get(message.type)?.write(out, message)
+  codecs.get(message.type)?.write(out, message, version)
   out.end(start)
 }
 

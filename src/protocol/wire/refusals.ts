@@ -3,9 +3,10 @@ import type { Message, MessageOf, ReplicaStatus } from './messages.ts'
 
 /** The result of a put that wrote nothing. */
 export const nothingWritten = { dot: undefined, stamp: 0, wallTime: 0, acknowledged: [], hinted: [], siblings: 0, n: 0 } as const
+export const nothingInspected = { keys: [], last: new Uint8Array() as Uint8Array, copies: 0, later: [], hints: 0 } as const
 
 export function refusalOf(
-  { type, id }: MessageOf<'fetch' | 'fetch-range' | 'replicate' | 'forward-put' | 'handoff' | 'compare'>,
+  { type, id }: MessageOf<'fetch' | 'fetch-range' | 'replicate' | 'forward-put' | 'handoff' | 'compare' | 'inspect'>,
   status: ReplicaStatus
 ): Message {
   switch (type) {
@@ -19,6 +20,8 @@ export function refusalOf(
       return { type: 'put-result', id, status, ...nothingWritten }
     case 'handoff':
       return { type: 'handed-off', id, stored: [], copies: [] }
+    case 'inspect':
+      return { type: 'inspected', id, status, ...nothingInspected }
     case 'compare':
       return { type: 'compared', id, isOwner: false, later: [], nodes: [] }
   }

@@ -12,6 +12,7 @@ import type { ConnectionInfo, NetworkHandlers } from '../../ports/network.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { Effect, PutOutcome } from '../../protocol/machine/effect.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
+import { Inspector } from '../../protocol/inspection/inspector.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { Peer } from '../../store/api.ts'
 import { createPeerOn } from '../../store/create-peer.ts'
@@ -148,6 +149,7 @@ export class PeerRun {
       storage: () => this.#storage(),
       network: () => this.#network(),
       clusterKey: async secret => simulatedSigner(`key${secret}` as PeerId),
+      inspector: ringPeer => (this.#host.parts.profile.durable === false ? undefined : new Inspector(ringPeer)),
       isLocal: () => true,
       checkAddress: () => undefined,
       onGoodbye: () => () => undefined,

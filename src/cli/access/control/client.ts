@@ -6,6 +6,8 @@ import type { RevokeResult } from '../../../store/access/access-api.ts'
 import type { DeleteOptions, DeleteResult, GetOptions, KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../../store/api.ts'
 import type { ChangePlan, EvictResult, MemberInfo } from '../../../store/member-api.ts'
 import type { KeyRange, LeaveProgress, LocalAccess } from '../access.ts'
+import type { RepairProgress } from '../../../entry/nodejs-operations.ts'
+import type { TopReport } from '../ring-tools.ts'
 import { call, callLines, silenceMsDefault, type ControlSocket } from './call.ts'
 import { findEndpoint } from './endpoint.ts'
 import { decodeGetResult, parseKeyed, parseResult, type Plain } from './plain.ts'
@@ -30,6 +32,10 @@ export async function controlClient(folder: string, { signal: over, silenceMs }:
     delete: async (key, context, options) =>
       parseResult<DeleteResult>(parse(await call(socket, 'delete', requestHead(key, context, options), noBytes, options.signal))),
     keys: range => listKeys(socket, range, over),
+    top: async options => (await ask('top', { ...options })) as TopReport,
+    async *repair(range, signal) {
+      for await (const line of callLines(socket, 'repair', { ...range }, signal)) yield JSON.parse(line) as RepairProgress
+    },
     members: async () => (await ask('members', {})) as readonly MemberInfo[],
     ring: async () => (await ask('ring', {})) as RingInfo,
     place: async key => parseKeyed<KeyPlacement>((await ask('place', { key: toBase64Url(key) })) as Plain),

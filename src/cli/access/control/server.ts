@@ -11,6 +11,7 @@ import { valueBytesMax } from '../../../core/limits.ts'
 import type { ContextInput, Peer } from '../../../store/api.ts'
 import type { MembershipChange } from '../../../store/member-api.ts'
 import { plainDetails, toStoreError } from '../../outcome/failure.ts'
+import type { RingTools } from '../ring-tools.ts'
 import { claimEndpoint } from './endpoint.ts'
 import { decodeFrame, headBytesMax, type ControlFrame } from './frame.ts'
 import { bytesField, encodeGetResult, numberField, optionsOf, plainKeyed, plainResult, textField, type Plain } from './plain.ts'
@@ -34,7 +35,8 @@ export interface ControlServer {
 export type ControlledPeer = Pick<
   Peer,
   'get' | 'put' | 'delete' | 'keys' | 'members' | 'ring' | 'place' | 'status' | 'planChange' | 'evict' | 'revoke' | 'leave'
->
+> &
+  RingTools
 
 interface Call {
   readonly peer: ControlledPeer
@@ -55,6 +57,9 @@ const OPERATIONS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
   delete: async ({ peer, head, signal, response }) =>
     sendJson(response, plainResult(await peer.delete(keyOf(head), bytesField(head, 'context') as ContextInput, optionsOf(head, signal)))),
   keys: streamKeys,
+  top: async ({ peer, head, signal, response }) =>
+    sendJson(response, await peer.top({ limit: numberField(head, 'limit') ?? 0, timeoutMs: numberField(head, 'timeoutMs') ?? 0 }, signal)),
+  repair: streamRepair,
   members: async ({ peer, response }) => sendJson(response, peer.members()),
   ring: async ({ peer, response }) => sendJson(response, peer.ring()),
   place: async ({ peer, head, response }) => sendJson(response, plainKeyed(peer.place(keyOf(head)))),
@@ -174,6 +179,12 @@ async function streamKeys({ peer, head, signal, response }: Call): Promise<void>
     if (!response.write(JSON.stringify(plainKeyed(info)) + '\n')) await drained(response, signal)
   }
   if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/x-ndjson' })
+  response.end(lastLine)
+}
+
+async function streamRepair({ peer, head, signal, response }: Call): Promise<void> {
+  for await (const progress of peer.repair({ first: numberField(head, 'first') ?? 0, last: numberField(head, 'last') ?? 0 }, signal))
+    if (!response.write(JSON.stringify(progress) + '\n')) await drained(response, signal)
   response.end(lastLine)
 }
 

@@ -1,4 +1,4 @@
-/** `dynamesh repair` on the real folder of a peer that lost a table. */
+/** `dynamesh salvage` on the real folder of a peer that lost a table. */
 import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -28,15 +28,15 @@ function started(): Promise<Peer> {
 }
 
 async function repair(...flags: readonly string[]): Promise<Record<string, unknown>> {
-  const { code, text } = await runCommand(['repair', '--data', data, '--json', ...flags])
+  const { code, text } = await runCommand(['salvage', '--data', data, '--json', ...flags])
   expect(code).toBe(0)
   return JSON.parse(text) as Record<string, unknown>
 }
 
 test('repair reports what it would save, applies that on request, and the peer keeps its identity and the saved rows', async () => {
-  expect((await runCommand(['repair', '--data', data])).text).toContain(`nothing is wrong: ${keys} keys`)
+  expect((await runCommand(['salvage', '--data', data])).text).toContain(`nothing is wrong: ${keys} keys`)
   const running = await started()
-  expect(await runCommand(['repair', '--data', data])).toMatchObject({ code: 69, stderr: expect.stringContaining('is in use') as string })
+  expect(await runCommand(['salvage', '--data', data])).toMatchObject({ code: 69, stderr: expect.stringContaining('is in use') as string })
   await running.stop()
 
   const tables = (await readdir(join(data, 'rows'))).filter(name => name.endsWith('.ldb')).toSorted()
@@ -44,7 +44,7 @@ test('repair reports what it would save, applies that on request, and the peer k
   for (const lost of tables.slice(1)) await rm(join(data, 'rows', lost))
   await expect(started()).rejects.toMatchObject({
     code: 'ERR_RECORD_CORRUPT',
-    message: expect.stringContaining('run "npx dynamesh repair') as string
+    message: expect.stringContaining('run "npx dynamesh salvage') as string
   })
 
   const told = await repair()
@@ -53,10 +53,10 @@ test('repair reports what it would save, applies that on request, and the peer k
   expect(told['keys']).toBeGreaterThan(0)
   expect(told['keys']).toBeLessThan(keys)
   await expect(started()).rejects.toMatchObject({ code: 'ERR_RECORD_CORRUPT' })
-  const { text } = await runCommand(['repair', '--data', data])
+  const { text } = await runCommand(['salvage', '--data', data])
   expect(text).toContain(`can save  ${String(told['keys'])} keys`)
   // The line uses the command that started this program, so that it can be pasted.
-  expect(text).toMatch(/^to do it {2}node \S+ repair --data \S+ --apply$/m)
+  expect(text).toMatch(/^to do it {2}node \S+ salvage --data \S+ --apply$/m)
 
   expect(await repair('--apply')).toMatchObject({ ...told, applied: true, kept: join(data, 'damaged-1') })
   const again = await started()
@@ -69,5 +69,5 @@ test('repair reports what it would save, applies that on request, and the peer k
 })
 
 test('repair reports a missing folder', async () => {
-  expect((await runCommand(['repair', '--data', join(place, 'nope')])).stderr).toContain('There is no folder')
+  expect((await runCommand(['salvage', '--data', join(place, 'nope')])).stderr).toContain('There is no folder')
 })

@@ -1,0 +1,52 @@
+/** `top` and `repair` through a peer of this process. Their results are JSON, so they pass the control socket as they are. */
+import { decodeUtf8 } from '../../core/codec.ts'
+import { concatBytes } from '../../core/bytes.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
+import {
+  repairRange,
+  topKeys,
+  type PartitionRange,
+  type RepairProgress,
+  type TopKeys,
+  type TopOptions
+} from '../../entry/nodejs-operations.ts'
+import type { Peer } from '../../store/api.ts'
+import { keyText, printableJson } from '../terminal/escape.ts'
+
+export interface TopReport extends Omit<TopKeys, 'hottest' | 'largest' | 'conflicting'> {
+  readonly hottest: readonly { readonly key: string; readonly readsPerMinute: number; readonly writesPerMinute: number }[]
+  readonly largest: readonly { readonly key: string; readonly bytes: number }[]
+  readonly conflicting: readonly { readonly key: string; readonly siblings: number; readonly conflictsPerMinute: number }[]
+}
+
+export interface RingTools {
+  top(options: TopOptions, signal: AbortSignal): Promise<TopReport>
+  repair(range: PartitionRange, signal: AbortSignal): AsyncIterable<RepairProgress>
+}
+
+export function ringTools(peer: Peer): RingTools {
+  return {
+    top: async (options, signal) => {
+      const { hottest, largest, conflicting, ...coverage } = await topKeys(peer, options, signal)
+      return {
+        hottest: hottest.map(({ key, reads, writes }) => ({ key: keyOrListText(key), readsPerMinute: reads, writesPerMinute: writes })),
+        largest: largest.map(({ key, bytes }) => ({ key: keyText(key), bytes })),
+        // A key whose conflicts were merged may not be among the scanned leaders.
+        conflicting: conflicting.map(({ key, siblings, conflicts }) => ({
+          key: keyText(key),
+          siblings: Math.max(siblings, 1),
+          conflictsPerMinute: conflicts
+        })),
+        ...coverage
+      }
+    },
+    repair: (range, signal) => repairRange(peer, range, signal)
+  }
+}
+
+/** A whole list is shown as `dynamesh keys --prefix` takes it. */
+function keyOrListText(key: Uint8Array): string {
+  const [list, item] = partsOf(concatBytes(key, Uint8Array.of(0))) ?? []
+  const name = list !== undefined && item?.length === 1 ? decodeUtf8(list) : undefined
+  return name === undefined ? keyText(key) : printableJson([name, ''])
+}

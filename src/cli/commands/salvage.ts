@@ -1,0 +1,69 @@
+/** `dynamesh salvage`: tells what can be saved of a damaged data folder, and does it when asked to. */
+import { resolve } from 'node:path'
+import type { DataRepair } from '../../entry/nodejs-repair.ts'
+import { counted } from '../../core/counted.ts'
+import type { Command } from '../invocation/command.ts'
+import { invocationText, shellQuoted } from '../invocation/invocation-text.ts'
+import { commonFlags, dataFolderDefault } from '../invocation/shared-flags.ts'
+import { exitCode } from '../outcome/exit-code.ts'
+import { bytesText } from '../report/bytes-text.ts'
+import { printableJson } from '../terminal/escape.ts'
+import { pairs } from '../terminal/table.ts'
+
+export const salvageCommand: Command = {
+  name: 'salvage',
+  summary: 'Save what can be saved of a damaged data folder.',
+  description: [
+    'For a folder that `dynamesh start` refuses because files are missing or damaged. Without --apply nothing is changed: it tells what would be saved. If you have the missing files, put them back instead.',
+    'With --apply the peer can start again with what was saved, and is given the rest by the other owners, where there are any. The old files are kept beside, until you delete them.',
+    'It needs room on the disk for another copy of the rows.'
+  ],
+  arguments: [],
+  flags: {
+    data: { kind: 'text', value: 'FOLDER', help: `The data folder; its peer must not run. Default: ${dataFolderDefault}.` },
+    apply: { kind: 'switch', help: 'Do it.' },
+    ...commonFlags
+  },
+  examples: [
+    ['dynamesh salvage --data /var/lib/dynamesh', 'what would be saved?'],
+    ['dynamesh salvage --data /var/lib/dynamesh --apply', 'save it']
+  ],
+  run: async (invocation, terminal) => {
+    const data = resolve(terminal.folder, invocation.text('data') ?? dataFolderDefault)
+    const { repairData } = await import('../../entry/nodejs-repair.ts')
+    const repair = await repairData(data)
+    try {
+      const isNeeded = repair.problems.length > 0 || !repair.isWhole
+      const kept = isNeeded && invocation.switch('apply') ? await repair.apply() : undefined
+      const call = invocationText(terminal.environment, process.argv[1] ?? 'dynamesh', terminal.folder)
+      const next = `${call} salvage --data ${shellQuoted(data)} --apply`
+      await terminal.print(invocation.switch('json') ? repairJson(repair, kept) : repairText(repair, kept, isNeeded, next))
+    } finally {
+      await repair.end()
+    }
+    return exitCode.ok
+  }
+}
+
+function repairJson({ problems, isWhole, keys, hints, bytes, bytesBefore, peerId, cluster }: DataRepair, kept: string | undefined): string {
+  return printableJson({ applied: kept !== undefined, problems, isWhole, keys, hints, bytes, bytesBefore, peerId, cluster, kept }, 2)
+}
+
+/** `kept` is the folder of the old files once the repair is done; `next` the command that does it. */
+function repairText(repair: DataRepair, kept: string | undefined, isNeeded: boolean, next: string): string {
+  const { problems, isWhole, keys, hints, bytes, bytesBefore, peerId, cluster } = repair
+  if (!isNeeded) return `nothing is wrong: ${counted(keys, 'key')}, ${bytesText(bytes)}; nothing was changed`
+  const before = isWhole
+    ? ', which is all'
+    : bytesBefore === undefined
+      ? '; how much is missing is not known'
+      : ` of at least ${bytesText(bytesBefore)}`
+  const owner = peerId === undefined ? 'its key pair is lost: a start makes a new peer, and the old one is to be evicted' : peerId
+  return pairs([
+    ['damage', ...(problems.length === 0 ? ['rows that cannot be read'] : problems)],
+    [kept === undefined ? 'can save' : 'saved', `${counted(keys, 'key')}, ${counted(hints, 'hint')}, ${bytesText(bytes)}${before}`],
+    ['peer', owner],
+    ...(cluster === undefined ? [] : [['cluster', cluster] as const]),
+    kept === undefined ? ['to do it', next] : ['old files', kept]
+  ])
+}

@@ -1,0 +1,67 @@
+/** `dynamesh top`: the keys that cost the ring most. */
+import { topKeysMax } from '../../core/limits.ts'
+import { withAccess } from '../access/open-access.ts'
+import type { TopReport } from '../access/ring-tools.ts'
+import type { Command } from '../invocation/command.ts'
+import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
+import { exitCode } from '../outcome/exit-code.ts'
+import { bytesText } from '../report/bytes-text.ts'
+import { shortPeer } from '../report/short-peer.ts'
+import { printableJson } from '../terminal/escape.ts'
+import { table } from '../terminal/table.ts'
+
+export const topCommand: Command = {
+  name: 'top',
+  summary: 'Show the hottest, largest and most conflicting keys of the ring.',
+  description: [
+    'Asks every server. Rates are estimates over the last one to two minutes. A conflict is a write that left siblings. Reads of a whole list are shown as ["list",""].',
+    'For sizes and siblings, each server reads its keys as background work. If that does not cover all partitions in time, the findings so far are shown, with exit code 75.'
+  ],
+  arguments: [],
+  flags: {
+    limit: { kind: 'integer', value: 'COUNT', min: 1, max: topKeysMax, help: 'Keys in each table. Default: 10.' },
+    timeout: { kind: 'duration', value: 'TIME', help: 'How long the servers may read their keys. Default: 30s.' },
+    ...accessFlags,
+    ...commonFlags
+  },
+  examples: [
+    ['dynamesh top', 'through the peer on ./dynamesh-data'],
+    ['dynamesh top --limit 50 --timeout 10m --json', 'for a large ring']
+  ],
+  run: (invocation, terminal) =>
+    withAccess(invocation, terminal, async access => {
+      const options = { limit: invocation.number('limit') ?? 10, timeoutMs: invocation.number('timeout') ?? 30_000 }
+      terminal.redraw('asking all servers…')
+      const report = await access.top(options, terminal.interrupted).finally(() => terminal.redraw(''))
+      await terminal.print(invocation.switch('json') ? printableJson(report, 2) : topText(report))
+      return report.partitionsCovered === report.partitions ? exitCode.ok : exitCode.temporary
+    })
+}
+
+function topText({ hottest, largest, conflicting, copies, partitions, partitionsCovered, unfinished }: TopReport): string {
+  const missing = unfinished.length === 0 ? '' : `; no answer, or not finished within --timeout: ${unfinished.map(shortPeer).join(', ')}`
+  return [
+    ranking(
+      'hottest',
+      ['READS/MIN', 'WRITES/MIN'],
+      hottest.map(each => [each.readsPerMinute, each.writesPerMinute, each.key])
+    ),
+    ranking(
+      'largest',
+      ['SIZE'],
+      largest.map(each => [bytesText(each.bytes), each.key])
+    ),
+    ranking(
+      'most conflicting',
+      ['SIBLINGS', 'CONFLICTS/MIN'],
+      conflicting.map(each => [each.siblings, each.conflictsPerMinute, each.key])
+    ),
+    `${partitionsCovered} of ${partitions} partitions covered, copies read: ${copies}${missing}`
+  ].join('\n\n')
+}
+
+function ranking(name: string, titles: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
+  const columns = [...titles.map(title => ({ title, align: 'right' as const })), { title: 'KEY' }]
+  const cells = rows.map(row => row.map(String))
+  return rows.length === 0 ? `${name}: none` : `${name}\n${table(columns, cells)}`
+}

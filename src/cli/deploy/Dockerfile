@@ -1,0 +1,15 @@
+# An edge peer. README.md beside this file shows how to build and run it.
+ARG BASE=docker.io/library/node:24-slim
+FROM $BASE
+# Name a version for a build that can be repeated: dynamesh@0.1.0
+ARG PACKAGE=dynamesh
+WORKDIR /opt/dynamesh
+RUN npm install --no-audit --no-fund "$PACKAGE" && mkdir /data && chown node:node /data
+ENV PATH=/opt/dynamesh/node_modules/.bin:$PATH
+USER node
+# The default data folder is below this one, so `dynamesh status` in the container needs no flag.
+WORKDIR /data
+VOLUME /data
+EXPOSE 4301 4302
+HEALTHCHECK --start-period=5m CMD ["node", "-e", "fetch('http://127.0.0.1:4303/health').then(({ ok }) => process.exit(ok ? 0 : 1))"]
+ENTRYPOINT ["dynamesh", "start", "--host", "0.0.0.0", "--metrics-port", "4303"]

@@ -1,0 +1,39 @@
+/** What `dynamesh start` adds to its peer for operators: the metrics port, and the calls of the control socket. */
+import type { Peer } from '../../store/api.ts'
+import type { ControlledPeer } from '../access/control/server.ts'
+import { usageError } from '../invocation/arguments.ts'
+import type { Invocation } from '../invocation/command.ts'
+import { printableJson } from '../terminal/escape.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+import { checkPort, hostAddress } from './listen.ts'
+
+/** To be called before the peer joins: a start that fails afterwards leaves a member behind. */
+export async function checkMetricsPort(invocation: Invocation): Promise<void> {
+  const port = invocation.number('metrics-port')
+  if (port !== undefined) await checkPort(metricsHost(invocation), port, '--metrics-port')
+  else if (invocation.has('metrics-host')) throw usageError('--metrics-host needs --metrics-port PORT.')
+}
+
+/** Serves metrics until `signal` aborts, if they were asked for. */
+export async function operate(
+  peer: Peer,
+  data: string,
+  invocation: Invocation,
+  terminal: Terminal,
+  signal: AbortSignal
+): Promise<ControlledPeer> {
+  // Imported late, so that printing the help does not load the store.
+  const [{ ringTools }, { metricsServer }] = await Promise.all([import('../access/ring-tools.ts'), import('./metrics-server.ts')])
+  const port = invocation.number('metrics-port')
+  const metrics = port === undefined ? undefined : await metricsServer(peer, data, metricsHost(invocation), port)
+  if (metrics !== undefined) {
+    signal.addEventListener('abort', () => metrics.close())
+    if (invocation.switch('json')) await terminal.print(printableJson({ event: 'metrics', url: metrics.url })).catch(() => {})
+    else if (!invocation.switch('quiet')) terminal.note(`metrics at ${metrics.url}`)
+  }
+  return Object.assign(peer, ringTools(peer), metrics?.calls)
+}
+
+function metricsHost(invocation: Invocation): string {
+  return hostAddress(invocation.text('metrics-host') ?? '127.0.0.1', '--metrics-host')
+}

@@ -1,0 +1,56 @@
+/**
+ * The most requested keys of the last one to two minutes, in bounded memory (Misra and Gries 1982).
+ *
+ * A request costs one map lookup, amortized. A count is never too high, and too low by at most one in `hotKeysMax` of all requests.
+ */
+import { toMapKey } from '../../core/bytes.ts'
+import { hotKeysMax } from '../../core/limits.ts'
+import type { KeyStats } from '../wire/messages.ts'
+
+const minuteMs = 60_000
+
+type Tally = Record<'score' | 'reads' | 'writes' | 'conflicts', number>
+
+export class HotKeys {
+  #current = new Map<string, Tally>()
+  #before = new Map<string, Tally>()
+  #beganMs = Number.NEGATIVE_INFINITY
+
+  count(nowMs: number, key: Uint8Array, kind: 'reads' | 'writes', isConflict = false): void {
+    this.#advance(nowMs)
+    const name = toMapKey(key)
+    let tally = this.#current.get(name)
+    if (tally === undefined) {
+      if (this.#current.size >= hotKeysMax) return this.#decrementAll()
+      tally = { score: 0, reads: 0, writes: 0, conflicts: 0 }
+      this.#current.set(name, tally)
+    }
+    tally.score += 1
+    tally[kind] += 1
+    if (isConflict) tally.conflicts += 1
+  }
+
+  /** Requests a minute, rounded up. */
+  rates(nowMs: number): readonly KeyStats[] {
+    this.#advance(nowMs)
+    const minutes = this.#before.size === 0 ? 1 : 1 + (nowMs - this.#beganMs) / minuteMs
+    return [...new Set([...this.#before.keys(), ...this.#current.keys()])].map(name => {
+      const rate = (kind: keyof Tally): number =>
+        Math.ceil(((this.#before.get(name)?.[kind] ?? 0) + (this.#current.get(name)?.[kind] ?? 0)) / minutes)
+      const key = Uint8Array.from(name, character => character.charCodeAt(0))
+      return { key, reads: rate('reads'), writes: rate('writes'), conflicts: rate('conflicts'), bytes: 0, siblings: 0 }
+    })
+  }
+
+  #decrementAll(): void {
+    for (const [name, tally] of this.#current) if (--tally.score === 0) this.#current.delete(name)
+  }
+
+  #advance(nowMs: number): void {
+    if (nowMs - this.#beganMs < minuteMs) return
+    const isNext = nowMs - this.#beganMs < 2 * minuteMs
+    this.#before = isNext ? this.#current : new Map<string, Tally>()
+    this.#current = new Map()
+    this.#beganMs = isNext ? this.#beganMs + minuteMs : nowMs
+  }
+}

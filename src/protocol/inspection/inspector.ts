@@ -1,0 +1,121 @@
+/**
+ * Serves `dynamesh top` and `dynamesh repair`. Only peers under Node.js have it.
+ *
+ * Each request is a bounded piece of background work and leaves no state here. So the work ends when the operator stops asking.
+ */
+import { isStoreError } from '../../core/errors.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { inspectionsMax } from '../../core/limits.ts'
+import { maximalSiblings, valueBytes } from '../../core/versions/record.ts'
+import type { Sender, SenderParts } from '../handoff/sender.ts'
+import { workOf } from '../machine/admission-control.ts'
+import type { ScannedRow } from '../machine/effect.ts'
+import { Machine } from '../machine/io.ts'
+import { decodeRow, keyOfRow, prefixes, rowKey } from '../machine/storage-layout.ts'
+import type { Task } from '../machine/task.ts'
+import type { KeyStats, Message, MessageOf } from '../wire/messages.ts'
+import { nothingInspected } from '../wire/refusals.ts'
+import { HotKeys } from './hot-keys.ts'
+import { leaders } from './key-stats.ts'
+
+const page = { limit: 1024, bytesMax: 1024 * 1024 } as const
+/** How long a repair waits for its copies to be stored before it replies, and how often it looks. */
+const deliveryMs = { most: 2000, every: 20 } as const
+
+type Findings = Partial<Omit<MessageOf<'inspected'>, 'type' | 'id'>>
+
+export interface Traffic {
+  received(message: Message): void
+  sent(message: Message): void
+}
+
+export class Inspector extends Machine<SenderParts & { readonly sender: Sender }> {
+  /** Set while metrics are served. */
+  traffic: Traffic | undefined
+  readonly #hot = new HotKeys()
+  #open = 0
+
+  received(message: Message): void {
+    this.traffic?.received(message)
+    if (message.type === 'fetch' && message.waitMs === 0 && message.from === undefined) this.#hot.count(this.nowMs, message.key, 'reads')
+    else if (message.type === 'fetch-range') this.#hot.count(this.nowMs, message.list, 'reads')
+  }
+
+  /** This peer coordinates a write, which leaves so many siblings. */
+  wrote(key: Uint8Array, siblings: number): void {
+    this.#hot.count(this.nowMs, key, 'writes', siblings > 1)
+  }
+
+  *answer(from: PeerId, request: MessageOf<'inspect'>): Task {
+    this.#open += 1
+    try {
+      const findings = yield* this.#inspect(request)
+      this.io.send(from, { type: 'inspected', id: request.id, status: 'ok', ...nothingInspected, ...findings }, 'bulk')
+    } finally {
+      this.#open -= 1
+    }
+  }
+
+  *#inspect({ task, after, owners: [owner], partitions }: MessageOf<'inspect'>): Task<Findings> {
+    if (this.#open > inspectionsMax) return { status: 'overloaded' }
+    yield* this.parts.admission.turn()
+    if (task === 'scan') return yield* this.#scan(after)
+    if (task === 'repair') return owner === undefined ? { status: 'failed' } : yield* this.#repair(owner, partitions)
+    const rates = this.#hot.rates(this.nowMs)
+    this.parts.admission.spend(rates.length)
+    return { keys: leaders(rates) }
+  }
+
+  *#scan(after: Uint8Array): Task<Findings> {
+    const rows = yield* this.io.scan({ prefix: prefixes.row, after: after.length === 0 ? undefined : rowKey(after), ...page })
+    if (rows === undefined) return { status: 'failed' }
+    const last = rows.at(-1)
+    const bytes = rows.reduce((sum, { value }) => sum + value.length, 0)
+    this.parts.admission.spend(workOf(rows.length, bytes))
+    return last === undefined ? {} : { keys: leaders(rows.flatMap(statsOf)), copies: rows.length, last: keyOfRow(last.key) }
+  }
+
+  *#repair(owner: PeerId, partitions: readonly number[]): Task<Findings> {
+    const { routing, comparisons, index, sender, hints, admission } = this.parts
+    const { ringChanges } = comparisons
+    const ring = routing.ring()
+    const isShared = (partition: number): boolean =>
+      partition < ring.partitions && ring.isOwner(routing.self, partition) && ring.isOwner(owner, partition)
+    const isCurrent = (): boolean => ringChanges === comparisons.ringChanges && !routing.isClosed()
+    const again = (copies: number): Findings => ({ copies, later: partitions, hints: hints.count(owner) })
+    if (owner === routing.self || !partitions.every(isShared)) return { status: 'not-owner' }
+    // Copies that are on their way would be found and counted again.
+    if (!index.isComplete || !(yield* this.#delivered(owner)) || !isCurrent()) return again(0)
+    admission.spend(partitions.length)
+    const asked = partitions.map(prefix => ({ depth: index.trie.partitionBits, prefix }))
+    const { status, lacking, later } = yield* comparisons.compare(owner, asked)
+    if (status !== 'ok' || !isCurrent()) return again(0)
+    for (const { depth, prefix, sum } of lacking) {
+      const partition = Math.floor(prefix / 2 ** (depth - index.trie.partitionBits))
+      this.io.report({ type: 'difference-found', peer: owner, partition, copies: sum.count })
+    }
+    if (lacking.length > 0) sender.give(owner, lacking)
+    const copies = lacking.reduce((count, { sum }) => count + sum.count, 0)
+    return (yield* this.#delivered(owner)) && isCurrent() ? { copies, later: partitions.filter(each => later.has(each)) } : again(copies)
+  }
+
+  /** True once the owner has stored all that this peer owes it. */
+  *#delivered(owner: PeerId): Task<boolean> {
+    const untilMs = this.nowMs + deliveryMs.most
+    while (this.parts.sender.isSendingTo(owner) || this.parts.hints.count(owner) > 0) {
+      if (this.nowMs >= untilMs) return false
+      yield* this.io.sleep(deliveryMs.every)
+    }
+    return true
+  }
+}
+
+function statsOf({ key, value }: ScannedRow): readonly KeyStats[] {
+  try {
+    const { record } = decodeRow(value)
+    return [{ key: keyOfRow(key), reads: 0, writes: 0, conflicts: 0, bytes: valueBytes(record), siblings: maximalSiblings(record).length }]
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    return []
+  }
+}

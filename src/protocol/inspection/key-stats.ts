@@ -1,0 +1,44 @@
+/** Ranks keys by their requests, size and conflicts. */
+import { compareBytes, toMapKey } from '../../core/bytes.ts'
+import { topKeysMax } from '../../core/limits.ts'
+import type { KeyStats } from '../wire/messages.ts'
+
+export type Rankings = Record<'hottest' | 'largest' | 'conflicting', readonly KeyStats[]>
+
+export function ranked(all: readonly KeyStats[], limit: number): Rankings {
+  const by = (score: (stats: KeyStats) => number): readonly KeyStats[] =>
+    all
+      .filter(stats => score(stats) > 0)
+      .sort((a, b) => score(b) - score(a) || compareBytes(a.key, b.key))
+      .slice(0, limit)
+  return {
+    hottest: by(({ reads, writes }) => reads + writes),
+    largest: by(({ bytes }) => bytes),
+    conflicting: by(({ siblings, conflicts }) => Math.max(siblings - 1, 0) + conflicts)
+  }
+}
+
+/**
+ * Merges the figures of each key, and keeps the keys that lead in some ranking. Writes add up, because each has one coordinator. A read
+ * goes to all owners, so the highest figure counts.
+ */
+export function leaders(all: readonly KeyStats[], limit: number = topKeysMax): readonly KeyStats[] {
+  const byKey = new Map<string, KeyStats>()
+  for (const stats of all) {
+    const name = toMapKey(stats.key)
+    const known = byKey.get(name)
+    byKey.set(name, known === undefined ? stats : merged(known, stats))
+  }
+  return [...new Set(Object.values(ranked([...byKey.values()], limit)).flat())]
+}
+
+function merged(a: KeyStats, b: KeyStats): KeyStats {
+  return {
+    key: a.key,
+    reads: Math.max(a.reads, b.reads),
+    writes: a.writes + b.writes,
+    conflicts: a.conflicts + b.conflicts,
+    bytes: Math.max(a.bytes, b.bytes),
+    siblings: Math.max(a.siblings, b.siblings)
+  }
+}

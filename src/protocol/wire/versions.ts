@@ -1,0 +1,21 @@
+/**
+ * Wire versions. Each hello names a range, and two peers speak the highest version that is in both ranges.
+ *
+ * A new version only adds. A new field of a message is optional and has `since`, so it is left out for older peers. A new message is sent
+ * only where {@link WireVersions.with} allows it. So one strict reader serves all versions, and no code for an old format is kept.
+ * Hellos, member records and stored records cannot change this way: they are read before the negotiation, or are signed or hashed.
+ *
+ * A release raises `max` by one at most, and keeps `min` at or below the `max` of the release before it.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+
+/** Oldest and newest version that this code speaks. */
+export const protocolVersions = { min: 1, max: 1 } as const
+
+/** The negotiated version of each connected peer. */
+export class WireVersions extends Map<PeerId, number> {
+  /** A message that waits for a connection is written in the oldest version, which every admitted peer reads. */
+  with(peer: PeerId): number {
+    return this.get(peer) ?? protocolVersions.min
+  }
+}

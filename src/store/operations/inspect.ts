@@ -1,0 +1,71 @@
+/** The asking side of `protocol/inspection/inspector.ts`. */
+import type { PeerId } from '../../core/identifiers.ts'
+import { spawn } from '../../protocol/machine/task.ts'
+import type { MessageOf } from '../../protocol/wire/messages.ts'
+import type { Peer } from '../api.ts'
+import { aborted } from '../calls.ts'
+import { LocalPeer, type LocalPeerParts } from '../local-peer.ts'
+
+/** Time for one request, beside the round trip. */
+const workMs = 15_000
+const pauseMs = 500
+const attemptsMax = 3
+
+type Question = Pick<MessageOf<'inspect'>, 'task'> & Partial<Pick<MessageOf<'inspect'>, 'after' | 'owners' | 'partitions'>>
+
+/** `peer` must run in this process. */
+export function partsOf(peer: Peer): LocalPeerParts {
+  return LocalPeer.inside(peer as LocalPeer).parts
+}
+
+/** The reply of a member, or `undefined` if it does not serve the request. Throws `ERR_ABORTED`. */
+export async function inspect(
+  parts: LocalPeerParts,
+  to: PeerId,
+  question: Question,
+  signal: AbortSignal
+): Promise<MessageOf<'inspected'> | undefined> {
+  const { driver, ringPeer } = parts
+  const request = (id: number): MessageOf<'inspect'> => ({
+    type: 'inspect',
+    id,
+    after: new Uint8Array(),
+    owners: [],
+    partitions: [],
+    ...question
+  })
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    // The outer limit is for a peer that stops meanwhile: it takes no further step.
+    const reply = await within<MessageOf<'inspected'> | string>(parts, 4 * workMs, signal, done =>
+      driver.step(() => spawn(ringPeer.rpc.call(to, request, 'inspected', workMs), done))
+    )
+    if (typeof reply === 'object' && reply.status === 'ok') return reply
+    if (reply === undefined || reply === 'silent') break
+    await pause(parts, signal)
+  }
+  return undefined
+}
+
+export async function pause(parts: LocalPeerParts, signal: AbortSignal): Promise<void> {
+  await within(parts, pauseMs, signal, () => undefined)
+}
+
+async function within<Result>(
+  { clock }: LocalPeerParts,
+  ms: number,
+  signal: AbortSignal,
+  start: (done: (result: Result) => void) => void
+): Promise<Result | undefined> {
+  if (signal.aborted) throw aborted(undefined, signal)
+  const { promise, resolve, reject } = Promise.withResolvers<Result | undefined>()
+  const cancel = clock.schedule(ms, () => resolve(undefined))
+  const abort = (): void => reject(aborted(undefined, signal))
+  signal.addEventListener('abort', abort)
+  try {
+    start(resolve)
+    return await promise
+  } finally {
+    cancel()
+    signal.removeEventListener('abort', abort)
+  }
+}
