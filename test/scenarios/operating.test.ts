@@ -7,8 +7,9 @@ import { Monitor, repairRange, type RepairProgress } from '../../src/entry/nodej
 import { HotKeys } from '../../src/protocol/inspection/hot-keys.ts'
 import { prefixes } from '../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
+import { isWithheld } from '../../src/simulation/run/healing.ts'
 import { samplesOf } from '../operating/scrape.ts'
-import { ada, addTab, ben, clusterOf, cutOff, cyd, dee, eve, keyOwnedBy } from './cast.ts'
+import { ada, addTab, ben, clusterOf, cutOff, eve } from './cast.ts'
 
 const { signal } = new AbortController()
 const keysOf = (count: number): readonly string[] => Array.from({ length: count }, (_, index) => `key-${index}`)
@@ -17,7 +18,7 @@ const top = (cluster: Cluster, timeoutMs = 60_000) => cluster.ask(ada, peer => r
 describe('top', () => {
   test('finds keys that the asked peer does not own, and counts each request once', async () => {
     const cluster = await clusterOf(5)
-    const [hot, torn] = [keyOwnedBy(cluster, ben, cyd, dee), keyOwnedBy(cluster, cyd, dee, eve)]
+    const [hot = '', torn = ''] = keysOf(100).filter(key => !cluster.owners(key).includes(ada))
     for (const at of cluster.peers) {
       await cluster.ask(at, async peer => [await peer.update(hot, () => 'x', { w: 3 }), await peer.range('chat'), await peer.get(hot)])
       if (at !== ada) await cluster.put(at, torn, 'value', { quorum: 3 })
@@ -78,7 +79,7 @@ describe('repair', () => {
     await writeAll('new')
     cluster.crash(ben)
     for (const row of rows) cluster.peer(ben).storage.tamper({ type: 'put', ...row })
-    WITHHOLD
+    cluster.withholds = effect => isWithheld('hints', effect)
     cluster.start(ben)
     await cluster.run(30_000)
     return cluster

@@ -85,7 +85,10 @@ export class Inspector extends Machine<SenderParts & { readonly sender: Sender }
     const again = (copies: number): Findings => ({ copies, later: partitions, hints: hints.count(owner) })
     if (owner === routing.self || !partitions.every(isShared)) return { status: 'not-owner' }
     // Copies that are on their way would be found and counted again.
-    if (!index.isComplete || !(yield* this.#delivered(owner)) || !isCurrent()) return again(0)
+    const isDelivered = yield* this.#delivered(owner)
+    // Without hints, it is this peer that is stuck: it may be unable to write them.
+    if (!isDelivered && hints.count(owner) === 0) return { status: 'failed' }
+    if (!isDelivered || !index.isComplete || !isCurrent()) return again(0)
     admission.spend(partitions.length)
     const asked = partitions.map(prefix => ({ depth: index.trie.partitionBits, prefix }))
     const { status, lacking, later } = yield* comparisons.compare(owner, asked)
