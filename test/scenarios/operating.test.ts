@@ -9,6 +9,7 @@ import { prefixes } from '../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import { isWithheld } from '../../src/simulation/run/healing.ts'
 import { samplesOf } from '../operating/scrape.ts'
+import { guardedCluster } from './authority.ts'
 import { ada, addTab, ben, clusterOf, cutOff, eve } from './cast.ts'
 
 const { signal } = new AbortController()
@@ -50,6 +51,16 @@ describe('top', () => {
     )
     expect(await top(cluster)).toMatchObject({ copies: 1101, largest: [{ key: 'last', bytes: 500_000 }] })
     expect(await top(cluster, 0)).toMatchObject({ partitionsCovered: 0, unfinished: [ada] })
+  })
+
+  test('is not served to a client, even for keys that it may read', async () => {
+    const cluster = await guardedCluster()
+    const client = await cluster.client({ grants: [{ prefix: 'k', read: true }] })
+    const asked = cluster.ask(client, peer => ringTools(peer).top({ limit: 1, timeoutMs: 1000 }, signal))
+    await expect(asked).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
+    const scan = { type: 'inspect', id: 1, task: 'scan', after: new Uint8Array(), owners: [], partitions: [] } as const
+    expect(await cluster.raw(client, ada, scan)).toEqual([])
+    expect(await cluster.raw(ben, ada, scan)).toMatchObject([{ type: 'inspected', status: 'ok' }])
   })
 
   test('keeps a hot key among many rare ones in bounded memory', () => {

@@ -1,4 +1,5 @@
 /** The asking side of `protocol/inspection/inspector.ts`. */
+import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { spawn } from '../../protocol/machine/task.ts'
 import type { MessageOf } from '../../protocol/wire/messages.ts'
@@ -18,7 +19,7 @@ export function partsOf(peer: Peer): LocalPeerParts {
   return LocalPeer.inside(peer as LocalPeer).parts
 }
 
-/** The reply of a member, or `undefined` if it does not serve the request. Throws `ERR_ABORTED`. */
+/** The reply of a member, or `undefined` if it does not serve the request. Throws `ERR_ABORTED` and `ERR_FORBIDDEN`. */
 export async function inspect(
   parts: LocalPeerParts,
   to: PeerId,
@@ -26,6 +27,8 @@ export async function inspect(
   signal: AbortSignal
 ): Promise<MessageOf<'inspected'> | undefined> {
   const { driver, ringPeer } = parts
+  // The members would drop the request without a reply.
+  if (ringPeer.gate.isClient) throw new StoreError('ERR_FORBIDDEN', 'top and repair need a ticket with the role operator or replica.')
   const request = (id: number): MessageOf<'inspect'> => ({
     type: 'inspect',
     id,
