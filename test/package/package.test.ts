@@ -9,7 +9,7 @@ import { gzipSync } from 'node:zlib'
 import { type Browser, chromium, type Page } from 'playwright'
 import ts from 'typescript'
 import { build, preview, type PreviewServer } from 'vite'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFailed, test } from 'vitest'
 import { deployFile } from '../operating/scrape.ts'
 import { chromiumFlags, ensureBrowser } from '../setup/browser.ts'
 import { cleanEnvironment, installProject, type InstalledProject, run, tool } from './installed.ts'
@@ -137,6 +137,33 @@ describe('a simulated cluster without await', () => {
     expect(stdout).toContain("[ 'milk' ]")
     expect(stdout).toContain('PeerClock { wallSkewMs: 0 }')
     expect(status).toBe(0)
+  })
+
+  test('is stopped by `await using`, and leaves nothing that keeps the process alive', () => {
+    const script = `import { createPeer } from 'dynamesh'
+      {
+        await using edge = await createPeer({ cluster: 'shop', storage: 'using-data' })
+        await using other = await createPeer({ cluster: 'shop', storage: 'memory', join: [...edge.status().addresses, 'http://127.0.0.1:2'] })
+        edge.join(other.status().addresses)
+        await other.put('cart', undefined, 'milk', { timeoutMs: 60_000 })
+        await other.watch('cart')[Symbol.asyncIterator]().next()
+      }
+      console.log(process.getActiveResourcesInfo().filter(kind => kind === 'Timeout'))`
+    expect(run(project.folder, process.execPath, ['--input-type=module', '-e', script])).toEqual({
+      exitCode: 0,
+      stdout: '[]\n',
+      stderr: ''
+    })
+  })
+
+  test('is stopped by a SIGTERM to npx', async () => {
+    const words = 'dynamesh start --cluster shop --data npx-data --port 0 --ws-port 0'.split(' ')
+    const npx = spawn('npx', words, { cwd: project.folder, env: cleanEnvironment(), detached: true })
+    onTestFailed(() => void process.kill(-Number(npx.pid), 'SIGKILL'))
+    await once(npx.stdout, 'data')
+    npx.kill('SIGTERM')
+    // The pipe ends only when the peer's own process has ended.
+    expect((await npx.stderr.toArray()).join('')).toContain('stopped; the data and the place in the ring are kept')
   })
 
   test('ends with its script, or when the script says so', () => {

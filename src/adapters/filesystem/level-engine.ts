@@ -203,7 +203,8 @@ export function checkedKeyOf(stored: Uint8Array): Uint8Array {
 /** The engine is loaded when it is needed: not every platform has it. */
 export async function loadEngine(): Promise<typeof import('classic-level')> {
   try {
-    return await import('classic-level')
+    // A native module cannot be bundled. Turbopack reads this comment too.
+    return await import(/* webpackIgnore: true */ 'classic-level')
   } catch (cause) {
     const message = `The storage engine classic-level does not load on ${process.platform}-${process.arch}. Reinstall the package's dependencies, or choose another storage.`
     throw new StoreError('ERR_CONFIG', message, { cause, details: { platform: process.platform, arch: process.arch } })

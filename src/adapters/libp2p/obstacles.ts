@@ -60,7 +60,7 @@ export class Obstacles {
 
   /** WebRTC did not replace a relayed connection. */
   async staysRelayed(peer: string, offersWebRtc: boolean, isRelayed: () => boolean): Promise<void> {
-    const obstacle: Obstacle = offersWebRtc ? await this.#probed() : { reason: 'no-webrtc', message: 'The other peer has no WebRTC.' }
+    const obstacle: Obstacle = offersWebRtc ? await this.#probed() : { reason: 'no-webrtc', message: 'The other peer offers no WebRTC.' }
     if (isRelayed()) this.#known.set(peer, obstacle)
   }
 

@@ -36,7 +36,8 @@ async function loadWebRtc(
   iceServers: readonly IceServer[]
 ): Promise<readonly TransportFactory[]> {
   try {
-    const { webRTC, webRTCDirect } = await import('@libp2p/webrtc')
+    // Next.js bundles this file for its server, and would fail on the native module.
+    const { webRTC, webRTCDirect } = await import(/* webpackIgnore: true */ '@libp2p/webrtc')
     return [webRTC(rtcOptions(iceServers)), guardedWebRtc(webRTCDirect(rtcOptions([])), entrance)]
   } catch (error) {
     logger?.warn('WebRTC is not available here; TCP, WebSockets and relays are', { reason: String(error) })

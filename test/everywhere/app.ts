@@ -1,0 +1,46 @@
+/** The application that every bundler builds and every browser runs. It posts its result to the URL in `?report`. */
+import { createPeer, type Peer } from 'dynamesh'
+
+export function smoke(): void {
+  const query = new URLSearchParams(location.search)
+  const report = (body: string | undefined) =>
+    body === undefined ? undefined : fetch(query.get('report') ?? '', { method: 'POST', mode: 'no-cors', body })
+  void visit(query).then(report, (error: unknown) => report(`FAILED: ${String(error)}\n${(error as Error).stack ?? ''}`))
+}
+
+function check(what: string, found: unknown, expected: unknown): void {
+  if (found !== expected) throw new Error(`${what}: ${String(found)} instead of ${String(expected)}`)
+}
+
+/** The first visit reads and writes. The second finds the data without a network. */
+async function visit(query: URLSearchParams): Promise<string | undefined> {
+  const options = { cluster: 'shop', secret: query.get('secret') ?? '', join: query.get('join') ?? '', timeoutMs: 30_000 }
+  const peer = await createPeer({ ...options, storage: 'shop-data' })
+  if (query.has('peer')) {
+    check('the peer after a reload', peer.peerId, query.get('peer'))
+    peer.cutNetwork(true)
+    check('the cart while offline', (await peer.get('cart')).texts.join(), 'milk, eggs')
+    return `ok; to another page's peer: ${query.get('link') ?? ''}`
+  }
+  const sharing = await createPeer({ ...options, storage: 'shop-data' })
+  check('the peer of a second caller', sharing.peerId, peer.peerId)
+  const { texts, context } = await sharing.get('cart')
+  check("the edge peer's cart", texts.join(), 'milk')
+  check('the write is durable', (await sharing.put('cart', context, 'milk, eggs')).durable, true)
+  const other = await createPeer({ ...options, storage: 'memory' })
+  query.set('link', await link(other, peer))
+  query.set('peer', peer.peerId)
+  location.search = query.toString()
+  return undefined
+}
+
+/** Waits for a direct link, or for a relayed one where there is no WebRTC. */
+function link(from: Peer, to: Peer): Promise<string> {
+  return new Promise(resolve => {
+    setInterval(() => {
+      const { way, obstacle } = from.status().links.find(({ peer }) => peer === to.peerId) ?? {}
+      if (way === 'direct') resolve('WebRTC')
+      if (way === 'relayed' && obstacle?.reason === 'no-webrtc') resolve(`relayed. ${obstacle.message}`)
+    }, 100)
+  })
+}
