@@ -78,6 +78,17 @@ describe('a peer that cannot be dialled', () => {
     }
   })
 
+  test('gets both of its relays back when they connect at the same moment', async () => {
+    const relays = [await run({ relay: true }), await run({ relay: true })]
+    const a = await run({ listen: ['/p2p-circuit'], join: relays.flatMap(({ network }) => network.addresses()) })
+    for (let round = 0; round < 3; round++) {
+      expect(await a.addresses(texts => texts.length > 1)).toHaveLength(2)
+      a.network.cut(true)
+      await a.addresses(texts => texts.length === 0)
+      a.network.cut(false)
+    }
+  })
+
   test('asks no relay when it does not listen through relays', async () => {
     const relay = await run({ relay: true })
     const a = await run({ join: relay.network.addresses() })

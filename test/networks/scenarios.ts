@@ -175,7 +175,7 @@ async function idle(world: World): Promise<void> {
 async function restartEdges(world: World): Promise<void> {
   await Promise.all(world.edges.splice(0).map(edge => edge.stop()))
   const reasons = () => world.a.home.evaluate(({ peer }) => peer.status().links.map(({ obstacle }) => obstacle?.reason))
-  assert.ok(await becomes(async () => (await reasons()).includes('no-relay')))
+  assert.ok(await becomes(async () => (await reasons()).map(String).toSorted().join() === 'no-answer,no-answer,no-relay'))
   console.log(`  without edge peers, A says of the members: ${(await reasons()).join(', ')}`)
   world.edges.push(...(await startEdges(world.options)))
   const beginMs = performance.now()

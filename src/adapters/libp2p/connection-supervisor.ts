@@ -244,7 +244,7 @@ export class ConnectionSupervisor {
   #canImprove(target: Target): boolean {
     const reach = this.#reach(target)
     if (reach !== 'webrtc') return reach !== 'direct'
-    return target.addresses.some(text => isStream(text))
+    return target.addresses.some(text => isUrl(text) || isStream(text))
   }
 
   #reach(target: Target): Reach {

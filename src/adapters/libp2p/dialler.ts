@@ -85,7 +85,7 @@ export class Dialler {
     failures?: number
   ): Promise<PeerId> {
     const url = peer === undefined ? addresses.find(isUrl) : undefined
-    if (url !== undefined) return this.#dialListed(url, signal, failures)
+    if (url !== undefined) return this.#dialListed(url, present, signal, failures)
     let reason: unknown = new StoreError('ERR_NETWORK', 'None of the addresses can be dialled from here.')
     const plan = dialPlan(peer, addresses, present, this.#context)
     if (plan.length === 0) for (const address of addresses.flatMap(text => parseAddress(text) ?? [])) this.entrances.failed(address, reason)
@@ -108,7 +108,7 @@ export class Dialler {
   }
 
   /** Asks the server before every attempt: its peers may have moved, or have new identities. */
-  async #dialListed(url: string, signal: AbortSignal, failures: number | undefined): Promise<PeerId> {
+  async #dialListed(url: string, present: Reach, signal: AbortSignal, failures: number | undefined): Promise<PeerId> {
     let addresses: readonly string[] | undefined
     const server = parseAddress(webSocketAddress(new URL(url)))
     const barrier = server === undefined ? undefined : this.#barrier(server, true)
@@ -118,7 +118,7 @@ export class Dialler {
       this.#listed.set(url, addresses)
       // All edge peers may be given the same URL, also the one that it names.
       if (addresses.some(address => address.endsWith(this.#needs.self))) this.entrances.answered(url)
-      const peer = await this.dial(undefined, addresses, 'not', signal, failures)
+      const peer = await this.dial(undefined, addresses, present, signal, failures)
       this.entrances.answered(url)
       this.obstacles.set(url, undefined)
       return peer
@@ -147,7 +147,9 @@ export class Dialler {
         () => reach() === 'relayed'
       )
     if (reach() !== 'not') return
-    const obstacle = this.#obstacle(addresses, error)
+    // An edge peer behind a proxy may publish only inner addresses. They are not why it is out of reach.
+    const listed = this.#allListed().filter(address => peer !== undefined && address.endsWith(peer))
+    const obstacle = this.#obstacle([...addresses, ...listed], error)
     if (peer !== undefined) this.obstacles.set(peer, obstacle)
     for (const address of addresses) if (this.entrances.has(address)) this.obstacles.set(address, obstacle)
   }

@@ -21,6 +21,7 @@ import { patientDialMs } from './dial-plan.ts'
 import { joiningNoise } from './encrypter.ts'
 import { laneProtocols } from './frame.ts'
 import { gossipService } from './gossip.ts'
+import { addressUpdateStopper, withoutLastHeartbeat } from './leftover-timers.ts'
 import { sturdyYamux } from './muxer.ts'
 import { handshakeMs } from './strangers.ts'
 import type { Entrance, TransportSet } from './transport-set.ts'
@@ -90,7 +91,8 @@ export async function startHost(options: HostOptions): Promise<Host> {
     ...(await settings(options)),
     services: {
       identify: identify({ runOnConnectionOpen: false }),
-      gossip: components => gossip(components),
+      gossip: components => withoutLastHeartbeat(gossip(components)),
+      addressUpdateStopper,
       transports: (components: { readonly transportManager: TransportManager; readonly registrar: Registrar }) => {
         manager = components.transportManager
         guard(components.registrar, options)

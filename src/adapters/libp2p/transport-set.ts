@@ -49,4 +49,7 @@ export interface TransportSet {
  * Disables libp2p's relay discovery: it would race with `relay.ts`, and both reservations would fail. The filter reports every peer as
  * already seen.
  */
-export const noDiscovery: TopologyFilter = { has: () => true, add: () => {}, remove: () => {} }
+const noDiscovery: TopologyFilter = { has: () => true, add: () => {}, remove: () => {} }
+
+/** No reservation may wait in libp2p's queue: it empties the queue when one succeeds, and those that waited never settle. */
+export const relayClientOptions = { discoveryFilter: noDiscovery, reservationConcurrency: Number.POSITIVE_INFINITY } as const

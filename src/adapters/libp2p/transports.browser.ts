@@ -8,7 +8,7 @@ import type { Obstacle } from '../../ports/network.ts'
 import { afterTurn } from '../platform/after-turn.ts'
 import { isLoopbackAddress, isPrivateAddress, type ParsedAddress } from './addresses.ts'
 import { rtcOptions } from './ice.ts'
-import { noDiscovery, type TransportSet } from './transport-set.ts'
+import { relayClientOptions, type TransportSet } from './transport-set.ts'
 import { sturdyWebSockets } from './web-sockets.ts'
 
 /** Transports for browsers. */
@@ -22,7 +22,7 @@ export const browserTransports: TransportSet = {
   afterTurn,
   load: async (_logger, _entrance, _listen, iceServers) => [
     sturdyWebSockets(),
-    circuitRelayTransport({ discoveryFilter: noDiscovery }),
+    circuitRelayTransport(relayClientOptions),
     ...(typeof RTCPeerConnection === 'undefined' ? [] : [webRTC(rtcOptions(iceServers)), webRTCDirect()])
   ]
 }

@@ -11,7 +11,7 @@ import type { IceServer } from '../../ports/network.ts'
 import { guarded, guardedWebRtc } from './guards.nodejs.ts'
 import { rtcOptions } from './ice.ts'
 import { nodejsNoiseCrypto } from './noise-crypto.nodejs.ts'
-import { noDiscovery, type Entrance, type TransportFactory, type TransportSet } from './transport-set.ts'
+import { relayClientOptions, type Entrance, type TransportFactory, type TransportSet } from './transport-set.ts'
 import { sturdyWebSockets } from './web-sockets.ts'
 
 /** Transports for Node.js. */
@@ -24,7 +24,7 @@ export const nodejsTransports: TransportSet = {
   load: async (logger, entrance, listen, iceServers) => [
     guarded(sturdyWebSockets(), entrance),
     guarded(tcp(), entrance),
-    circuitRelayTransport({ discoveryFilter: noDiscovery }),
+    circuitRelayTransport(relayClientOptions),
     ...(listen.some(isWebRtc) ? await loadWebRtc(logger, entrance, iceServers) : [webRtcOnDemand(logger, entrance, iceServers)])
   ]
 }
