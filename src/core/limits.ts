@@ -14,6 +14,16 @@ export const valueBytesMax: number = 1024 * 1024
  * it.
  */
 export const siblingsMax = 64
+/** Most siblings of a copy, however they came; past it the sender keeps them until a put has merged some. (*wire*) */
+export const heldSiblingsMax = 1024
+/** The last part of the limits on keys, siblings and hints. Only new writes may use it, and no other peer more than half of it. */
+export const reservedShare: number = 1 / 16
+/** Senders whose use of a reserve is remembered; the least recent is forgotten first. */
+export const reserveUsersMax = 4096
+/** Reports of misconduct that a peer keeps; past it the oldest goes, those without a culprit first. */
+export const misconductReportsMax = 64
+/** Latest writes whose coordinator is remembered, as evidence against one that uses a dot twice. */
+export const claimsMax = 1024
 /**
  * Superseded writes that a sibling lists, to recognise retries. An older write is recognised only by peers that have seen it in their
  * current run. (*wire*)

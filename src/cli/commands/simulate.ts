@@ -2,7 +2,7 @@
 import { availableParallelism } from 'node:os'
 import process from 'node:process'
 import { StoreError } from '../../core/errors.ts'
-import { faultKinds } from '../../entry/simulation.ts'
+import { faultKinds, lieKinds } from '../../entry/simulation.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
 import { printableJson } from '../terminal/escape.ts'
 import { exitCode, interruptedCode } from '../outcome/exit-code.ts'
@@ -41,7 +41,7 @@ export const simulateCommand: Command = {
     faults: {
       kind: 'text',
       value: 'KINDS',
-      help: `Kinds of faults, with commas, or none. Default: drawn from the seed, of: ${faultKinds.join(', ')}.`
+      help: `Kinds of faults, with commas, or none. Default: drawn from the seed, of: ${faultKinds.join(', ')}. A member lies only if asked to, with lies or some of: ${lieKinds.join(', ')}.`
     },
     only: {
       kind: 'text',

@@ -1,5 +1,5 @@
 /** What `dynamesh simulate` is asked to run, from its flags. */
-import { faultKinds, type FaultKind, type FaultSelection, messageFaults, type SimulationOptions } from '../../entry/simulation.ts'
+import { faultKinds, lieKinds, type FaultKind, type FaultSelection, messageFaults, type SimulationOptions } from '../../entry/simulation.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Invocation } from '../invocation/command.ts'
 import { suggestion } from '../invocation/did-you-mean.ts'
@@ -60,11 +60,13 @@ function parseHours(text: string): number {
 }
 
 function parseFaults(text: string): readonly FaultKind[] {
-  return items(text).map(name => {
-    const kind = faultKinds.find(each => each === name)
+  const kinds = [...faultKinds, ...lieKinds]
+return items(text).flatMap<FaultKind>(name => {
+if (name === 'lies') return lieKinds
+const kind = kinds.find(each => each === name)
     if (kind !== undefined) return kind
     throw usageError(
-      `--faults: there is no kind of fault '${name}'.${suggestion(name, faultKinds, '') || ` There are: ${faultKinds.join(', ')}.`}`
+      `--faults: there is no kind of fault '${name}'.${suggestion(name, kinds, '') || ` There are: ${kinds.join(', ')}.`}`
     )
   })
 }

@@ -25,6 +25,8 @@ export class HintBook<Parts> extends Machine<Parts> {
   readonly targets: Map<PeerId, { readonly hints: Map<string, Hint>; bytes: number }> = new Map()
   /** True when hints were added since deliveries were last started. */
   hasNews = false
+/** Bytes of hints for one target. The simulator lowers it. */
+bytesMax: number = hintBytesPerTargetMax
   readonly #targetsByKey = new Counts<string>()
   readonly #deleting = new Counts<PeerId>()
   /** By key: what the write under way has replaced. */
@@ -56,7 +58,7 @@ export class HintBook<Parts> extends Machine<Parts> {
 
   /** At the bound a fallback refuses further writes. It never drops a hint. */
   isFull(target: PeerId, moreBytes: number): boolean {
-    return (this.targets.get(target)?.bytes ?? 0) + moreBytes > hintBytesPerTargetMax
+    return (this.targets.get(target)?.bytes ?? 0) + moreBytes > this.bytesMax
   }
 
   /** Takes over a hint row that was found at the start. */

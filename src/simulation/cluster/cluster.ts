@@ -112,7 +112,7 @@ export class Cluster {
   /** Departed peers that did not announce it. */
   readonly vanished: Set<PeerId> = new Set()
   /** Set it to lose messages of certain kinds. */
-  withholds: (effect: Extract<Effect, { kind: 'send' }>) => boolean = () => false
+  withholds: (effect: Extract<Effect, { kind: 'send' }>, from: PeerId) => boolean = () => false
   /**
    * Lets peers serve the writes of `put` from memory (read-your-writes). Off by default, because it would hide lost writes from the checks.
    */
@@ -194,7 +194,7 @@ export class Cluster {
     const { tombstoneGraceMs = tombstoneGraceMsDefault, neighboursMax, partBytesMax } = this.#options
     const entrances = (): readonly PeerId[] => this.#entrancesOf(peer)
     const observer = this.#watch(configuration === this.configuration)
-    const withholds: SimulatedPeerParts['withholds'] = effect => this.withholds(effect)
+    const withholds: SimulatedPeerParts['withholds'] = effect => this.withholds(effect, peer)
     const limits = { evictAfterMs, tombstoneGraceMs, neighboursMax, partBytesMax }
     const hides = (request: RequestId): boolean => this.#hidden.delete(request)
     const parts = {

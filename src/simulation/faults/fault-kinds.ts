@@ -41,7 +41,16 @@ export const faultKinds = [
   'mixed-configuration'
 ] as const
 
-export type FaultKind = (typeof faultKinds)[number]
+/** Faults of a member that lies. They happen only where they are asked for, in a run with its own checks (`lies/lying-run.ts`). */
+export const lieKinds = ['forged-context','equivocation','withheld-value','false-sums','hint-flood','sibling-flood','key-flood','replayed-gossip','forged-member','forged-time'] as const
+
+export type LieKind = (typeof lieKinds)[number]
+
+export type FaultKind = (typeof faultKinds)[number] | LieKind
+
+export function isLie(kind: FaultKind): kind is LieKind {
+  return lieKinds.some(lie => lie === kind)
+}
 
 /** Faults that affect only connections and messages. */
 export const linkFaultKinds: readonly FaultKind[] = [

@@ -17,14 +17,14 @@ import {
   slowDisk,
   tornWrite
 } from './disk-faults.ts'
-import { startAgain, type FaultAction, type FaultKind, type FaultProfile } from './fault-kinds.ts'
+import { startAgain, type FaultAction, type FaultKind, type FaultProfile, isLie, type LieKind } from './fault-kinds.ts'
 import type { FaultSchedule, FiredFault, ScheduledFault } from './fault-schedule.ts'
 import { absence, crashAtJoin, join, leave, leaveDeserted, longAbsence, mixedConfiguration, vanish } from './member-faults.ts'
 import { clog, flapping, oneWay, partitionBridge, partitionHalves, partitionOne, reset, slowLine } from './network-faults.ts'
 import { clockDrift, clockJump, crash, crashLoop, crashMidStep, lateTimers, mendPeer, pause, throttledTimers } from './peer-faults.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 
-const actions: Readonly<Record<FaultKind, FaultAction>> = {
+const actions: Readonly<Record<Exclude<FaultKind, LieKind>, FaultAction>> = {
   'partition-halves': partitionHalves,
   'partition-one': partitionOne,
   'partition-bridge': partitionBridge,
@@ -141,7 +141,8 @@ export class Faults {
 
   #fire({ number, kind, random }: ScheduledFault): void {
     const cluster = this.#cluster
-    const what = actions[kind]({
+    if (isLie(kind)) return
+const what = actions[kind]({
       cluster,
       random,
       profile: this.#profile,

@@ -31,6 +31,8 @@ import { SafetyChecks } from '../checks/safety-checks.ts'
 import { ShownChecks } from '../checks/shown-checks.ts'
 import { SharedSet } from './shared-sets.ts'
 import { list, Workload, type WorkloadStatistics } from './workload.ts'
+import { isLie } from '../faults/fault-kinds.ts'
+import { simulateLies } from '../lies/lying-run.ts'
 
 export interface SimulationOptions extends RunInput {
   /** Keep the lines of the trace. @default false */
@@ -81,7 +83,7 @@ const problemsMax = 20
 
 /** Runs one simulation. Never throws: failures are listed in the result. */
 export function simulate(options: SimulationOptions): Promise<SimulationResult> {
-  return new Simulation(options).run()
+  return options.faults?.some(isLie) === true ? simulateLies(options) : new Simulation(options).run()
 }
 
 class Simulation {
@@ -259,7 +261,8 @@ class Simulation {
         this.#lastWrites?.reported(peer, event)
         this.#deletes?.reported(peer, event)
         if (event.type === 'key-changed') this.#checks.sawRecord(event.key, event.record)
-        if (event.type === 'members-changed') this.#noteEvicted(peer, event.peers)
+        if (event.type === 'misconduct') this.#found(`ACCUSED: ${peer} reports ${event.report.kind} by the honest ${event.report.via}`)
+if (event.type === 'members-changed') this.#noteEvicted(peer, event.peers)
       },
       asked: (peer, operation) => this.#parting.asked(peer, operation),
       becameDurable: (peer, batch) => {

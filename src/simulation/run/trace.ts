@@ -83,7 +83,9 @@ export function describeEvent(event: ProtocolEvent): string | undefined {
       return `${event.peer} is ${event.reachable ? 'reachable' : 'suspect'}`
     case 'storage-failed':
       return `storage failed: ${event.code}`
-    case 'row-damaged':
+    case 'misconduct':
+return `reports ${event.report.kind} via ${event.report.via}: ${event.report.evidence}`
+case 'row-damaged':
       return `finds ${keyText(event.storageKey)} damaged`
     case 'ring-changed':
     case 'rolled-back':

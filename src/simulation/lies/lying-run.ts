@@ -1,0 +1,96 @@
+/**
+ * A run in which one member lies. The seed decides the cluster, the liar, the order of its lies and their details. Other faults may happen
+ * meanwhile. At the end every key must take a write that replaces all lies, and keys that were not lied about must be intact.
+ */
+import { prng } from '../../core/prng.ts'
+import { Cluster } from '../cluster/cluster.ts'
+import { isLie, shuffled, type LieKind } from '../faults/fault-kinds.ts'
+import { FaultSchedule, type FiredFault } from '../faults/fault-schedule.ts'
+import { Faults } from '../faults/faults.ts'
+import { replayFlags } from '../run/replay.ts'
+import type { SimulationOptions, SimulationResult } from '../run/simulate.ts'
+import { hintFlood, keyFlood, siblingFlood } from './floods.ts'
+import { LieScene, repairMs, smallLimits } from './lie-scene.ts'
+import { forgedMember, forgedTime, replayedGossip } from './member-lies.ts'
+import { equivocation, forgedContext, withheldValue } from './record-lies.ts'
+import { falseSums } from './sum-lies.ts'
+
+const lies: Readonly<Record<LieKind, (scene: LieScene) => Promise<void>>> = {
+  'forged-context': forgedContext,
+  equivocation,
+  'withheld-value': withheldValue,
+  'false-sums': falseSums,
+  'hint-flood': hintFlood,
+  'sibling-flood': siblingFlood,
+  'key-flood': keyFlood,
+  'replayed-gossip': replayedGossip,
+  'forged-member': forgedMember,
+  'forged-time': forgedTime
+}
+
+/** Three owners and a fallback. */
+const peersMin = 4
+
+export async function simulateLies(options: SimulationOptions): Promise<SimulationResult> {
+  const { seed, faults: kinds = [], trace = false } = options
+  const random = prng(`lies ${seed}`)
+  const peers = Math.max(options.peers ?? peersMin + random.fork('peers').below(3), peersMin)
+  const network = { delayMaxMs: 2 + random.below(40), duplicatePerMille: random.below(2) * 30 }
+  const cluster = new Cluster({ seed: `lies ${seed}`, peers, trace, network, partBytesMax: 16_384, profile: () => smallLimits })
+  const scene = new LieScene(cluster, random.fork('scene'))
+  const only = options.only && new Set(options.only.filter(entry => typeof entry === 'number'))
+  const others = kinds.filter(kind => !isLie(kind))
+  const profile = { longestMs: 5000, pauseMsMax: 5000, membersMin: peers, membersMax: peers, longAbsenceMs: 60_000 }
+  const faults = new Faults(cluster, new FaultSchedule(random.fork('faults'), others, 10_000, only), profile)
+  // After a flood of keys the other lies would find no room.
+  const order = shuffled(random, kinds.filter(isLie)).toSorted((a, b) => Number(a === 'key-flood') - Number(b === 'key-flood'))
+  const told: FiredFault[] = []
+  try {
+    await cluster.comeUp()
+    options.prepare?.(cluster)
+    const spared = await scene.target()
+    scene.isCalm = others.length === 0
+    faults.start()
+    for (const [index, kind] of order.entries()) {
+      if (only?.has(index + 1) === false) continue
+      told.push({ number: index + 1, kind, atMs: cluster.time.nowMs, what: `by ${scene.liar.peer}` })
+      cluster.trace.add(cluster.time.nowMs, '', `FAULT ${index + 1} ${kind} by ${scene.liar.peer}`)
+      await lies[kind](scene)
+      scene.liar.alters = undefined
+    }
+    faults.stop()
+    await cluster.run(repairMs)
+    scene.isCalm = true
+    scene.expectHeld(spared, 'without a lie about it', 'honest')
+    await overwriteAll(scene)
+  } catch (error) {
+    scene.found(`the run broke: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`)
+  }
+  const schedule = [...told, ...faults.events].sort((a, b) => a.atMs - b.atMs)
+  return {
+    ok: scene.problems.size === 0,
+    problems: [...scene.problems],
+    peers,
+    operations: scene.targets.length,
+    schedule,
+    selection: [...new Set(schedule.map(({ number }) => number))],
+    trace: cluster.trace.lines,
+    fingerprint: cluster.trace.fingerprint,
+    statistics: {
+      faults: { ...faults.counts, ...Object.fromEntries(told.map(({ kind }) => [kind, 1])) },
+      outcomes: {},
+      events: cluster.time.happened,
+      virtualMs: cluster.time.nowMs,
+      messages: cluster.network.statistics.sent,
+      repeatedShown: 0
+    },
+    replay: `dynamesh simulate ${replayFlags(options)} --trace`
+  }
+}
+
+async function overwriteAll(scene: LieScene): Promise<void> {
+  const values: string[] = []
+  for (const { key, first } of scene.targets) values.push(await scene.overwrite(first, key, 'after all lies', 3))
+  await scene.cluster.run(repairMs)
+  for (const [index, target] of scene.targets.entries()) scene.expectHeld(target, 'after the last write', values[index])
+}

@@ -1,0 +1,59 @@
+/** Lies about members and about the cluster's time. */
+import { ceilingAt, forgedMin } from '../../core/ceiling.ts'
+import { gossipPerSecondMax } from '../../core/limits.ts'
+import { encodeMember, evictionOf, signMember } from '../../core/members/member-record.ts'
+import { simulatedSigner } from '../cluster/simulated-identity.ts'
+import { repairMs, type LieScene } from './lie-scene.ts'
+
+/** Replays an outdated record faster than gossip is processed. News must still get through, by gossip alone. */
+export async function replayedGossip(scene: LieScene): Promise<void> {
+  const { cluster, liar } = scene
+  const { first, second } = await scene.target()
+  const sequenceAt = (peer: typeof first): number | undefined => cluster.peer(peer).ringPeer?.view.get(first)?.sequence
+  const old = cluster.peer(second).ringPeer?.view.get(first)
+  if (old === undefined) return
+  await cluster.restart(first)
+  await cluster.run(5000)
+  const current = cluster.peer(second).ringPeer?.view.get(first) ?? old
+  // The news is real: the record that the peer would publish next.
+  const news = signMember({ ...current, sequence: current.sequence + 1 }, cluster.configuration.cluster, simulatedSigner(first))
+  for (const record of [old, current])
+    for (let sent = 0; sent < 2 * gossipPerSecondMax; sent++) cluster.peer(second).gossip(liar.peer, encodeMember(record), () => undefined)
+  scene.expect(sequenceAt(second) === current.sequence, `${second} went back to an older record`)
+  cluster.peer(second).gossip(first, encodeMember(news), () => undefined)
+  scene.expect(sequenceAt(second) === news.sequence, 'BLOCKED: replayed gossip keeps news out')
+  scene.expectTold('replayed-gossip', 'via')
+  await cluster.run(5000)
+}
+
+/** Alters a member's record, and evicts the member in an incarnation that leaves no room for a refutation. */
+export async function forgedMember(scene: LieScene): Promise<void> {
+  const { cluster, liar } = scene
+  const { first, second } = await scene.target()
+  const record = cluster.peer(second).ringPeer?.view.get(first)
+  if (record === undefined) return
+  cluster.network.publish(liar.peer, encodeMember({ ...record, sequence: record.sequence + 1, weight: 0 }))
+  await cluster.run(1000)
+  scene.expectTold('forged-member', 'culprit')
+  for (const incarnation of [Number.MAX_SAFE_INTEGER, forgedMin - 1, ceilingAt(cluster.peer(first).clock.wallMs())]) {
+    const eviction = signMember(evictionOf({ ...record, incarnation }, 1), cluster.configuration.cluster, simulatedSigner(liar.peer))
+    cluster.network.publish(liar.peer, encodeMember(eviction))
+    await cluster.run(repairMs / 2)
+    scene.expect(cluster.peer(second).ringPeer?.view.get(first)?.status === 'up', 'BLOCKED: a member cannot refute a forged eviction')
+  }
+  scene.expectTold('forged-member', 'culprit')
+}
+
+/** Tells a cluster time near the end of its range. Past that end no hello could be read. */
+export async function forgedTime(scene: LieScene): Promise<void> {
+  const { cluster, liar } = scene
+  const { key, first } = await scene.target()
+  for (const timeMs of [Number.MAX_SAFE_INTEGER, forgedMin - 1]) {
+    liar.send(first, { type: 'ping', id: liar.nextId(), timeMs, missed: [] })
+    await cluster.run(repairMs)
+  }
+  const { ringPeer, clock } = cluster.peer(first)
+  scene.expect((ringPeer?.time.latestMs ?? 0) <= ceilingAt(clock.wallMs()) + repairMs, 'BLOCKED: the cluster time can be used up')
+  await scene.overwrite(first, key, 'after a forged time')
+  scene.expectTold('forged-time', 'culprit')
+}

@@ -1,0 +1,56 @@
+/** False Merkle sums, in replies and in questions. Honest owners must still repair each other, at a bounded cost. */
+import { encodeUtf8 } from '../../core/codec.ts'
+import { comparedPrefixesMax } from '../../core/limits.ts'
+import { partitionOfKey } from '../../protocol/partition/routing.ts'
+import { digestBytes } from '../../protocol/wire/trie-lists.ts'
+import { repairMs, type LieScene } from './lie-scene.ts'
+
+/** Far more round trips than all comparisons of {@link repairMs} take. */
+const tripsMax = 1000
+
+export async function falseSums(scene: LieScene): Promise<void> {
+  await falseReplies(scene, 1)
+  await falseReplies(scene, comparedPrefixesMax)
+  scene.expectTold('false-sums', 'culprit')
+  await falseQuestions(scene)
+}
+
+/** Says that all children of the first prefix differ, and says it so many times. */
+async function falseReplies(scene: LieScene, times: number): Promise<void> {
+  const { cluster, liar, random } = scene
+  await scene.target()
+  const digests = Uint8Array.from({ length: 16 * digestBytes }, () => random.below(256))
+  const nodes = Array.from({ length: times }, () => ({ number: 0, digests, entries: new Uint8Array(0) }))
+  const depths = new Map<number, number>()
+  let trips = 0
+  scene.loses = message => {
+    if (message.type === 'compare') depths.set(message.id, message.prefixes[0]?.depth ?? 0)
+    return false
+  }
+  liar.alters = message => {
+    if (message.type !== 'compared' || ++trips > tripsMax) return undefined
+    // It stops above the leaves, where digests would give it away.
+    return { ...message, later: [], nodes: (depths.get(message.id) ?? 0) < 40 ? nodes : [] }
+  }
+  await cluster.run(repairMs)
+  liar.alters = scene.loses = undefined
+  if (trips > tripsMax) scene.found(`BLOCKED: false sums keep comparisons going for more than ${tripsMax} round trips`)
+}
+
+/** Claims to have many more copies than a stale owner, which then waits for the liar to give them. */
+async function falseQuestions(scene: LieScene): Promise<void> {
+  const { cluster, liar } = scene
+  const target = await scene.target()
+  const { first, second } = target
+  const key = scene.freshKey([first, second, liar.peer])
+  const ring = cluster.peer(second).ringPeer?.ring()
+  if (ring === undefined) return
+  const prefixes = [{ depth: Math.log2(ring.partitions), prefix: partitionOfKey(ring, encodeUtf8(key)), sum: { high: 1, low: 1, count: 1e6 } }]
+  liar.alters = message => (message.type === 'compare' ? { ...message, id: liar.nextId(), prefixes } : undefined)
+  liar.handOff(first, key, liar.record())
+  for (let ms = 0; ms < 4 * repairMs && cluster.copy(second, key) === undefined; ms += 1000) {
+    liar.send(second, { type: 'compare', id: liar.nextId(), ring: ring.digest, prefixes })
+    await cluster.run(1000)
+  }
+  scene.expectHeld({ ...target, key }, 'while the liar claims to have more')
+}
