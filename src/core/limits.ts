@@ -175,7 +175,7 @@ export const rowCacheBytesMax: number = 32 * 1024 * 1024
 export const checksMax = 2
 /** Messages with member records that wait to be checked; further ones are ignored, and sent again later. */
 export const arrivalsMax = 64
-/** Gossip messages a second that are processed; further ones are ignored (the direct exchange makes up for them). */
+/** Gossip messages a second that are processed of one peer, and half of those of all. The direct exchange makes up for the rest. */
 export const gossipPerSecondMax = 200
 /** Entries of one handoff or view message. (*wire*) */
 export const messageEntriesMax = 4096

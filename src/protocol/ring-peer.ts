@@ -59,6 +59,10 @@ import { WatchServer } from './requests/watch-server.ts'
 import { isReply, type Message, type PutCall, type Reply } from './wire/messages.ts'
 import { refusalOf } from './wire/refusals.ts'
 import { WireVersions } from './wire/versions.ts'
+import { Witness } from './machine/witness.ts'
+import { Reserves } from './replica/reserves.ts'
+import { Equivocations } from './replica/equivocations.ts'
+import { forgeryIn } from './replica/forged-messages.ts'
 
 /** Who a peer is, what its storage holds, and its limits. */
 export interface RingPeerOptions extends MembershipOptions, RevocationsOptions, Pick<NeighbourhoodOptions, 'ringOf' | 'neighboursMax'> {
@@ -96,6 +100,9 @@ export class RingPeer implements Routing {
   readonly io: Io
   readonly random: Prng
   readonly fixedRows: readonly BatchOperation[]
+  readonly witness: Witness
+  readonly reserves: Reserves
+  readonly equivocations: Equivocations
   readonly admission: AdmissionControl
   readonly gate: Gate
   readonly revocations: Revocations
@@ -141,6 +148,9 @@ export class RingPeer implements Routing {
     this.random = options.random
     this.io = new Io(options.random.fork('tokens').uint32())
     this.fixedRows = options.fixedRows ?? []
+    this.witness = new Witness(this)
+    this.reserves = new Reserves(this)
+    this.equivocations = new Equivocations(this)
     this.admission = new AdmissionControl(this)
     this.gate = new Gate(this, options)
     this.revocations = new Revocations(this, options)
@@ -202,7 +212,9 @@ export class RingPeer implements Routing {
   }
 
   receive(from: PeerId, message: Message): void {
-    const isMember = this.gate.isMember(from)
+    const forgery = from === this.self ? undefined : forgeryIn(message)
+if (forgery !== undefined) return this.witness.accuse(forgery.kind, from, forgery.evidence, forgery.key)
+const isMember = this.gate.isMember(from)
     if (isMember && from !== this.self) {
       this.absence.met(from)
       this.detector.heard(from)

@@ -12,6 +12,7 @@ import type { Encrypted } from './collections/encrypted.ts'
 import type { DataType } from './data-types/data-types.ts'
 import type { Live } from './live.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from './member-api.ts'
+import type { MisconductReport } from './misconduct.ts'
 
 /** Keys and values are bytes; a text stands for its UTF-8 bytes and must be well formed. No normalisation takes place. */
 export type KeyPart = string | Uint8Array
@@ -384,6 +385,8 @@ export interface PeerStatus {
   /** Current rate limit for handoff, moves and repair. It drops while requests wait for this peer's disk. */
   readonly backgroundRecordsPerSecond: number
   readonly networkCut: boolean
+  /** Lies and floods that this peer has seen since it started: at most 64 reports. */
+  readonly misconduct: readonly MisconductReport[]
 }
 
 /** Changes of one key. */
@@ -425,6 +428,8 @@ export interface PeerEvents {
   'join:refused': JoinRefusal
   /** An inbound handshake was refused by either side, hit a limit, or timed out. */
   'peer:refused': { readonly peer: string | undefined; readonly code: string; readonly message: string }
+  /** A member lied or flooded this peer. Emitted for the 1st, 10th, 100th case and so on; `status().misconduct` has the counts. */
+  'peer:misconduct': MisconductReport
   'storage:full': { readonly message: string }
   'storage:corrupt': { readonly message: string }
   /**

@@ -40,6 +40,7 @@ import { sparingLogger } from './sparing-logger.ts'
 import { SpaceReclaimer } from './space-reclaimer.ts'
 import { utf8 } from './text.ts'
 import { forgetCluster, loadStorageState, ownTicket, someRows, type RememberedPeer, type StorageState } from './storage-state.ts'
+import { misconductOf } from './misconduct.ts'
 
 /** How long startup waits for the key count. */
 const indexWaitMs = 100
@@ -444,6 +445,9 @@ function reporter({
         return events.emit('storage:corrupt', {
           message: 'A stored row was damaged: it is treated as lost and refilled from other owners.'
         })
+      case 'misconduct':
+        options.logger.warn('a member lies, or floods this peer', { ...misconductOf(event.report) })
+        return events.emit('peer:misconduct', misconductOf(event.report))
       case 'rolled-back':
         return rolledBack()
       case 'progress':

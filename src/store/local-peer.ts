@@ -69,6 +69,7 @@ import { Requests, type RequestParts } from './requests.ts'
 import type { RememberedPeer } from './storage-state.ts'
 import { kindOf, reasonOf, textOf } from './text.ts'
 import { mergedReading, versionOfReading, watchChanges, type WatchSubject } from './watch.ts'
+import { misconductOf } from './misconduct.ts'
 
 /** Grace period for requests in flight when the peer stops or loses its storage. */
 const drainTimeoutMs = 2000
@@ -284,6 +285,7 @@ export class LocalPeer extends EventTarget implements Peer {
       moves: ringPeer.moves.progress,
       backgroundRecordsPerSecond: ringPeer.admission.recordsPerSecond,
       members: ringPeer.view.all().filter(({ status }) => !isGone(status)).length,
+      misconduct: ringPeer.witness.reports.map(misconductOf),
       networkCut: this.#isCut
     }
   }

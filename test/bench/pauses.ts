@@ -113,11 +113,14 @@ step('the first write', () => {
   peer.put(2, { ...put, timeoutMs: 5000 })
 })
 for (const newcomer of newcomers) {
-  step('another one joins', () => void peer.membership.gossip(encodeMember(newcomer)))
+  step('another one joins', () => void peer.membership.gossip(newcomer.peerId, encodeMember(newcomer)))
   step('a timer', () => peer.wake())
 }
 for (const [index] of newcomers.entries())
-  step('one that joined is up', () => void peer.membership.gossip(encodeMember(recordOf(memberCount + index + 1, 'up', 2))))
+  step(
+    'one that joined is up',
+    () => void peer.membership.gossip(newcomer.peerId, encodeMember(recordOf(memberCount + index + 1, 'up', 2)))
+  )
 
 console.log(`a peer that meets ${memberCount} members, of which ${joiningCount} more join; longest steps of each kind, in ms`)
 console.table(

@@ -241,6 +241,7 @@ const status: PeerStatus = {
   members: 1,
   links: [],
   joinFailures: [],
+  misconduct: [],
   networkCut: false,
   refusal: undefined
 }

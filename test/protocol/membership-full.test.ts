@@ -45,7 +45,7 @@ describe('a view at its limit of departed members', () => {
   test('deletes the oldest from disk too, in the batch that stores the next', () => {
     const member = membershipOf(view)
     const effects = io.begin(now)
-    member.gossip(encodeMember(leftOf(goneMembersMax + 1)))
+    member.gossip(peerName(1), encodeMember(leftOf(goneMembersMax + 1)))
     const writes = effects.filter(effect => effect.kind === 'write')
     expect(writes).toHaveLength(1)
     expect(writes[0]?.batch.map(({ type, key }) => ({ type, key }))).toEqual([
@@ -82,7 +82,7 @@ describe('a full view', () => {
   const membership = (): Membership => membershipOf(view)
 
   test('ignores gossip about a newcomer without blaming the sender', () => {
-    expect(membership().gossip(encodeMember(newcomer))).toBe('ignore')
+    expect(membership().gossip(peerName(1), encodeMember(newcomer))).toBe('ignore')
   })
 
   test('survives the hello of a newcomer', () => {

@@ -49,8 +49,8 @@ const invented = [recordOf(2, undefined), recordOf(3, otherKey)]
 describe('a member record without a ticket of the cluster', () => {
   test('in gossip is not stored, forwarded or blamed on the sender', () => {
     const member = membership()
-    for (const record of invented) expect(member.gossip(encodeMember(record))).toBe('ignore')
-    expect(member.gossip(encodeMember(invited))).toBe('accept')
+    for (const record of invented) expect(member.gossip(peerName(1), encodeMember(record))).toBe('ignore')
+    expect(member.gossip(peerName(1), encodeMember(invited))).toBe('accept')
     expect(member.view.all().map(({ peerId }) => peerId)).toEqual([invited.peerId])
   })
 
@@ -71,10 +71,10 @@ test.each([
   'B067: only a few of 10,000 $kind records in one second are checked, and a new record is accepted in the next second',
   ({ record, verdict, members }) => {
     const [member, bytes] = [membership(), encodeMember(record)]
-    const verdicts = Array.from({ length: 10_000 }, () => member.gossip(bytes))
+    const verdicts = Array.from({ length: 10_000 }, () => member.gossip(peerName(1), bytes))
     expect(verdicts.filter(each => each !== 'ignore')).toEqual(Array<string>(gossipPerSecondMax).fill(verdict))
     expect(member.view.all()).toHaveLength(members)
     io.begin({ ...now, ms: now.ms + 1000 })
-    expect(member.gossip(encodeMember(recordOf(4, clusterKey)))).toBe('accept')
+    expect(member.gossip(peerName(1), encodeMember(recordOf(4, clusterKey)))).toBe('accept')
   }
 )

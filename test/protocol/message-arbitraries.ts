@@ -136,7 +136,7 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     stamp: fc.nat(),
     wallTime: fc.nat()
   }),
-  replicate: fc.record({ type: fc.constant('replicate'), id, key, record, hintFor: peers }),
+  replicate: fc.record({ type: fc.constant('replicate'), id, key, record, hintFor: peers, isOwn: fc.boolean() }),
   replicated: fc.record({ type: fc.constant('replicated'), id, status }),
   fetch: fc.record({
     type: fc.constant('fetch'),

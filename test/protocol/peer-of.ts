@@ -13,6 +13,7 @@ import { RingPeer } from '../../src/protocol/ring-peer.ts'
 import type { Message } from '../../src/protocol/wire/messages.ts'
 import type { Prefix } from '../../src/protocol/wire/trie-lists.ts'
 import { peerName, simulatedSigner, simulatedVerifier } from '../../src/simulation/cluster/simulated-identity.ts'
+import { Witness } from '../../src/protocol/machine/witness.ts'
 
 export const now = { ms: 1000, wallMs: 1_800_000_000_000 }
 const own = {
@@ -62,7 +63,7 @@ export function loneParts(io: Io): MembershipParts {
     departure: { heard: nothing },
     gate: { isClient: false, accepts: () => true, isOperator: () => true }
   }
-  return { io, ...others, viewsAgreed: nothing, membersChanged: nothing, rolledBack: nothing }
+  return { io, witness: new Witness({ io }), ...others, viewsAgreed: nothing, membersChanged: nothing, rolledBack: nothing }
 }
 
 /** One peer compares itself with another. `carry` takes each message from one to the other. */

@@ -76,7 +76,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     stamp: 5,
     wallTime: 7
   },
-  replicate: { type: 'replicate', id: 2, key, record, hintFor: [ada] },
+  replicate: { type: 'replicate', id: 2, key, record, hintFor: [ada], isOwn: true },
   replicated: { type: 'replicated', id: 2, status: 'overloaded' },
   fetch: {
     type: 'fetch',

@@ -74,6 +74,7 @@ describe('a peer that has left', () => {
     const out = new Writer()
     writeMessage(out, {
       type: 'replicate',
+      isOwn: false,
       id: 77,
       key: encodeUtf8('late'),
       record: cluster.copy(ada, 'before') ?? emptyRecord,

@@ -21,7 +21,8 @@ test.each(['replicate', 'handoff'] as const)('a %s for a key that its target doe
   const record = cluster.copy(owner, name)
   expect(record).toBeDefined()
   if (record === undefined) return
-  const message: Message = type === 'replicate' ? { type, id: 1, key, record, hintFor: [] } : { type, id: 1, entries: [{ key, record }] }
+  const message: Message =
+    type === 'replicate' ? { type, id: 1, key, record, hintFor: [], isOwn: false } : { type, id: 1, entries: [{ key, record }] }
   send(cluster, owner, ben, message)
   await cluster.run(1000)
   expect(cluster.copy(ben, name)).toBeUndefined()

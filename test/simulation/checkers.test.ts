@@ -202,7 +202,7 @@ describe('the safety checks of the true history', () => {
   test('find a peer that reports a durable copy before it has one', () => {
     const { checks } = setUp()
     const copy = record([1, 1, 'one'])
-    const ask = { type: 'replicate', id: 7, key: encodeUtf8('k'), record: copy, hintFor: [] } as const
+    const ask = { type: 'replicate', id: 7, key: encodeUtf8('k'), record: copy, hintFor: [], isOwn: false } as const
     checks.sent('ben' as PeerId, peer, ask)
     checks.sent(peer, 'ben' as PeerId, { type: 'replicated', id: 7, status: 'ok' })
     expect(checks.problems).toEqual([expect.stringContaining('holds k durably before it does')])

@@ -219,7 +219,7 @@ async function replicate(guest: RudeGuest, record: WholeRecord, status: string, 
   const ask = async (): Promise<void> => {
     asked += 1
     const id = asked
-    guest.say(messageFrame({ type: 'replicate', id, key: encodeUtf8('copied'), record, hintFor }))
+    guest.say(messageFrame({ type: 'replicate', id, key: encodeUtf8('copied'), record, hintFor, isOwn: true }))
     const answer = await vi.waitUntil(() => guest.heard.find(heard => heard.type === 'replicated' && heard.id === id))
     expect(answer).toMatchObject({ status })
   }
@@ -228,7 +228,7 @@ async function replicate(guest: RudeGuest, record: WholeRecord, status: string, 
 
 let asked = 0
 
-test('B064 another value under the dot of a stored one: the stored one stays, and the next write replaces it', async () => {
+test('B064 another value under the dot of a stored one: the higher request id wins, the sender is reported, and the next write replaces it', async () => {
   const { host, guest } = await meet()
   guest.say(await hello({ host, guest }), frame(FrameKind.admit))
   const first = putSibling(emptyRecord, emptyContext, write) as WholeRecord
@@ -236,7 +236,8 @@ test('B064 another value under the dot of a stored one: the stored one stays, an
   await replicate(guest, first, 'ok')
   await replicate(guest, putSibling(emptyRecord, emptyContext, other), 'ok')
   const read = await host.get('copied')
-  expect(read.texts).toEqual(['replayed'])
+  expect(read.texts).toEqual(['another'])
+  expect(host.status().misconduct).toMatchObject([{ kind: 'equivocation', culprit: guest.identity.peerId, key: 'copied' }])
   await host.put('copied', read.context, 'later')
   expect((await host.get('copied')).texts).toEqual(['later'])
 })

@@ -77,6 +77,7 @@ function statusText(status: PeerStatus): string {
     ['moves', movesText(status.moves)],
     ['background', `at most ${Math.round(status.backgroundRecordsPerSecond)} records/s of handoff, moves and repair`],
     ...status.warnings.map(warning => ['warning', warning] as const),
+    ...status.misconduct.map(report => ['misconduct', ...misconductLines(report)] as const),
     ['addresses', ...orDash(status.addresses)],
     ['connections', ...orDash(linkLines(status))],
     ['storage', `${storage.location}${storage.persistent ? '' : ' (not kept)'}`],
@@ -85,6 +86,12 @@ function statusText(status: PeerStatus): string {
     ['hints', ...(hints.length === 0 ? ['none'] : hints)],
     ['replica', status.replicaId]
   ])
+}
+
+function misconductLines({ kind, culprit, via, key, evidence, atMs, count }: PeerStatus['misconduct'][number]): readonly string[] {
+  const who = culprit === undefined ? `through ${via}, which may only have passed it on` : `by ${culprit}`
+  const where = key === undefined ? '' : `, key ${printableJson(key)}`
+  return [`${kind} ${who}`, `${counted(count, 'time')}, first at ${new Date(atMs).toISOString()}${where}`, evidence]
 }
 
 function orDash(lines: readonly string[]): readonly string[] {

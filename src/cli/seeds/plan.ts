@@ -61,13 +61,11 @@ function parseHours(text: string): number {
 
 function parseFaults(text: string): readonly FaultKind[] {
   const kinds = [...faultKinds, ...lieKinds]
-return items(text).flatMap<FaultKind>(name => {
-if (name === 'lies') return lieKinds
-const kind = kinds.find(each => each === name)
+  return items(text).flatMap<FaultKind>(name => {
+    if (name === 'lies') return lieKinds
+    const kind = kinds.find(each => each === name)
     if (kind !== undefined) return kind
-    throw usageError(
-      `--faults: there is no kind of fault '${name}'.${suggestion(name, kinds, '') || ` There are: ${kinds.join(', ')}.`}`
-    )
+    throw usageError(`--faults: there is no kind of fault '${name}'.${suggestion(name, kinds, '') || ` There are: ${kinds.join(', ')}.`}`)
   })
 }
 

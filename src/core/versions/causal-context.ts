@@ -87,8 +87,22 @@ export function joinContexts(a: CausalContext, b: CausalContext): CausalContext 
 /** The stamp for a write that follows these contexts. It saturates at the end of the range, which only a forged stamp can reach. */
 export function nextStamp(...contexts: readonly CausalContext[]): number {
   let highest = 0
-  for (const { vector } of contexts) for (const { stamp } of vector.values()) highest = Math.max(highest, stamp)
+  for (const context of contexts) highest = Math.max(highest, highestStamp(context))
   return Math.min(highest + 1, counterMax)
+}
+
+export function highestStamp({ vector }: CausalContext): number {
+  let highest = 0
+  for (const { stamp } of vector.values()) highest = Math.max(highest, stamp)
+  return highest
+}
+
+/** Actors with a forged stamp, one above `ceiling`, become the least recent. Otherwise they would outrank honest actors for ever. */
+export function withStampsUpTo<Holder extends { readonly context: CausalContext }>(holder: Holder, ceiling: number): Holder {
+  const { context } = holder
+  if (highestStamp(context) <= ceiling) return holder
+  const vector = new Map([...context.vector].map(([actor, entry]) => [actor, entry.stamp > ceiling ? { ...entry, stamp: 1 } : entry]))
+  return { ...holder, context: { vector, loose: context.loose } }
 }
 
 /**

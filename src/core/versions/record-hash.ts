@@ -1,8 +1,9 @@
 /**
- * The hash of a record: 64 bits over its context and its dots, never over values. Replicas are compared by it.
+ * The hash of a record: 64 bits over its context, and the dot, request id and size of each sibling. Replicas are compared by it. It reads
+ * no value, but a request id ends in the value's CRC-32.
  *
  * Like the sums of a Merkle trie (`merkle-trie.ts`), it resists accidents and not a member that chooses its dots. Every replica computes
- * it for every write, so it is made without encoding the record.
+ * it for every write, so it is made without encoding the record. `protocol/README.md` says what a collision can do.
  */
 import { mix } from '../ring/token.ts'
 import type { CausalContext } from './causal-context.ts'
@@ -11,7 +12,7 @@ import type { VectorEntry } from './version-vector.ts'
 
 interface Hashed {
   readonly context: CausalContext
-  readonly siblings: readonly { readonly dot: Dot }[]
+  readonly siblings: readonly { readonly dot: Dot; readonly request: string; readonly value: { readonly length: number } | undefined }[]
 }
 
 const state = new Int32Array(2)
@@ -22,21 +23,24 @@ export function recordHashBytes({ context: { vector, loose }, siblings }: Hashed
   state[1] = 0x3c6ef372
   addWords(vector.size, loose.length)
   vector.forEach(addEntry)
-  for (const dot of loose) addDot(dot.actor, dot.counter)
-  for (const { dot } of siblings) addDot(dot.actor, dot.counter)
+  for (const dot of loose) addPair(dot.actor, dot.counter)
+  for (const { dot, request, value } of siblings) {
+    addPair(dot.actor, dot.counter)
+    addPair(request, value?.length ?? -1)
+  }
   const bytes = new Uint8Array(8)
   for (let index = 0; index < 8; index++) bytes[index] = (state[index >> 2] as number) >> (8 * index)
   return bytes
 }
 
 function addEntry({ counter, stamp }: VectorEntry, actor: string): void {
-  addDot(actor, counter)
+  addPair(actor, counter)
   addWords(stamp, stamp / 2 ** 32)
 }
 
-function addDot(actor: string, counter: number): void {
-  for (let at = 0; at < actor.length; at += 8) addWords(wordOf(actor, at), wordOf(actor, at + 4))
-  addWords(counter, counter / 2 ** 32)
+function addPair(id: string, count: number): void {
+  for (let at = 0; at < id.length; at += 8) addWords(wordOf(id, at), wordOf(id, at + 4))
+  addWords(count, count / 2 ** 32)
 }
 
 function wordOf(text: string, at: number): number {

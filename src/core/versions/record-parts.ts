@@ -7,7 +7,7 @@
  * not limit the record size.
  */
 import { covers } from './causal-context.ts'
-import { mergeRecords, type Sibling, type StoredRecord } from './record.ts'
+import { mergeRecords, type Sibling, type StoredRecord, compareValues, rivalsOf } from './record.ts'
 import { isAtHand, isWhole, siblingsAlone, sizesOnly, withValues } from './record-values.ts'
 
 /** Upper bound on a sibling's encoded overhead, charged again for each superseded write that it lists. */
@@ -31,7 +31,8 @@ export function missingParts(
 ): readonly RecordPart[] {
   if (mergeRecords(known, record) === known) return []
   if (sizeOf(record.siblings) <= bytesMax) return [{ record, hasValues: true }]
-  const missing = record.siblings.filter(({ dot }) => !covers(known.context, dot))
+  const winners = new Set(rivalsOf(record, known).flatMap(([mine, theirs]) => (compareValues(mine, theirs) > 0 ? [mine.dot] : [])))
+  const missing = record.siblings.filter(({ dot }) => !covers(known.context, dot) || winners.has(dot))
   const parts: RecordPart[] = []
   let allBytes = 0
   for (const siblings of groupsOf(missing, bytesMax)) {
@@ -71,6 +72,6 @@ function sizeOf(siblings: readonly Sibling[]): number {
   return siblings.reduce((bytes, { value, superseded }) => bytes + siblingBytes * (1 + superseded.length) + (value?.length ?? 0), 0)
 }
 
-function nameOf({ dot }: Sibling): string {
-  return `${dot.actor}:${dot.counter}`
+function nameOf({ dot, request, value }: Sibling): string {
+  return `${dot.actor}:${dot.counter}:${request}:${value?.length}`
 }

@@ -4,7 +4,7 @@
  */
 import { emptyContext, withDots } from './causal-context.ts'
 import { compareDots, type Dot } from './dot.ts'
-import { mergeRecords, valueBytes, type Sibling, type StoredRecord, type ValueSize, type WholeRecord } from './record.ts'
+import { mergeRecords, valueBytes, type Sibling, type StoredRecord, type ValueSize, type WholeRecord, isSameWrite } from './record.ts'
 
 /** True for a delete, and for a sibling whose value is in memory. */
 export function isAtHand(sibling: Sibling): sibling is Sibling<Uint8Array> {
@@ -55,7 +55,7 @@ export function withValues(record: StoredRecord, siblings: readonly Sibling[]): 
   const filled = record.siblings.map(sibling => {
     while (index < siblings.length && compareDots((siblings[index] as Sibling).dot, sibling.dot) < 0) index += 1
     const other = siblings[index]
-    if (isAtHand(sibling) || other === undefined || !isAtHand(other) || compareDots(other.dot, sibling.dot) !== 0) return sibling
+    if (isAtHand(sibling) || other === undefined || !isAtHand(other) || !isSameWrite(other, sibling)) return sibling
     isChanged = true
     return other
   })

@@ -17,7 +17,7 @@
  * ({@link maximalSiblings}). Merging ignores this: the second dot stays stored until the next put drops both. A writer also lists the
  * requests that it has seen ({@link Seen}), because the coordinator may hold neither dot, or only the other one.
  */
-import { toHex } from '../bytes.ts'
+import { toHex, compareBytes } from '../bytes.ts'
 import type { CausalContext } from './causal-context.ts'
 import { afterPut, covers, emptyContext, equalContexts, joinContexts, nextStamp, truncated, withDots } from './causal-context.ts'
 import type { Dot } from './dot.ts'
@@ -74,7 +74,7 @@ export interface Seen {
 
 /**
  * Everything known about a key. Never changed in place. Some values may be present only as sizes (`record-values.ts`): merging and
- * comparing use dots, never values.
+ * comparing need no values.
  */
 export interface StoredRecord<Value extends ValueSize = ValueSize> {
   /** All events known: covers the dot of every sibling. */
@@ -153,7 +153,7 @@ export function mergeWithin<Value extends ValueSize>(
   return equalRecords(merged, b) ? b : merged
 }
 
-/** How the knowledge in `a` relates to that in `b`; `newer` means that merging `b` into `a` changes nothing. Values are not looked at. */
+/** How the knowledge in `a` relates to that in `b`; `newer` means that merging `b` into `a` changes nothing. */
 export function compareRecords(a: StoredRecord, b: StoredRecord): 'equal' | 'newer' | 'older' | 'concurrent' {
   if (equalRecords(a, b)) return 'equal'
   const merged = mergeRecords(a, b)
@@ -228,7 +228,7 @@ export function valueBytes(record: StoredRecord): number {
   return bytes
 }
 
-/** Hash of a record: 64 bits as 16 hexadecimal digits, over its dots and context, never over values. */
+/** Hash of a record: 64 bits as 16 hexadecimal digits (`record-hash.ts`). */
 export function recordHash(record: StoredRecord): string {
   return toHex(recordHashBytes(record))
 }
@@ -288,7 +288,8 @@ function mergeSiblings<Value extends ValueSize>(a: StoredRecord<Value>, b: Store
     const order = mine === undefined ? 1 : theirs === undefined ? -1 : compareDots(mine.dot, theirs.dot)
     if (order <= 0) left++
     if (order >= 0) right++
-    if (mine !== undefined && (order === 0 || (order < 0 && !covers(b.context, mine.dot)))) merged.push(mine)
+    if (order === 0 && compareValues(mine as Sibling, theirs as Sibling) < 0) merged.push(theirs as Sibling<Value>)
+    else if (mine !== undefined && (order === 0 || (order < 0 && !covers(b.context, mine.dot)))) merged.push(mine)
     else if (theirs !== undefined && order > 0 && !covers(a.context, theirs.dot)) merged.push(theirs)
   }
   return merged
@@ -297,5 +298,31 @@ function mergeSiblings<Value extends ValueSize>(a: StoredRecord<Value>, b: Store
 function equalRecords(a: StoredRecord, b: StoredRecord): boolean {
   if (a === b) return true
   if (a.siblings.length !== b.siblings.length || !equalContexts(a.context, b.context)) return false
-  return a.siblings.every(({ dot }, index) => compareDots(dot, (b.siblings[index] as Sibling).dot) === 0)
+  return a.siblings.every((sibling, index) => isSameWrite(sibling, b.siblings[index] as Sibling))
+}
+
+export function isSameWrite(a: Sibling, b: Sibling): boolean {
+  return compareDots(a.dot, b.dot) === 0 && compareValues(a, b) === 0
+}
+
+/** Orders the values of one dot. They differ only if a member lied, and then all peers keep the highest. */
+export function compareValues(a: Sibling, b: Sibling): number {
+  if (a.request !== b.request) return a.request < b.request ? -1 : 1
+  if (a.value === b.value) return 0
+  const longer = (a.value?.length ?? -1) - (b.value?.length ?? -1)
+  return longer === 0 && a.value instanceof Uint8Array && b.value instanceof Uint8Array ? compareBytes(a.value, b.value) : longer
+}
+
+/** The siblings of `a` and `b` that have the same dot and different values. */
+export function rivalsOf(a: StoredRecord, b: StoredRecord): readonly (readonly [Sibling, Sibling])[] {
+  const rivals: [Sibling, Sibling][] = []
+  for (let left = 0, right = 0; left < a.siblings.length && right < b.siblings.length;) {
+    const mine = a.siblings[left] as Sibling
+    const theirs = b.siblings[right] as Sibling
+    const order = compareDots(mine.dot, theirs.dot)
+    if (order === 0 && compareValues(mine, theirs) !== 0) rivals.push([mine, theirs])
+    if (order <= 0) left += 1
+    if (order >= 0) right += 1
+  }
+  return rivals
 }

@@ -15,6 +15,7 @@ import type { PutCoordinator } from '../requests/put-coordinator.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import { Rejoin, type RejoinParts } from './rejoin.ts'
 import { Vouchers } from './vouchers.ts'
+import { ceilingAt } from '../../core/ceiling.ts'
 
 /** How often the note is looked at, the most time in contact that a crash can lose, and the time for a put's hints to become durable. */
 const absenceMs = { look: 5000, note: 300_000, margin: 2000 } as const
@@ -136,7 +137,8 @@ export class Absence extends Machine<AbsenceParts> {
   }
 
   /** Another member tells its cluster time. */
-  #told(timeMs: number): void {
+  #told(claimedMs: number): void {
+    const timeMs = Math.min(claimedMs, ceilingAt(this.io.now.wallMs))
     if (this.rejoin !== undefined) {
       this.rejoin.toldMs = Math.max(this.rejoin.toldMs, timeMs)
       return

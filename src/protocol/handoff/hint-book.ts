@@ -25,8 +25,8 @@ export class HintBook<Parts> extends Machine<Parts> {
   readonly targets: Map<PeerId, { readonly hints: Map<string, Hint>; bytes: number }> = new Map()
   /** True when hints were added since deliveries were last started. */
   hasNews = false
-/** Bytes of hints for one target. The simulator lowers it. */
-bytesMax: number = hintBytesPerTargetMax
+  /** Bytes of hints for one target. The simulator lowers it. */
+  bytesMax: number = hintBytesPerTargetMax
   readonly #targetsByKey = new Counts<string>()
   readonly #deleting = new Counts<PeerId>()
   /** By key: what the write under way has replaced. */
@@ -56,9 +56,10 @@ bytesMax: number = hintBytesPerTargetMax
     return this.targets.size > 0 && this.#targetsByKey.has(toMapKey(key))
   }
 
-  /** At the bound a fallback refuses further writes. It never drops a hint. */
-  isFull(target: PeerId, moreBytes: number): boolean {
-    return (this.targets.get(target)?.bytes ?? 0) + moreBytes > this.bytesMax
+  /** The bytes of a target's hints, and how many more a hint for this record would make them. */
+  protected growth(target: PeerId, key: Uint8Array, record: StoredRecord): { readonly used: number; readonly more: number } {
+    const more = key.length + valueBytes(record) + hintRowBytes - (this.find(target, key)?.bytes ?? 0)
+    return { used: this.targets.get(target)?.bytes ?? 0, more }
   }
 
   /** Takes over a hint row that was found at the start. */

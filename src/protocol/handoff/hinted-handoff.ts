@@ -22,6 +22,7 @@ import type { Replica } from '../replica/replica.ts'
 import type { ValueReader } from '../replica/value-rows.ts'
 import type { KeyCopy } from '../wire/messages.ts'
 import { HintBook, hintsStored, type Hint } from './hint-book.ts'
+import type { Reserves, Source } from '../replica/reserves.ts'
 
 /** Time for the target to store a batch. */
 const storingMs = 2000
@@ -34,6 +35,7 @@ export interface HintedHandoffParts {
   readonly routing: Routing
   readonly replica: Replica
   readonly values: ValueReader
+  readonly reserves: Reserves
   readonly admission: AdmissionControl
   readonly transfer: { isMoving(key: Uint8Array): boolean }
 }
@@ -56,6 +58,16 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
       // A hint stands for the copy as it is at delivery, so one for each target is enough.
       const fresh = others.filter(target => this.find(target, key) === undefined)
       return row === undefined ? { row } : { row, operations: this.store(fresh, key, row.record, held), then: hintsStored(fresh, key) }
+    })
+  }
+
+  /** At the bound a fallback refuses further writes. It never drops a hint. A stray also needs room at the owners that it will go to. */
+  takes(source: Source, targets: readonly PeerId[], key: Uint8Array, record: StoredRecord): boolean {
+    return targets.every(target => {
+      const { used, more } = this.growth(target, key, record)
+      const owners = this.#ownersOwed(key)
+      const ofOwners = owners.includes(target) ? 0 : Math.max(0, ...owners.map(owner => this.targets.get(owner)?.bytes ?? 0))
+      return this.parts.reserves.take(source, key, { kind: 'hint-flood', name: target, used: used + ofOwners, more, max: this.bytesMax })
     })
   }
 

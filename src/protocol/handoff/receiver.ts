@@ -37,9 +37,9 @@ function* store(parts: ReceiverParts, from: PeerId, { key, record }: KeyCopy): T
   // An owner that offers an older version is owed the newer one.
   const isStale = (merged: StoredRecord): boolean =>
     !isWhole(record) && ownersOf(routing, key).includes(from) && recordHash(merged) !== recordHash(record)
-  let here: KeyCopy | undefined
+  let here: KeyCopy | 'refused' | undefined
   const result = yield* wait<'stored' | 'refused' | KeyCopy>(resume =>
-    operations.merge(from, key, record, {
+    operations.merge({ peer: from, as: 'handoff' }, key, record, {
       hints: merged => (isStale(merged) ? hints.store([from], key, merged) : []),
       // A client may have no grant to read, so it is told only of its own writes.
       lacks: copy =>
@@ -47,7 +47,8 @@ function* store(parts: ReceiverParts, from: PeerId, { key, record }: KeyCopy): T
           key,
           record: sizesOnly(isMember ? copy : siblingsAlone(copy.siblings.filter(({ dot }) => isMintedBy(from, dot.actor))))
         }),
-      settled: () => resume(here ?? 'stored'),
+      refused: () => (here = 'refused'),
+settled: () => resume(here ?? 'stored'),
       fail: () => resume('refused')
     })
   )

@@ -8,6 +8,7 @@ import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import type { StoredRecord, WholeRecord } from '../../core/versions/record.ts'
 import type { KeyCopy, Message, MessageOf } from '../wire/messages.ts'
 import type { MoveProgress } from './move-progress.ts'
+import type { Misconduct } from './misconduct.ts'
 
 export type BatchOperation =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
@@ -106,6 +107,7 @@ export type ProtocolEvent =
   /** A stored row cannot be read: it counts as lost. */
   | { readonly type: 'row-damaged'; readonly storageKey: Uint8Array }
   | { readonly type: 'rolled-back' }
+  | { readonly type: 'misconduct'; readonly report: Misconduct }
   /** With `isHeard`, a member has stored that this peer has left. Otherwise members may wait for it until it is evicted. */
   | { readonly type: 'left'; readonly isHeard: boolean }
   | { readonly type: 'counted'; readonly name: string }

@@ -8,7 +8,7 @@
 import { equalBytes, toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
-import { arrivalsMax, checksMax, goneMembersMax, gossipPerSecondMax, messageEntriesMax } from '../../core/limits.ts'
+import { arrivalsMax, checksMax, goneMembersMax, messageEntriesMax } from '../../core/limits.ts'
 import {
   checkMember,
   decodeMember,
@@ -40,6 +40,9 @@ import { memberKey, metaKey } from '../machine/storage-layout.ts'
 import type { Neighbourhood } from './neighbourhood.ts'
 import { answerSummary, compareVersions, isNews, summaryOf, viewDigest } from './view-exchange.ts'
 import { encodeUtf8 } from '../../core/codec.ts'
+import type { Witness } from '../machine/witness.ts'
+import { ceilingAt, forgedMin } from '../../core/ceiling.ts'
+import { GossipBudget } from './gossip-budget.ts'
 
 /** Intervals of view exchanges and heartbeats. All members together gossip about one heartbeat in ten seconds at most. */
 export const membershipMs = { exchange: 3000, heartbeat: 30_000, heartbeatPerMember: 10_000 } as const
@@ -74,6 +77,7 @@ export interface MembershipOptions {
 
 export interface MembershipParts {
   readonly io: Io
+  readonly witness: Witness
   readonly detector: Pick<FailureDetector, 'connectedPeers' | 'ping'>
   readonly neighbourhood: Pick<Neighbourhood, 'neighbours'>
   readonly departure: { heard(from: PeerId): void }
@@ -105,8 +109,7 @@ export class Membership extends Machine<MembershipParts> {
   /** Messages whose records wait to be checked. One is checked at a time. */
   #arrivals = 0
   readonly #checking = new Semaphore(1)
-  #gossipSecond = 0
-  #gossipCount = 0
+  readonly #budget = new GossipBudget(this.parts)
 
   constructor(parts: MembershipParts, options: MembershipOptions) {
     super(parts)
@@ -213,11 +216,8 @@ export class Membership extends Machine<MembershipParts> {
   }
 
   /** The network forwards only gossip that is accepted. */
-  gossip(bytes: Uint8Array): 'accept' | 'ignore' | 'reject' {
-    const second = Math.floor(this.nowMs / 1000)
-    this.#gossipCount = second === this.#gossipSecond ? this.#gossipCount + 1 : 1
-    this.#gossipSecond = second
-    if (this.#gossipCount > gossipPerSecondMax) return 'ignore'
+  gossip(from: PeerId, bytes: Uint8Array): 'accept' | 'ignore' | 'reject' {
+    if (!this.#budget.take(from)) return 'ignore'
     try {
       const record = (this.#options.recordOf ?? decodeMember)(bytes)
       // A full view here is not the sender's fault.
@@ -225,12 +225,15 @@ export class Membership extends Machine<MembershipParts> {
       const known = this.#view.get(record.peerId)
       // Known and outdated records need no signature check.
       if (known === record || (known !== undefined && equalBytes(encodeMember(known), bytes))) return 'accept'
-      if (compareVersions(record, known) < 0 || !this.parts.gate.accepts(record)) return 'ignore'
+      if (compareVersions(record, known) < 0) this.#budget.outdated(from, record)
+if (compareVersions(record, known) < 0 || !this.parts.gate.accepts(record)) return 'ignore'
       checkMember(record, this.#options.configuration, this.#options.verifier, known)
       this.#merge([record])
       return 'accept'
     } catch (error) {
       if (!isStoreError(error)) throw error
+      // An honest peer checks a record before it forwards it.
+      if (error.code === 'ERR_MEMBER_RECORD_INVALID') this.parts.witness.accuse('forged-member', from, error.message)
       return error.code === 'ERR_NOT_ADMITTED' ? 'ignore' : 'reject'
     }
   }
@@ -363,6 +366,7 @@ export class Membership extends Machine<MembershipParts> {
       } catch (error) {
         if (!isStoreError(error) || error.code === 'ERR_INTERNAL') throw error
         this.io.count(`refused.${error.code}`)
+        if (error.code === 'ERR_MEMBER_RECORD_INVALID') this.parts.witness.accuse('forged-member', from, error.message)
         // A wrong ticket is not the sender's fault: it may accept a secret that this peer has given up.
         if (error.code !== 'ERR_NOT_ADMITTED') return
       }
@@ -389,11 +393,19 @@ export class Membership extends Machine<MembershipParts> {
     if (this.#own.status === 'joining') this.parts.viewsAgreed()
   }
 
+  /** False for an incarnation so high that its member might never outrank it. */
+  #isRefutable({ peerId, issuer, incarnation }: MemberRecord): boolean {
+    if (incarnation >= forgedMin)
+      this.parts.witness.accuse('forged-member', issuer, `It signed a record of ${peerId} with the incarnation ${incarnation}.`)
+    return incarnation <= ceilingAt(this.io.now.wallMs)
+  }
+
   /** Merges checked records. A full view takes no new member. `told` is called once their write has ended, durable or not. */
   #merge(records: readonly MemberRecord[], told?: () => void): void {
     const changed: MemberRecord[] = []
     const forgotten: PeerId[] = []
     for (const record of records.filter(each => !isPassing(each))) {
+      if (!this.#isRefutable(record)) continue
       if (!hasRoomFor(this.#view, record)) {
         this.io.count('refused.ERR_MEMBERS_FULL')
         continue

@@ -7,7 +7,7 @@
  * Replies cover only durable copies, because the asking peer may drop its own in response.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import { comparedEntriesMax, comparisonsMax, listedEntriesMax } from '../../core/limits.ts'
+import { comparedEntriesMax, comparisonsMax, listedEntriesMax, membersMax } from '../../core/limits.ts'
 import { equalSums, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import type { AdmissionControl } from '../machine/admission-control.ts'
 import { Machine } from '../machine/io.ts'
@@ -19,9 +19,12 @@ import { partitionOfKey, sharedPartitions, type Routing } from './routing.ts'
 import type { MessageOf, TrieNode } from '../wire/messages.ts'
 import { packDigests, packEntries, type SummedPrefix } from '../wire/trie-lists.ts'
 import { SharedTrie } from './shared-trie.ts'
+import { RecentMap } from '../../core/recent-map.ts'
 
 /** Silence of a giver after which another may give the partition. */
 const turnMs = 4000
+/** Longest wait for a giver that is not silent. It may only claim to have more. */
+const waitMsMax = 60_000
 /** A node with up to this many entries lists them instead of its children. */
 const listedMax = 16
 const noBytes: Uint8Array = new Uint8Array(0)
@@ -48,6 +51,8 @@ interface NumberedPrefix {
 export class ComparisonServer extends Machine<ComparisonServerParts> {
   /** The giver of each partition, and when it was last heard. */
   readonly #givers = new Map<number, { readonly giver: PeerId; heardMs: number }>()
+  /** Since when a peer has waited for the giver of a partition. */
+  readonly #waitingSinceMs = new RecentMap<string, number>(membersMax)
   /** Questions that wait for storage. */
   #open = 0
 
@@ -127,6 +132,7 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
     const sum = trie.sum(asked)
     const [partition] = partitions
     if (equalSums(sum, asked.sum)) {
+      this.#waitingSinceMs.take(`${partition}/${from}`)
       if (asked.depth === partitionBits && partition !== undefined && this.#givers.get(partition)?.giver === from)
         this.#isComplete(partition)
       return 'same'
@@ -141,7 +147,12 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
   #mayGive(from: PeerId, partition: number): boolean {
     const { admission, detector, routing } = this.parts
     const turn = this.#givers.get(partition)
-    if (turn !== undefined && turn.giver !== from && detector.times.dueMs(turn.giver, turn.heardMs, turnMs) > this.nowMs) return false
+    const name = `${partition}/${from}`
+    const sinceMs = this.#waitingSinceMs.take(name) ?? this.nowMs
+    if (turn !== undefined && turn.giver !== from && detector.times.dueMs(turn.giver, turn.heardMs, turnMs) > this.nowMs) {
+      this.#waitingSinceMs.set(name, sinceMs)
+      if (this.nowMs - sinceMs < waitMsMax) return false
+    }
     if (!routing.isJoining(routing.self) && !admission.mayStart()) return false
     this.#givers.set(partition, { giver: from, heardMs: this.nowMs })
     return true

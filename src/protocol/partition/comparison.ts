@@ -21,6 +21,7 @@ import { sharedPartitions, type Routing } from './routing.ts'
 import type { TrieNode } from '../wire/messages.ts'
 import { digestBytes, placeBits, unpackDigests, unpackEntries, type Prefix, type SummedPrefix } from '../wire/trie-lists.ts'
 import { SharedTrie } from './shared-trie.ts'
+import type { Witness } from '../machine/witness.ts'
 
 /** Time for the other peer to reply, beside the round trip. */
 const silenceMs = 2000
@@ -42,6 +43,7 @@ export interface Compared {
 export interface ComparisonParts {
   readonly routing: Routing
   readonly rpc: Rpc
+  readonly witness: Witness
   readonly index: KeyIndex
   readonly detector: Pick<FailureDetector, 'times'>
 }
@@ -94,6 +96,9 @@ export class Comparisons extends Machine<ComparisonParts> {
     if (typeof reply === 'string') return 'silent'
     detector.times.replied(this.io.now, peer, askedAtMs)
     if (!reply.isOwner) return 'refused'
+    // A node that came twice would be descended into twice, at every level.
+    if (reply.nodes.some(({ number }, at) => number <= (reply.nodes[at - 1]?.number ?? -1)))
+      return this.#invalid(peer, 'repeats a node, or has them out of order')
     for (const asked of reply.later.flatMap(number => prefixes[number] ?? []))
       for (const partition of trie.partitions(asked)) later.add(partition)
     const nodes = reply.nodes.flatMap(node => prefixes.slice(node.number, node.number + 1).map(asked => ({ asked, node })))
@@ -103,9 +108,14 @@ export class Comparisons extends Machine<ComparisonParts> {
       for (const partition of missing) later.add(partition)
       const known = nodes.filter(({ asked }) => !trie.partitions(asked).some(partition => missing.has(partition)))
       if (known.every(({ asked, node }) => this.#look(comparison, asked, node))) return 'ok'
-      this.io.count('refused.ERR_AE_INVALID')
-      return 'refused'
+      return this.#invalid(peer, 'has a node that does not fit its prefix')
     })
+  }
+
+  #invalid(peer: PeerId, what: string): 'refused' {
+    this.io.count('refused.ERR_AE_INVALID')
+    this.parts.witness.accuse('false-sums', peer, `Its reply in a comparison ${what}.`)
+    return 'refused'
   }
 
   /** Depth first, so that few prefixes wait. */

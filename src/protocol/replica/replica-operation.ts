@@ -1,11 +1,18 @@
 /** The two ways in which a write changes a row: the coordinator mints a dot, and other replicas merge the record. */
 import { toMapKey } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { covers, mayFollow, stampOf, withDot, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
+import { covers, mayFollow, stampOf, withDot, withDots, type CausalContext, withStampsUpTo } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import { actorOf, withoutValue, type PeerId, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
-import { keysMaxDefault, recordBytesMax, rememberedRequestsMax, siblingsMax, tombstoneSiblingsMax } from '../../core/limits.ts'
+import {
+  keysMaxDefault,
+  recordBytesMax,
+  rememberedRequestsMax,
+  siblingsMax,
+  tombstoneSiblingsMax,
+  heldSiblingsMax
+} from '../../core/limits.ts'
 import {
   deltaOf,
   emptyRecord,
@@ -37,6 +44,9 @@ import type { Replica } from './replica.ts'
 import type { ReplicaFailure, RowChange, RowOperation } from './row-operation.ts'
 import type { LocalRow } from '../machine/storage-layout.ts'
 import type { ReapedKeys } from './reaped-keys.ts'
+import { ceilingAt } from '../../core/ceiling.ts'
+import type { Reserves, Source } from './reserves.ts'
+import type { Equivocations } from './equivocations.ts'
 
 export interface ReplicaOperationsParts {
   readonly io: Io
@@ -47,6 +57,8 @@ export interface ReplicaOperationsParts {
   readonly time: ClusterTime
   readonly self: PeerId
   readonly gate: { readonly isClient: boolean; isMember(peer: PeerId): boolean }
+  readonly reserves: Reserves
+  readonly equivocations: Equivocations
   /** Makes further replica ids. */
   readonly random: Prng
 }
@@ -56,6 +68,8 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   mintingId: ReplicaId
   readonly #random = this.parts.random.fork('ids')
   readonly #keysMax: number
+  /** New keys whose rows are not durable yet. They count toward the limit. */
+  #births = 0
   /** Dots of recently superseded writes, by key and request. They detect retries, since a record names only some of them. */
   readonly #met = new RecentMap<string, SupersededWrite>(rememberedRequestsMax)
 
@@ -71,44 +85,83 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
    */
   mint(from: PeerId, write: PutCall, listener: MintListener): void {
     let isMinted = false
+let births = 0
     const isTrusted = this.parts.gate.isMember(from)
     const apply: RowOperation['apply'] = row => {
-      const put = isTrusted ? write : { ...write, seen: confirmedSeen(from, write.seen, row?.record ?? emptyRecord) }
-      const change = this.#mint(row, put, listener)
+      const told = isTrusted ? write.seen : confirmedSeen(from, write.seen, row?.record ?? emptyRecord)
+const seen = withStampsUpTo(told, ceilingAt(this.io.now.wallMs))
+const change = this.#mint(from, row, seen === write.seen ? write : { ...write, seen }, listener)
       if (change === 'wait') return change
       if (typeof change === 'string') {
         listener.refused(change)
         return { row }
       }
       isMinted = change.row !== row
+      births = this.#countBirth(row, change)
       return change
     }
+    const settled = (): void => void (this.#births -= births)
     const fail = (failure: ReplicaFailure): void => {
-      if (isMinted) this.mintingId = this.#ownId(freshReplicaId(this.#random))
+      settled()
+if (isMinted) this.mintingId = this.#ownId(freshReplicaId(this.#random))
       listener.fail(failure)
     }
-    this.parts.replica.change(write.key, { from, bytes: write.value?.length ?? 0, apply, fail })
+    this.parts.replica.change(write.key, { from, bytes: write.value?.length ?? 0, apply, settled, fail })
   }
 
   /** Merges a record from another peer into the copy. */
-  merge(from: PeerId, key: Uint8Array, record: StoredRecord, listener: MergeListener): void {
-    const { settled, fail } = listener
-    const isTrusted = this.parts.gate.isMember(from)
+  merge(source: Source, key: Uint8Array, record: StoredRecord, listener: MergeListener): void {
+    const isTrusted = this.parts.gate.isMember(source.peer)
+const theirs = withStampsUpTo(record, ceilingAt(this.io.now.wallMs))
+    let births = 0
     this.parts.replica.change(key, {
-      from,
+      from: source.peer,
       bytes: bytesAtHand(record),
-      apply: row => this.#merge(row, key, isTrusted ? record : this.#ofClient(from, record, row), listener),
-      settled,
-      fail
+      apply: row => {
+        const change = this.#merge(source, row, key, isTrusted ? theirs : this.#ofClient(source.peer, theirs, row), listener)
+        births = this.#countBirth(row, change)
+        return change
+      },
+      settled: () => {
+        this.#births -= births
+        listener.settled()
+      },
+      fail: failure => {
+        this.#births -= births
+        listener.fail(failure)
+      }
     })
   }
 
-  #mint(row: LocalRow | undefined, write: PutCall, listener: MintListener): RowChange | 'wait' | 'too-many-siblings' | 'max-keys' {
+  #countBirth(row: LocalRow | undefined, change: RowChange | 'wait'): number {
+    if (row !== undefined || change === 'wait' || change.row === undefined) return 0
+    this.#births += 1
+    return 1
+  }
+
+  /** The limit that leaves no room for `record` in place of `row`, if any. */
+  #limitOf(source: Source, key: Uint8Array, row: LocalRow | undefined, record: StoredRecord, listener: WriteListener): Limit | undefined {
+    const { reserves, index } = this.parts
+    const used = row?.record.siblings.length ?? 0
+    const more = record.siblings.length - used
+    if (
+      used + more > siblingsMax &&
+      !reserves.take(source, key, { kind: 'sibling-flood', name: toMapKey(key), used, more, max: heldSiblingsMax })
+    )
+      return 'too-many-siblings'
+    if (
+      row === undefined &&
+      !reserves.take(source, key, { kind: 'key-flood', name: '', used: index.keys + this.#births, more: 1, max: this.#keysMax })
+    )
+      return 'max-keys'
+    return listener.takesHints?.(record) === false ? 'hints-full' : undefined
+  }
+
+  #mint(from: PeerId, row: LocalRow | undefined, write: PutCall, listener: MintListener): RowChange | 'wait' | Limit {
     const record = row?.record ?? this.parts.reaped.contextOf(write.key) ?? emptyRecord
     const earlier = row && (writeOf(record, write.request) ?? this.#metBefore(record, write))
     const repeated = row && earlier && repeat(row, earlier, listener, this.parts.replica.partBytesMax)
     if (repeated !== undefined) return repeated
-    if (row === undefined && this.parts.index.keys >= this.#keysMax) return 'max-keys'
     const mint = this.#nextMint(row, record.context, write)
     if (mint === undefined) return 'wait'
     const dot: Dot = { actor: actorOf(this.mintingId, mint.epoch), counter: mint.minted }
@@ -119,6 +172,8 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     const delta = deltaOf(record, seen, { dot, request, ...times, value, ...expiring(write.expiresAtMs) })
     const merged = mergeRecords(record, delta)
     if (crowded(merged, record)) return 'too-many-siblings'
+    const limit = this.#limitOf({ peer: from, as: 'own' }, write.key, row, merged, listener)
+    if (limit !== undefined) return limit
     this.#noteSuperseded(write.key, record, merged)
     return storing({ epoch: mint.epoch, minted: mint.minted, record: merged }, dot, delta, times.wallTime, listener)
   }
@@ -165,18 +220,25 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       const next = { epoch: row.epoch, minted: row.minted + 1 }
       if (mayFollow({ ...last, counter: next.minted }, held, context)) return next
     }
-    let epoch = this.parts.lease.take()
-    // Only a forged context knows an epoch that has not begun.
+    const epoch = this.parts.lease.take()
+    // Only a forged context knows an epoch that has not begun. It may list millions, so the id changes instead of the epoch.
     while (epoch !== undefined && !mayFollow({ actor: actorOf(this.mintingId, epoch), counter: 1 }, held, context))
-      epoch = this.parts.lease.take()
+      this.mintingId = this.#ownId(freshReplicaId(this.#random))
     return epoch === undefined ? undefined : { epoch, minted: 1 }
   }
 
-  #merge(row: LocalRow | undefined, key: Uint8Array, theirs: StoredRecord, { hints, lacks, then = [] }: MergeListener): RowChange | 'wait' {
+  #merge(source: Source, row: LocalRow | undefined, key: Uint8Array, theirs: StoredRecord, listener: MergeListener): RowChange | 'wait' {
+    const { hints, lacks, then = [] } = listener
     const copy = row?.record ?? this.parts.reaped.contextOf(key) ?? emptyRecord
+    this.parts.equivocations.check(source, key, copy, theirs)
     const record = mergeHeld(copy, theirs)
     if (record === undefined) {
       lacks?.(copy)
+      return { row }
+    }
+    const limit = record.siblings.length === 0 ? undefined : this.#limitOf(source, key, row, record, listener)
+    if (limit !== undefined) {
+      listener.refused(limit)
       return { row }
     }
     this.#noteSuperseded(key, copy, record)
@@ -198,7 +260,13 @@ export interface MintedWrite extends Pick<MessageOf<'put-result'>, 'dot' | 'stam
   readonly delta: WholeRecord
 }
 
+type Limit = 'too-many-siblings' | 'max-keys' | 'hints-full'
+
 interface WriteListener {
+  /** False if the hints for this record find no room. */
+  takesHints?(record: StoredRecord): boolean
+  /** Nothing was or will be stored. */
+  refused(limit: Limit): void
   /** Hint rows to be written with the record. */
   hints(record: StoredRecord): readonly BatchOperation[]
   fail(failure: ReplicaFailure): void
@@ -207,8 +275,6 @@ interface WriteListener {
 export interface MintListener extends WriteListener {
   /** The dot is decided. Returns the effects that wait until it is durable. */
   minted(write: MintedWrite): readonly Effect[]
-  /** Nothing was or will be stored. */
-  refused(reason: 'too-many-siblings' | 'max-keys'): void
 }
 
 export interface MergeListener extends WriteListener {

@@ -6,7 +6,7 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { readBytesMax } from '../../core/limits.ts'
-import { compareDots, type Dot } from '../../core/versions/dot.ts'
+import { compareDots, type Dot, formatDot } from '../../core/versions/dot.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import {
   isAtHand,
@@ -33,6 +33,8 @@ export interface GetCall extends ReadCall {
 
 /** Time for a peer to read the values of a full message, and the pause after all holders failed to. */
 const valuesMs = { reading: 2000, pause: 200 } as const
+/** The part of the caller's time in which a value that only one peer has is waited for. */
+const patienceShare = 0.8
 
 /** Values that a first reply may have: 32 KiB, so that no quorum waits for a slow link. A digest has 256 bytes, which cost next to nothing. */
 export function firstReplyBytesMax(partBytesMax: number, isDigest: boolean): number {
@@ -48,6 +50,8 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
   #source: { readonly peer: PeerId; readonly askedAtMs: number } | undefined
   #failedSources: PeerId[] = []
   #pausedUntilMs = 0
+  /** Peers whose replies no longer count. */
+  #discounted: readonly PeerId[] = []
 
   override finish(): void {
     super.finish()
@@ -70,6 +74,8 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
   }
 
   protected take(from: PeerId, { record }: Pick<MessageOf<'fetched'>, 'record'>): void {
+    if (this.#discounted.includes(from)) return
+    if (record !== undefined) this.parts.equivocations.check({ peer: from, as: 'handoff' }, this.asked.key, this.#merged, record)
     if (record !== undefined) this.#merged = withValues(mergeWithValues(this.#merged, record), (this.asked.known ?? emptyRecord).siblings)
     this.#copies.set(from, record === undefined || isWhole(record) ? record : sizesOnly(record))
   }
@@ -94,8 +100,23 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     if (this.isSettled && valueBytes(this.#merged) > firstReplyBytesMax(this.parts.replica.partBytesMax, false)) return false
     const from = this.#firstMissing()
     if (from === undefined) return false
+    if (this.#givesUpOn(from)) return this.fetchesValues()
     if (this.nowMs >= this.#nextFetchMs()) this.#fetchValues(from)
     this.reviewBy(this.#nextFetchMs())
+    return true
+  }
+
+  /** One peer must not hold up a read with a value that it never sends. Late in the read, R other owners answer without it. */
+  #givesUpOn(dot: Dot): boolean {
+    const lateMs = this.startedMs + (this.deadlineMs - this.startedMs) * patienceShare
+    if (this.nowMs < lateMs) this.reviewBy(lateMs)
+    const [holder, another] = this.#holdersOf(dot)
+    if (this.nowMs < lateMs || holder === undefined || another !== undefined || !this.discount(holder)) return false
+    this.#discounted = [...this.#discounted, holder]
+    this.#copies.delete(holder)
+    const rest = [...this.#copies.values()].reduce<StoredRecord>((all, copy) => mergeWithValues(all, copy ?? emptyRecord), emptyRecord)
+    this.#merged = withValues(rest, this.#merged.siblings)
+    this.#source = undefined
     return true
   }
 
@@ -112,7 +133,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
   }
 
   #fetchValues(from: Dot): void {
-    const { routing, rpc } = this.parts
+    const { routing, rpc, witness } = this.parts
     if (this.#source !== undefined) this.#failedSources.push(this.#source.peer)
     const peer = this.#holdersOf(from).find(holder => routing.isReachable(holder) && !this.#failedSources.includes(holder))
     const source = peer && { peer, askedAtMs: this.nowMs }
@@ -126,7 +147,10 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     }
     const ended = (record?: StoredRecord): void => {
       rpc.forget(id)
-      if (record === undefined) this.#failedSources.push(peer)
+      const isWithheld = record?.siblings.some(held => compareDots(held.dot, from) === 0 && !isAtHand(held)) === true
+      if (isWithheld)
+        witness.accuse('withheld-value', peer, `Asked for the value of ${formatDot(from)}, it sent only its size.`, this.asked.key)
+      if (record === undefined || isWithheld) this.#failedSources.push(peer)
       else this.take(peer, { record })
       if (this.#source === source) this.#source = undefined
       this.judge()

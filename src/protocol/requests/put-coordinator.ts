@@ -130,13 +130,12 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   start(): void {
     const { routing, hints, operations, coordinator } = this.parts
-    const { key, value } = this.#put
+    const { key } = this.#put
     const { ownHints } = this.#plan
-    const isFull = (target: PeerId): boolean => hints.isFull(target, key.length + (value?.length ?? 0))
-    if (!this.firstOwners.includes(routing.self) && ownHints.some(isFull)) return this.#refuse('hints-full')
     this.tally = ask(this.tally, routing.self)
     this.reviewBy(this.waitUntilMs)
     operations.mint(this.#from, this.#put, {
+      takesHints: record => this.firstOwners.includes(routing.self) || hints.takes({ peer: this.#from, as: 'own' }, ownHints, key, record),
       hints: record => hints.store(ownHints, key, record),
       minted: write => {
         this.#write = write
@@ -272,7 +271,9 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     const hintFor = (this.#plan.recipients.get(peer) ?? []).filter(owner => owner !== peer)
     const record = peer === this.#from && this.#hasOwnValue ? sizesOnly(delta) : delta
     this.tally = ask(this.tally, peer)
-    this.send(peer, { type: 'replicate', id: this.id, key: this.#put.key, record, hintFor })
+    // A retry has no time of its own, and passes on what others wrote.
+    const isOwn = this.#from === this.parts.routing.self && this.#write.wallTime > 0
+    this.send(peer, { type: 'replicate', id: this.id, key: this.#put.key, record, hintFor, isOwn })
   }
 
   /** If this fails, the peers that acknowledged still have the write. Read repair and anti-entropy do the rest. */

@@ -17,6 +17,8 @@ import { firstReachable, waits } from '../partition/routing.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Message, MessageOf } from '../wire/messages.ts'
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
+import type { Witness } from '../machine/witness.ts'
+import type { Equivocations } from '../replica/equivocations.ts'
 
 export interface ReadCall {
   readonly r: number
@@ -27,6 +29,8 @@ export interface ReadCall {
 export interface ReadParts extends RequestParts {
   readonly membership: Pick<Membership, 'compare'>
   readonly replica: Replica
+  readonly witness: Witness
+  readonly equivocations: Equivocations
   readonly reads: { again(call: number): void; answered(call: number): void; ended(call: number): void }
 }
 
@@ -95,6 +99,14 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
   override end(): void {
     super.end()
     this.parts.reads.ended(this.#call)
+  }
+
+  /** Takes a reply out of the quorum, if other owners make a strict one without it. */
+  protected discount(peer: PeerId): boolean {
+    const { serving, next } = this.parts.routing.rings()
+    const others = (ring: Ring): number =>
+      ring.owners(this.partition).filter(owner => owner !== peer && this.#standings.get(owner) === 'complete').length
+    return [serving, next].every(ring => others(ring) >= this.asked.r) && this.#standings.delete(peer)
   }
 
   protected startAgain(): void {

@@ -78,7 +78,10 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     const refusal = isWhole(record) ? this.#refusal(message) : 'failed'
     if (refusal !== undefined) return fail(refusal)
     const askedMs = this.nowMs
-    operations.merge(from, key, record, {
+    const source = { peer: from, as: message.isOwn ? 'own' : 'relayed' } as const
+    operations.merge(source, key, record, {
+      takesHints: merged => hints.takes(source, hintFor, key, merged),
+      refused: limit => fail(limit === 'too-many-siblings' ? 'full' : limit),
       hints: merged => hints.store(hintFor, key, merged),
       then: acknowledgement(from, id, key, hintFor),
       settled: () => admission.served(this.nowMs - askedMs),
@@ -105,11 +108,11 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     return { context: record.context, siblings }
   }
 
-  #refusal({ key, record, hintFor }: MessageOf<'replicate'>): ReplicaStatus | undefined {
-    const { routing, hints } = this.parts
+  #refusal({ key, hintFor }: MessageOf<'replicate'>): ReplicaStatus | undefined {
+    const { routing } = this.parts
     const ring = routing.ring()
     if (hintFor.length === 0) return isInCharge(routing, key) ? undefined : 'not-owner'
     if (!ring.isMember(routing.self) || hintFor.some(target => target === routing.self || !ring.isMember(target))) return 'not-owner'
-    return hintFor.some(target => hints.isFull(target, key.length + valueBytes(record))) ? 'hints-full' : undefined
+    return undefined
   }
 }

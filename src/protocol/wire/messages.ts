@@ -190,7 +190,9 @@ export const messages = {
     key: key(2),
     record: needed(record(3)),
     /** Owners that the receiver keeps hints for; empty when it is an owner itself. */
-    hintFor: peers(4)
+    hintFor: peers(4),
+    /** The sender has just minted this write for a caller of its own, and so answers for it. */
+    isOwn: bool(5)
   }),
   replicated: message(4, 'asked', { id: id(), status: word(2, replicaStatuses) }),
   fetch: message(5, 'anyone', {

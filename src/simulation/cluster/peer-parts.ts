@@ -25,8 +25,8 @@ export interface PeerProfile {
   readonly mayRollBack?: boolean
   /** @default the protocol's default */
   readonly keysMax?: number
-/** Bytes of hints for one peer. @default `hintBytesPerTargetMax` */
-readonly hintBytesMax?: number
+  /** Bytes of hints for one peer. @default `hintBytesPerTargetMax` */
+  readonly hintBytesMax?: number
 }
 
 export interface PeerObserver {

@@ -166,7 +166,7 @@ export class PeerRun {
       hides: this.#host.parts.hides,
       starts: ringPeer => {
         this.ringPeer = ringPeer
-ringPeer.hints.bytesMax = this.#host.parts.profile.hintBytesMax ?? ringPeer.hints.bytesMax
+        ringPeer.hints.bytesMax = this.#host.parts.profile.hintBytesMax ?? ringPeer.hints.bytesMax
       },
       performs: effect => !this.isOver && this.#host.survives() && this.#performs(effect),
       threw: error => observer.threw(peer, error)

@@ -42,7 +42,18 @@ export const faultKinds = [
 ] as const
 
 /** Faults of a member that lies. They happen only where they are asked for, in a run with its own checks (`lies/lying-run.ts`). */
-export const lieKinds = ['forged-context','equivocation','withheld-value','false-sums','hint-flood','sibling-flood','key-flood','replayed-gossip','forged-member','forged-time'] as const
+export const lieKinds = [
+  'forged-context',
+  'equivocation',
+  'withheld-value',
+  'false-sums',
+  'hint-flood',
+  'sibling-flood',
+  'key-flood',
+  'replayed-gossip',
+  'forged-member',
+  'forged-time'
+] as const
 
 export type LieKind = (typeof lieKinds)[number]
 

@@ -142,7 +142,7 @@ export class Faults {
   #fire({ number, kind, random }: ScheduledFault): void {
     const cluster = this.#cluster
     if (isLie(kind)) return
-const what = actions[kind]({
+    const what = actions[kind]({
       cluster,
       random,
       profile: this.#profile,

@@ -16,7 +16,7 @@ export async function hintFlood(scene: LieScene): Promise<void> {
   scene.expect(bytes <= smallLimits.hintBytesMax, `${outsider} keeps more than ${smallLimits.hintBytesMax} bytes of hints for a peer`)
   const { hinted } = await cluster.put(first, key, value, { quorum: 3 })
   scene.expect(hinted.includes(outsider), 'BLOCKED: after a flood of hints, the fallback takes no honest write')
-  scene.expectTold('hint-flood', 'culprit')
+  scene.expectTold('hint-flood', 'via')
   cluster.network.reconnect(second)
   await cluster.run(repairMs)
 }
@@ -33,7 +33,7 @@ export async function siblingFlood(scene: LieScene): Promise<void> {
     for (let sent = 0; sent < heldSiblingsMax / 12; sent++) liar.replicate(owner, key, liar.record())
   }
   await cluster.run(100)
-  scene.expectTold('sibling-flood', 'culprit')
+  scene.expectTold('sibling-flood', 'via')
   const record = liar.record(heldSiblingsMax + 1)
   liar.alters = message => (message.type === 'fetched' ? { ...message, record } : undefined)
   await scene.overwrite(outsider, key, 'after a flood of siblings')
@@ -47,9 +47,10 @@ export async function keyFlood(scene: LieScene): Promise<void> {
   const fresh = (): string => scene.freshKey([first, second, liar.peer])
   const later = fresh()
   for (const owner of [first, second])
-    for (let sent = 0; sent < smallLimits.keysMax * 1.2; sent++) liar[random.below(2) === 0 ? 'handOff' : 'replicate'](owner, fresh(), liar.record())
+    for (let sent = 0; sent < smallLimits.keysMax * 1.2; sent++)
+      liar[random.below(2) === 0 ? 'handOff' : 'replicate'](owner, fresh(), liar.record())
   await cluster.run(repairMs)
   const { status } = await cluster.put(first, later, 'new', { sloppy: false, quorum: 3 })
   scene.expect(status === 'ok', `BLOCKED: after a flood of keys, the put of a new key is ${status}`)
-  scene.expectTold('key-flood', 'culprit')
+  scene.expectTold('key-flood', 'via')
 }

@@ -14,6 +14,7 @@ import { LieScene, repairMs, smallLimits } from './lie-scene.ts'
 import { forgedMember, forgedTime, replayedGossip } from './member-lies.ts'
 import { equivocation, forgedContext, withheldValue } from './record-lies.ts'
 import { falseSums } from './sum-lies.ts'
+import { siblingsMax } from '../../core/limits.ts'
 
 const lies: Readonly<Record<LieKind, (scene: LieScene) => Promise<void>>> = {
   'forged-context': forgedContext,
@@ -30,13 +31,15 @@ const lies: Readonly<Record<LieKind, (scene: LieScene) => Promise<void>>> = {
 
 /** Three owners and a fallback. */
 const peersMin = 4
+/** Writes that it may take to clear a flood of siblings. */
+const roundsMax = 4
 
 export async function simulateLies(options: SimulationOptions): Promise<SimulationResult> {
   const { seed, faults: kinds = [], trace = false } = options
   const random = prng(`lies ${seed}`)
   const peers = Math.max(options.peers ?? peersMin + random.fork('peers').below(3), peersMin)
   const network = { delayMaxMs: 2 + random.below(40), duplicatePerMille: random.below(2) * 30 }
-  const cluster = new Cluster({ seed: `lies ${seed}`, peers, trace, network, partBytesMax: 16_384, profile: () => smallLimits })
+  const cluster = new Cluster({ seed: `lies ${seed}`, peers, trace, network, partBytesMax: 65_536, profile: () => smallLimits })
   const scene = new LieScene(cluster, random.fork('scene'))
   const only = options.only && new Set(options.only.filter(entry => typeof entry === 'number'))
   const others = kinds.filter(kind => !isLie(kind))
@@ -88,9 +91,16 @@ export async function simulateLies(options: SimulationOptions): Promise<Simulati
   }
 }
 
+/** A context forgets most actors of a flood, so a repair that crosses a write brings their values back. The next write replaces them. */
 async function overwriteAll(scene: LieScene): Promise<void> {
-  const values: string[] = []
-  for (const { key, first } of scene.targets) values.push(await scene.overwrite(first, key, 'after all lies', 3))
-  await scene.cluster.run(repairMs)
-  for (const [index, target] of scene.targets.entries()) scene.expectHeld(target, 'after the last write', values[index])
+  const values = new Map<string, string>()
+  for (let round = 0; round < roundsMax; round++) {
+    const left = scene.targets.filter(
+      ({ key, first, second }) => round === 0 || [first, second].some(owner => scene.cluster.copyValues(owner, key).length > siblingsMax)
+    )
+    if (left.length === 0) break
+    for (const { key, first } of left) values.set(key, await scene.overwrite(first, key, 'after all lies', 3))
+    await scene.cluster.run(repairMs)
+  }
+  for (const target of scene.targets) scene.expectHeld(target, 'after the last write', values.get(target.key))
 }

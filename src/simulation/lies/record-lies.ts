@@ -38,7 +38,9 @@ async function forgedEpochs(scene: LieScene): Promise<void> {
   const { ringPeer } = cluster.peer(first)
   if (ringPeer === undefined) return
   const before = ringPeer.lease.next
-  const actors = Array.from({ length: 2 * epochLeaseSize }, (_, index) => actorOf(ringPeer.operations.mintingId, Math.max(before - epochLeaseSize, 0) + index))
+  const actors = Array.from({ length: 2 * epochLeaseSize }, (_, index) =>
+    actorOf(ringPeer.operations.mintingId, Math.max(before - epochLeaseSize, 0) + index)
+  )
   const { value, request } = liar.sibling('lie')
   const put = { key: encodeUtf8(key), seen: { context: claiming(actors, 1), writes: [] }, value, request }
   liar.send(first, { type: 'forward-put', id: liar.nextId(), ...put, w: 2, sloppy: true, timeoutMs: 1000, isUpdate: false, expiresAtMs: 0 })
@@ -75,7 +77,7 @@ export async function equivocation(scene: LieScene): Promise<void> {
     const { key, first, second } = target
     const honest = cluster.copy(first, key)?.siblings[0]?.dot
     const dot = how === 'an honest dot' && honest !== undefined ? { ...honest, counter: honest.counter + 1 } : liar.dot()
-    const length = how === 'one request' ? 1 : 1 + random.below(2) * 20_000
+    const length = how === 'one request' ? 1 : 1 + random.below(2) * 70_000
     const [one, other] = [liar.sibling('a'.repeat(length), dot), liar.sibling('b'.repeat(length), dot)]
     liar.replicate(second, key, siblingsAlone([one]))
     await cluster.run(100)

@@ -42,10 +42,13 @@ async function falseQuestions(scene: LieScene): Promise<void> {
   const { cluster, liar } = scene
   const target = await scene.target()
   const { first, second } = target
-  const key = scene.freshKey([first, second, liar.peer])
   const ring = cluster.peer(second).ringPeer?.ring()
   if (ring === undefined) return
-  const prefixes = [{ depth: Math.log2(ring.partitions), prefix: partitionOfKey(ring, encodeUtf8(key)), sum: { high: 1, low: 1, count: 1e6 } }]
+  // An empty partition is given without a question, so the key is in one that has a copy.
+  const partition = partitionOfKey(ring, encodeUtf8(target.key))
+  let key = scene.freshKey([])
+  while (partitionOfKey(ring, encodeUtf8(key)) !== partition) key = scene.freshKey([])
+  const prefixes = [{ depth: Math.log2(ring.partitions), prefix: partition, sum: { high: 1, low: 1, count: 1e6 } }]
   liar.alters = message => (message.type === 'compare' ? { ...message, id: liar.nextId(), prefixes } : undefined)
   liar.handOff(first, key, liar.record())
   for (let ms = 0; ms < 4 * repairMs && cluster.copy(second, key) === undefined; ms += 1000) {

@@ -262,7 +262,7 @@ class Simulation {
         this.#deletes?.reported(peer, event)
         if (event.type === 'key-changed') this.#checks.sawRecord(event.key, event.record)
         if (event.type === 'misconduct') this.#found(`ACCUSED: ${peer} reports ${event.report.kind} by the honest ${event.report.via}`)
-if (event.type === 'members-changed') this.#noteEvicted(peer, event.peers)
+        if (event.type === 'members-changed') this.#noteEvicted(peer, event.peers)
       },
       asked: (peer, operation) => this.#parting.asked(peer, operation),
       becameDurable: (peer, batch) => {

@@ -84,8 +84,8 @@ export function describeEvent(event: ProtocolEvent): string | undefined {
     case 'storage-failed':
       return `storage failed: ${event.code}`
     case 'misconduct':
-return `reports ${event.report.kind} via ${event.report.via}: ${event.report.evidence}`
-case 'row-damaged':
+      return `reports ${event.report.kind} via ${event.report.via}: ${event.report.evidence}`
+    case 'row-damaged':
       return `finds ${keyText(event.storageKey)} damaged`
     case 'ring-changed':
     case 'rolled-back':

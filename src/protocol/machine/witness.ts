@@ -1,0 +1,38 @@
+/** Keeps reports of misconduct for the operator. It punishes nobody: only an operator removes a member. */
+import type { PeerId } from '../../core/identifiers.ts'
+import { misconductReportsMax } from '../../core/limits.ts'
+import { Machine } from './io.ts'
+import type { Misconduct } from './misconduct.ts'
+
+export class Witness extends Machine {
+  readonly #reports = new Map<string, Misconduct>()
+
+  get reports(): readonly Misconduct[] {
+    return [...this.#reports.values()]
+  }
+
+  /** For what an honest peer neither does nor passes on. */
+  accuse(kind: Misconduct['kind'], culprit: PeerId, evidence: string, key?: Uint8Array): void {
+    this.#add({ kind, culprit, via: culprit, evidence, key })
+  }
+
+  /** For what `via` may only have passed on. */
+  notice(kind: Misconduct['kind'], via: PeerId, evidence: string, key?: Uint8Array): void {
+    this.#add({ kind, culprit: undefined, via, evidence, key })
+  }
+
+  #add(seen: Omit<Misconduct, 'atMs' | 'count'>): void {
+    const name = [seen.kind, seen.via, seen.culprit].join()
+    const first = this.#reports.get(name) ?? { ...seen, key: seen.key?.slice(), atMs: this.io.now.wallMs, count: 0 }
+    const report = { ...first, count: first.count + 1 }
+    this.#reports.set(name, report)
+    if (this.#reports.size > misconductReportsMax) {
+      const all = [...this.#reports]
+      const [oldest = name] = all.find(([, { culprit }]) => culprit === undefined) ?? all[0] ?? []
+      this.#reports.delete(oldest)
+    }
+    this.io.count(`misconduct.${seen.kind}`)
+    // The 1st, 10th, 100th case and so on: a flood must not flood the log too.
+    if (Number.isInteger(Math.log10(report.count))) this.io.report({ type: 'misconduct', report })
+  }
+}

@@ -1,0 +1,52 @@
+/**
+ * Keeps one peer from filling a limit for all: that on keys, on the siblings of a key, or on the hints for a peer.
+ *
+ * The last part of each limit is a reserve for new writes. A peer may use as much of it as is still free, so one alone gets half. Handoff
+ * gets none of it, because honest peers hand on a flood too. What is refused stays with its sender.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import { reservedShare, reserveUsersMax } from '../../core/limits.ts'
+import { RecentMap } from '../../core/recent-map.ts'
+import { Machine } from '../machine/io.ts'
+import type { Witness } from '../machine/witness.ts'
+
+/** Where a record comes from: a write of the sender's own caller, one that it coordinates for another peer or repeats, or handoff. */
+export interface Source {
+  readonly peer: PeerId
+  readonly as: 'own' | 'relayed' | 'handoff'
+}
+
+export interface Demand {
+  readonly kind: 'key-flood' | 'sibling-flood' | 'hint-flood'
+  /** Tells limits of one kind apart. */
+  readonly name: string
+  readonly used: number
+  readonly more: number
+  readonly max: number
+}
+
+const units = { 'key-flood': 'keys', 'sibling-flood': 'siblings', 'hint-flood': 'bytes of hints' } as const
+const origins = { own: "of the sender's own write", relayed: 'of a write that the sender coordinated', handoff: 'in a handoff' } as const
+
+export class Reserves extends Machine<{ readonly self: PeerId; readonly witness: Witness }> {
+  /** What each peer has taken of each reserve. */
+  readonly #taken = new RecentMap<string, number>(reserveUsersMax)
+
+  /** True if there is room, which then counts as taken. */
+  take({ peer, as }: Source, key: Uint8Array, { kind, name, used, more, max }: Demand): boolean {
+    const reserve = Math.floor(max * reservedShare)
+    if (more <= 0 || used + more <= max - reserve) return true
+    if (peer === this.parts.self && as !== 'handoff') return used + more <= max
+    const user = [kind, peer, name].join()
+    // What was freed since counts as given back.
+    const taken = Math.min(this.#taken.get(user) ?? 0, Math.max(used - (max - reserve), 0))
+    if (as !== 'handoff' && taken + more <= Math.min(max - used, Math.ceil(reserve / 2))) {
+      this.#taken.set(user, taken + more)
+      return true
+    }
+    const refused = `${used} of ${max} ${units[kind]} are in use, and ${more} more ${origins[as]} found no room.`
+    // No accusation: a busy application or a long outage looks the same.
+    this.parts.witness.notice(kind, peer, `${refused} The sender has taken ${taken} of the last ${reserve}.`, key)
+    return false
+  }
+}
