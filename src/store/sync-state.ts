@@ -72,7 +72,13 @@ export class SyncStates {
       const cancel = clock.schedule(options.timeoutMs, resolve)
       const done = (): void => resolve(cancel())
       driver.begin(
-        () => operations.merge(self, key, written, { hints: record => hints.store(targets, key, record), settled: done, fail: done }),
+        () =>
+          operations.merge({ peer: self, as: 'relayed' }, key, written, {
+            hints: record => hints.store(targets, key, record),
+            refused: done,
+            settled: done,
+            fail: done
+          }),
         done
       )
     })

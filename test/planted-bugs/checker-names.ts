@@ -3,6 +3,7 @@ const checkers: readonly (readonly [pattern: RegExp, name: string])[] = [
   [/STALE:/, 'acknowledged write not read from who has it'],
   [/MOVED:/, 'acknowledged write missed because of a ring change'],
   [/^a list shows|^\w+ shows \w+ as/, 'list shown wrongly'],
+  [/ACCUSED:/, 'honest peer reported'],
   [/LOST:/, 'acknowledged write lost'],
   [/RESURRECTED:/, 'deleted value back'],
   [/takes back what it reaped/, 'reaped, and taken back'],

@@ -19,6 +19,71 @@ export interface PlantedBug {
 }
 
 export const plantedBugs: readonly PlantedBug[] = [
+  // Members that lie.
+  {
+    name: 'forged-stamps-kept',
+    breaks: 'forged stamps push honest actors out of a context for good',
+    file: 'core/versions/causal-context.ts',
+    find: 'highestStamp(context) <= ceiling',
+    replace: 'ceiling > 0',
+    foundBy: 'simulation/lies.test.ts'
+  },
+  {
+    name: 'hash-ignores-request',
+    breaks: 'anti-entropy does not see that a dot has two values',
+    file: 'core/versions/record-hash.ts',
+    find: 'addPair(request, value?.length ?? -1)',
+    replace: 'void [request, value]',
+    foundBy: 'simulation/lies.test.ts'
+  },
+  {
+    name: 'flood-takes-reserve',
+    breaks: 'a flood leaves no room for honest writes',
+    file: 'protocol/replica/reserves.ts',
+    find: 'Math.floor(max * reservedShare)',
+    replace: '0',
+    foundBy: 'simulation/lies.test.ts'
+  },
+  {
+    name: 'births-not-counted',
+    breaks: 'new keys that arrive together exceed the limit',
+    file: 'protocol/replica/replica-operation.ts',
+    find: 'index.keys + this.#births',
+    replace: 'index.keys',
+    foundBy: 'simulation/lies.test.ts'
+  },
+  {
+    name: 'retry-sent-as-own',
+    breaks: 'a coordinator is accused of the lies that its retry passes on',
+    file: 'protocol/requests/put-coordinator.ts',
+    find: ' && this.#write.wallTime > 0',
+    replace: '',
+    foundBy: 'simulation/lies.test.ts'
+  },
+  {
+    name: 'giver-waited-for-ever',
+    breaks: 'a peer that claims to have more keeps others from repairing an owner',
+    file: 'protocol/partition/comparison-server.ts',
+    find: 'this.nowMs - sinceMs < waitMsMax',
+    replace: 'waitMsMax > 0',
+    foundBy: 'simulation/lies.test.ts'
+  },
+  {
+    name: 'withheld-value-waited-for',
+    breaks: 'one owner that withholds a value fails every read',
+    file: 'protocol/requests/get-coordinator.ts',
+    find: 'const patienceShare = 0.8',
+    replace: 'const patienceShare = 2',
+    foundBy: 'simulation/lies.test.ts'
+  },
+  {
+    name: 'any-incarnation-taken',
+    breaks: 'a forged eviction cannot be refuted',
+    file: 'protocol/membership/membership.ts',
+    find: 'incarnation <= ceilingAt(this.io.now.wallMs)',
+    replace: 'true',
+    foundBy: 'simulation/lies.test.ts'
+  },
   // Versions: what a write supersedes, and what a merge keeps.
   {
     name: 'merge-forgets-sibling',

@@ -83,7 +83,8 @@ export class ValueReader extends Machine<{
   *#withValue(key: Uint8Array, sibling: Sibling): Task<Sibling> {
     const found = isAtHand(sibling) ? undefined : yield* this.io.read([valueKey(key, sibling.dot)])
     if (found !== undefined && found[0] === undefined) spawn(this.lose({ key, dot: sibling.dot }))
-    return { ...sibling, value: found?.[0] ?? sibling.value }
+    // The size differs if another value of the same dot has won meanwhile.
+    return found?.[0]?.length === sibling.value?.length ? { ...sibling, value: found?.[0] } : sibling
   }
 }
 
