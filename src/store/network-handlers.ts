@@ -87,7 +87,8 @@ export function handlers({
     clients: ringPeer.gate.clients,
     distant: peer => (ringPeer.neighbourhood.isDistant(peer) ? ringPeer.view.get(peer)?.addresses : undefined),
     unreachable: peer => driver.step(() => ringPeer.detector.unreachable(peer)),
-    gossip: (peer, bytes) => driver.step(() => (ringPeer.gate.isMember(peer) ? ringPeer.membership.gossip(peer, bytes) : 'ignore')) ?? 'ignore',
+    gossip: (peer, bytes) =>
+      driver.step(() => (ringPeer.gate.isMember(peer) ? ringPeer.membership.gossip(peer, bytes) : 'ignore')) ?? 'ignore',
     addresses: addresses => {
       driver.step(() => ringPeer.membership.setAddresses(addresses))
     }

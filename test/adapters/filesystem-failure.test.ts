@@ -67,7 +67,7 @@ describe('a folder that cannot be a storage is refused and left as it was', () =
     for (const result of both) if (result.status === 'fulfilled') await result.value.close()
   })
 
-  test('a folder of a newer format is not changed by a single byte', async () => {
+  test('B083: a folder of a newer format is not changed by a single byte', async () => {
     await (await opened()).close()
     await writeFile(join(folder, 'FORMAT'), 'dynamesh storage format 7\nneeds dynamesh >= 4.2.0\n')
     const before = await contents(folder)
@@ -202,7 +202,7 @@ describe('a process without file descriptors', () => {
 })
 
 describe('damage on the disk', () => {
-  test('a log truncated at any byte by a crash opens in the state after a complete write', async () => {
+  test('B079: a log truncated at any byte by a crash opens in the state after a complete write', async () => {
     const storage = await opened()
     const states = ['']
     for (let index = 0; index < 30; index++) {

@@ -116,7 +116,7 @@ for (const newcomer of newcomers) {
   step('another one joins', () => void peer.membership.gossip(newcomer.peerId, encodeMember(newcomer)))
   step('a timer', () => peer.wake())
 }
-for (const [index] of newcomers.entries())
+for (const [index, newcomer] of newcomers.entries())
   step(
     'one that joined is up',
     () => void peer.membership.gossip(newcomer.peerId, encodeMember(recordOf(memberCount + index + 1, 'up', 2)))

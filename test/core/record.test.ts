@@ -284,11 +284,19 @@ describe('deletes', () => {
 })
 
 describe('the record hash', () => {
-  test('has 16 hexadecimal digits and does not depend on values', () => {
+  test('has 16 hexadecimal digits and needs only the sizes of values', () => {
     const key = new ReplicatedKey()
     key.put(0, 0)
     const record = recordOf(key, 0)
-    const other = { ...record, siblings: record.siblings.map(sibling => ({ ...sibling, value: undefined, wallTime: 7, clusterMs: 1 })) }
+    const other = {
+      ...record,
+      siblings: record.siblings.map(sibling => ({
+        ...sibling,
+        value: sibling.value && { length: sibling.value.length },
+        wallTime: 7,
+        clusterMs: 1
+      }))
+    }
     expect(recordHash(record)).toMatch(/^[0-9a-f]{16}$/)
     expect(recordHash(other)).toBe(recordHash(record))
   })

@@ -509,8 +509,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'stand-in-gets-no-hint',
     breaks: 'a fallback is not told which owner to keep a hint for',
     file: 'protocol/requests/put-coordinator.ts',
-    find: 'record, hintFor })',
-    replace: 'record, hintFor: [] })',
+    find: 'record, hintFor, isOwn })',
+    replace: 'record, hintFor: [], isOwn })',
     foundBy: 'scenarios/hints.test.ts'
   },
   {

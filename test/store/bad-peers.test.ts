@@ -2,6 +2,9 @@
  * What other peers can get wrong, one test per entry: the error code reported, and that nothing stored is lost. The ids are those of the
  * catalogue of bad inputs that this project keeps with its design.
  */
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { FrameKind } from '../../src/adapters/libp2p/frame.ts'
 import { ed25519Identity } from '../../src/adapters/identity/ed25519-identity.ts'
@@ -18,6 +21,8 @@ import { testRandom } from '../adapters/network-peers.ts'
 import { frame, greetingOf, helloFrame, messageFrame, recordOf, rudeGuest, type RudeGuest } from '../setup/rude-guest.ts'
 import { addressOf, keyTexts, startPeer } from './peers.ts'
 import { nothingEscapes } from './traps.ts'
+import { controlServer } from '../../src/cli/access/control/server.ts'
+import { runCommand } from '../cli/test-terminal.ts'
 
 nothingEscapes()
 
@@ -229,7 +234,9 @@ async function replicate(guest: RudeGuest, record: WholeRecord, status: string, 
 let asked = 0
 
 test('B064 another value under the dot of a stored one: the higher request id wins, the sender is reported, and the next write replaces it', async () => {
-  const { host, guest } = await meet()
+  const { host, guest, warnings } = await meet()
+  const events: object[] = []
+  host.addEventListener('peer:misconduct', ({ detail }) => void events.push(detail))
   guest.say(await hello({ host, guest }), frame(FrameKind.admit))
   const first = putSibling(emptyRecord, emptyContext, write) as WholeRecord
   const other = { ...write, value: encodeUtf8('another'), request: 'ef'.repeat(16) as RequestId }
@@ -238,6 +245,13 @@ test('B064 another value under the dot of a stored one: the higher request id wi
   const read = await host.get('copied')
   expect(read.texts).toEqual(['another'])
   expect(host.status().misconduct).toMatchObject([{ kind: 'equivocation', culprit: guest.identity.peerId, key: 'copied' }])
+  expect([events, warnings]).toEqual([host.status().misconduct, host.status().misconduct])
+  const folder = await mkdtemp(join(tmpdir(), 'dynamesh-liar-'))
+  const server = await controlServer(host, folder)
+  onTestFinished(() => server.close(async () => {}).then(() => rm(folder, { recursive: true })))
+  const { text } = await runCommand(['status', '--data', folder])
+  for (const told of [`equivocation by ${guest.identity.peerId}`, 'key "copied"', write.request, other.request])
+    expect(text).toContain(told)
   await host.put('copied', read.context, 'later')
   expect((await host.get('copied')).texts).toEqual(['later'])
 })

@@ -218,7 +218,7 @@ describe('a secret', () => {
     'correct horse battery staple',
     'MySuperSecretPassword1!',
     'two\nlines'
-  ])('like %j is refused, and not quoted', async weak => {
+  ])('B104: like %j is refused, and not quoted', async weak => {
     const refused = await start({ secret: weak }).then(
       () => undefined,
       (error: unknown) => error as Error & { code: string }

@@ -22,8 +22,8 @@ export function putOffline(
     done(refusal === undefined ? answer : { ...nothingWritten, status: refusal })
   }
   const id = rpc.expect({ replyType: 'replicated', replied: from => from === self && end(), unsent: () => undefined })
-  if (targets.some(target => hints.isFull(target, put.key.length + (put.value?.length ?? 0)))) return end('hints-full')
   operations.mint(self, put, {
+    takesHints: record => hints.takes({ peer: self, as: 'own' }, targets, put.key, record),
     hints: record => hints.store(targets, put.key, record),
     minted: ({ dot, stamp, wallTime, siblings }) => {
       answer = { ...answer, dot, stamp, wallTime, siblings }

@@ -48,7 +48,7 @@ function* store(parts: ReceiverParts, from: PeerId, { key, record }: KeyCopy): T
           record: sizesOnly(isMember ? copy : siblingsAlone(copy.siblings.filter(({ dot }) => isMintedBy(from, dot.actor))))
         }),
       refused: () => (here = 'refused'),
-settled: () => resume(here ?? 'stored'),
+      settled: () => resume(here ?? 'stored'),
       fail: () => resume('refused')
     })
   )

@@ -226,7 +226,7 @@ export class Membership extends Machine<MembershipParts> {
       // Known and outdated records need no signature check.
       if (known === record || (known !== undefined && equalBytes(encodeMember(known), bytes))) return 'accept'
       if (compareVersions(record, known) < 0) this.#budget.outdated(from, record)
-if (compareVersions(record, known) < 0 || !this.parts.gate.accepts(record)) return 'ignore'
+      if (compareVersions(record, known) < 0 || !this.parts.gate.accepts(record)) return 'ignore'
       checkMember(record, this.#options.configuration, this.#options.verifier, known)
       this.#merge([record])
       return 'accept'

@@ -85,12 +85,12 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
    */
   mint(from: PeerId, write: PutCall, listener: MintListener): void {
     let isMinted = false
-let births = 0
+    let births = 0
     const isTrusted = this.parts.gate.isMember(from)
     const apply: RowOperation['apply'] = row => {
       const told = isTrusted ? write.seen : confirmedSeen(from, write.seen, row?.record ?? emptyRecord)
-const seen = withStampsUpTo(told, ceilingAt(this.io.now.wallMs))
-const change = this.#mint(from, row, seen === write.seen ? write : { ...write, seen }, listener)
+      const seen = withStampsUpTo(told, ceilingAt(this.io.now.wallMs))
+      const change = this.#mint(from, row, seen === write.seen ? write : { ...write, seen }, listener)
       if (change === 'wait') return change
       if (typeof change === 'string') {
         listener.refused(change)
@@ -103,7 +103,7 @@ const change = this.#mint(from, row, seen === write.seen ? write : { ...write, s
     const settled = (): void => void (this.#births -= births)
     const fail = (failure: ReplicaFailure): void => {
       settled()
-if (isMinted) this.mintingId = this.#ownId(freshReplicaId(this.#random))
+      if (isMinted) this.mintingId = this.#ownId(freshReplicaId(this.#random))
       listener.fail(failure)
     }
     this.parts.replica.change(write.key, { from, bytes: write.value?.length ?? 0, apply, settled, fail })
@@ -112,7 +112,7 @@ if (isMinted) this.mintingId = this.#ownId(freshReplicaId(this.#random))
   /** Merges a record from another peer into the copy. */
   merge(source: Source, key: Uint8Array, record: StoredRecord, listener: MergeListener): void {
     const isTrusted = this.parts.gate.isMember(source.peer)
-const theirs = withStampsUpTo(record, ceilingAt(this.io.now.wallMs))
+    const theirs = withStampsUpTo(record, ceilingAt(this.io.now.wallMs))
     let births = 0
     this.parts.replica.change(key, {
       from: source.peer,
