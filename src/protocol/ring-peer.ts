@@ -212,10 +212,10 @@ export class RingPeer implements Routing {
   }
 
   receive(from: PeerId, message: Message): void {
-    const forgery = from === this.self ? undefined : forgeryIn(message)
-    if (forgery !== undefined) return this.witness.accuse(forgery.kind, from, forgery.evidence, forgery.key)
     const isMember = this.gate.isMember(from)
     if (isMember && from !== this.self) {
+      const forgery = forgeryIn(message)
+      if (forgery !== undefined) return this.witness.accuse(forgery.kind, from, forgery.evidence, forgery.key)
       this.absence.met(from)
       this.detector.heard(from)
     }
