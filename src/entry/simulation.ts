@@ -10,7 +10,8 @@
  *     cluster.partition([ada], [ben, cyd])
  *     await cluster.put(ada, 'cart', 'milk', { quorum: 1 })
  */
-export { simulate, type SimulationOptions, type SimulationResult, type SimulationStatistics } from '../simulation/run/simulate.ts'
+export { simulate } from '../simulation/run/simulate.ts'
+export type { SimulationOptions, SimulationResult, SimulationStatistics } from '../simulation/run/simulation-api.ts'
 export { Cluster, simulateCluster, type ClusterObserver, type ClusterOptions } from '../simulation/cluster/cluster.ts'
 export { type CallOptions, type GetAnswer, type PutAnswer, type PutInput } from '../simulation/run/client-call.ts'
 export { agreedRecord, divergences } from '../simulation/checks/convergence.ts'

@@ -1,5 +1,5 @@
 /** Every seed that ever failed, with the bug that it found. These always run first. */
-import type { SimulationOptions } from '../../src/simulation/run/simulate.ts'
+import type { SimulationOptions } from '../../src/simulation/run/simulation-api.ts'
 
 export const failedSeeds: readonly (SimulationOptions & { readonly found: string })[] = [
   { seed: 40, operations: 300, found: 'a retried write was replicated without what it had superseded' },

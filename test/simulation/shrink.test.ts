@@ -3,7 +3,8 @@ import { describe, expect, test } from 'vitest'
 import { prefixes } from '../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import { shrink, type ShrunkRun } from '../../src/simulation/run/shrink.ts'
-import { simulate, type SimulationOptions, type SimulationResult } from '../../src/simulation/run/simulate.ts'
+import { simulate } from '../../src/simulation/run/simulate.ts'
+import type { SimulationOptions, SimulationResult } from '../../src/simulation/run/simulation-api.ts'
 import { SimulatedStorage } from '../../src/simulation/cluster/simulated-storage.ts'
 
 /** The disk of the first peer says that copies are durable, and forgets them when the power goes. */

@@ -3,7 +3,8 @@
  * runs hundreds on all cores, and every seed that ever failed.
  */
 import { describe, expect, test } from 'vitest'
-import { simulate, type SimulationOptions, type SimulationResult } from '../../src/simulation/run/simulate.ts'
+import { simulate } from '../../src/simulation/run/simulate.ts'
+import type { SimulationOptions, SimulationResult } from '../../src/simulation/run/simulation-api.ts'
 import { inTurn } from '../setup/in-turn.ts'
 
 /** The number of seeds, and of client calls per seed. */

@@ -5,7 +5,8 @@
  * Taking out halves first, then quarters, and so on, is delta debugging (Zeller and Hildebrandt, 2002).
  */
 import type { FaultSelection } from './run-profile.ts'
-import { simulate, type SimulationOptions, type SimulationResult } from './simulate.ts'
+import { simulate } from './simulate.ts'
+import type { SimulationOptions, SimulationResult } from './simulation-api.ts'
 
 export interface ShrinkOptions {
   /** Runs to try at most. @default 400 */

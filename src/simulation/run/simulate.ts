@@ -15,7 +15,7 @@ import { ConductChecks } from '../checks/conduct-checks.ts'
 import { DeleteChecks } from '../checks/delete-checks.ts'
 import { agreedRecord, divergences } from '../checks/convergence.ts'
 import { wrongSums } from '../checks/stored-sums.ts'
-import { FaultSchedule, type FiredFault } from '../faults/fault-schedule.ts'
+import { FaultSchedule } from '../faults/fault-schedule.ts'
 import { Faults } from '../faults/faults.ts'
 import { peerName } from '../cluster/simulated-identity.ts'
 import { isWithheld } from './healing.ts'
@@ -26,51 +26,14 @@ import { PartingChecks } from '../checks/parting-checks.ts'
 import { oversized } from '../checks/message-checks.ts'
 import { quietProblems } from '../checks/quiet-checks.ts'
 import { replayFlags } from './replay.ts'
-import { drawRun, type FaultSelection, type RunInput, type RunProfile } from './run-profile.ts'
+import { drawRun, type RunProfile } from './run-profile.ts'
 import { SafetyChecks } from '../checks/safety-checks.ts'
 import { ShownChecks } from '../checks/shown-checks.ts'
 import { SharedSet } from './shared-sets.ts'
-import { list, Workload, type WorkloadStatistics } from './workload.ts'
+import { list, Workload } from './workload.ts'
 import { isLie } from '../faults/fault-kinds.ts'
 import { simulateLies } from '../lies/lying-run.ts'
-
-export interface SimulationOptions extends RunInput {
-  /** Keep the lines of the trace. @default false */
-  readonly trace?: boolean
-  /** Called with the cluster before clients and faults begin, e.g. to break a part of it on purpose. */
-  prepare?(cluster: Cluster): void
-}
-
-export interface SimulationStatistics {
-  /** How often each kind of fault happened. */
-  readonly faults: Readonly<Record<string, number>>
-  readonly outcomes: WorkloadStatistics
-  /** Events of virtual time. */
-  readonly events: number
-  readonly virtualMs: number
-  readonly messages: number
-  /** Values shown beside a newer one because their request was coordinated twice. */
-  readonly repeatedShown: number
-}
-
-export interface SimulationResult {
-  readonly ok: boolean
-  readonly problems: readonly string[]
-  /** Peers at the start, and calls of clients. */
-  readonly peers: number
-  readonly operations: number
-  /** The faults of the schedule that happened, in order. */
-  readonly schedule: readonly FiredFault[]
-  /** The scheduled and message faults. Passing this as `only` replays the run. */
-  readonly selection: FaultSelection
-  /** Lines of what happened; empty unless asked for. */
-  readonly trace: readonly string[]
-  /** Equal for equal runs that kept a trace. */
-  readonly fingerprint: string
-  readonly statistics: SimulationStatistics
-  /** The command that shows this run again. */
-  readonly replay: string
-}
+import type { SimulationOptions, SimulationResult } from './simulation-api.ts'
 
 /** Virtual time within which everything must have come to rest. */
 const restWithinMs = 300_000

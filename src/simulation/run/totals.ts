@@ -1,6 +1,6 @@
 /** Sums over many runs: what they did, which faults happened, how calls ended. Plain data, so that workers can send it. */
 import { consequences, faultKinds, messageFaults } from '../faults/fault-kinds.ts'
-import type { SimulationResult } from './simulate.ts'
+import type { SimulationResult } from './simulation-api.ts'
 
 export interface SimulationTotals {
   readonly seeds: number

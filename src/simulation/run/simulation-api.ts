@@ -1,0 +1,43 @@
+/** What a simulation is asked for, and what it answers. */
+import type { Cluster } from '../cluster/cluster.ts'
+import type { FiredFault } from '../faults/fault-schedule.ts'
+import type { FaultSelection, RunInput } from './run-profile.ts'
+import type { WorkloadStatistics } from './workload.ts'
+
+export interface SimulationOptions extends RunInput {
+  /** Keep the lines of the trace. @default false */
+  readonly trace?: boolean
+  /** Called with the cluster before clients and faults begin, e.g. to break a part of it on purpose. */
+  prepare?(cluster: Cluster): void
+}
+
+export interface SimulationStatistics {
+  /** How often each kind of fault happened. */
+  readonly faults: Readonly<Record<string, number>>
+  readonly outcomes: WorkloadStatistics
+  /** Events of virtual time. */
+  readonly events: number
+  readonly virtualMs: number
+  readonly messages: number
+  /** Values shown beside a newer one because their request was coordinated twice. */
+  readonly repeatedShown: number
+}
+
+export interface SimulationResult {
+  readonly ok: boolean
+  readonly problems: readonly string[]
+  /** Peers at the start, and calls of clients. */
+  readonly peers: number
+  readonly operations: number
+  /** The faults of the schedule that happened, in order. */
+  readonly schedule: readonly FiredFault[]
+  /** The scheduled and message faults. Passing this as `only` replays the run. */
+  readonly selection: FaultSelection
+  /** Lines of what happened; empty unless asked for. */
+  readonly trace: readonly string[]
+  /** Equal for equal runs that kept a trace. */
+  readonly fingerprint: string
+  readonly statistics: SimulationStatistics
+  /** The command that shows this run again. */
+  readonly replay: string
+}
