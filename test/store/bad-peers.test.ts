@@ -23,6 +23,7 @@ import { addressOf, keyTexts, startPeer } from './peers.ts'
 import { nothingEscapes } from './traps.ts'
 import { controlServer } from '../../src/cli/access/control/server.ts'
 import { runCommand } from '../cli/test-terminal.ts'
+import { ringTools } from '../../src/cli/access/ring-tools.ts'
 
 nothingEscapes()
 
@@ -247,7 +248,7 @@ test('B064 another value under the dot of a stored one: the higher request id wi
   expect(host.status().misconduct).toMatchObject([{ kind: 'equivocation', culprit: guest.identity.peerId, key: 'copied' }])
   expect([events, warnings]).toEqual([host.status().misconduct, host.status().misconduct])
   const folder = await mkdtemp(join(tmpdir(), 'dynamesh-liar-'))
-  const server = await controlServer(host, folder)
+  const server = await controlServer(Object.assign(host, ringTools(host)), folder)
   onTestFinished(() => server.close(async () => {}).then(() => rm(folder, { recursive: true })))
   const { text } = await runCommand(['status', '--data', folder])
   for (const told of [`equivocation by ${guest.identity.peerId}`, 'key "copied"', write.request, other.request])
