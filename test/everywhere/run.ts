@@ -120,7 +120,8 @@ async function staticSite(build: string, browser: Browser, script?: string): Pro
   succeed(`npx ${build}`)
   if (script !== undefined) project.save('dist/index.html', html(script))
   const server = await preview({ root: project.folder, configFile: false, preview: { host: '127.0.0.1', port: 0 } })
-  return visit(server.resolvedUrls?.local[0] ?? '', browser).finally(() => server.close())
+  await using _closing = { [Symbol.asyncDispose]: () => server.close() }
+  return await visit(server.resolvedUrls?.local[0] ?? '', browser)
 }
 
 async function nextSite(build: string): Promise<string> {
