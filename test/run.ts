@@ -87,7 +87,9 @@ const build: Step = {
   name: 'build',
   run: async () => {
     env['DYNAMESH_TEST_BUILT'] = 'true'
-    return toolTally(await run('npm', ['run', '--silent', 'build']))
+    return toolTally(
+      Math.max(...(await Promise.all([run('npm', ['run', '--silent', 'build']), run('node', ['test/setup/program-bundle.ts'])])))
+    )
   }
 }
 

@@ -3,8 +3,9 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
+import { bundledProgram, isBuilt, sourceProgram } from '../setup/built.ts'
 
-const mainFile = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url))
+const mainFile = fileURLToPath(isBuilt ? bundledProgram : sourceProgram)
 const readyWaitMs = 60_000
 
 /** The words that start the program, with Node.js itself as the first. */

@@ -1,0 +1,25 @@
+/**
+ * The command line with its libraries in a few files. The tests start it more than a hundred times, and resolving modules is most of a
+ * start. A test file that is run alone uses the sources, and the tests of the package use the tarball.
+ */
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { build } from 'vite'
+import { bundledProgram, sourceProgram } from './built.ts'
+
+await build({
+  configFile: false,
+  logLevel: 'error',
+  ssr: { noExternal: true, external: ['classic-level', 'node-datachannel'] },
+  plugins: [
+    {
+      name: 'files beside the sources',
+      transform: (code, file) => code.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(file).href))
+    }
+  ],
+  build: {
+    ssr: fileURLToPath(sourceProgram),
+    outDir: fileURLToPath(new URL('.', bundledProgram)),
+    target: 'node22',
+    rolldownOptions: { output: { entryFileNames: 'main.mjs', chunkFileNames: '[name].mjs' } }
+  }
+})
