@@ -1,4 +1,4 @@
-/** Every seed that ever failed, with the bug that it found. These always run first. */
+/** Every seed that ever failed, with the bug that it found, oldest first. */
 import type { SimulationOptions } from '../../src/simulation/run/simulation-api.ts'
 
 export const failedSeeds: readonly (SimulationOptions & { readonly found: string })[] = [

@@ -1,5 +1,5 @@
 /**
- * The long run of the simulator, on all cores: every seed that ever failed, those that find the planted bugs, and a range of others.
+ * The long run of the simulator, on all cores: the seeds that once failed, those that find the planted bugs, and a range of others.
  *
  *   node test/simulation/run.ts                        10 seeds with 300 calls each
  *   node test/simulation/run.ts --seeds 5000..9000     others
@@ -18,7 +18,7 @@ import type { ReportedRun } from '../../src/cli/seeds/worker.ts'
 import { WorkerPool } from '../../src/cli/seeds/worker-pool.ts'
 import { addTotals, noTotals, type SimulationTotals } from '../../src/entry/simulation.ts'
 import findingSeeds from '../planted-bugs/finding-seeds.json' with { type: 'json' }
-import { sample } from '../setup/sample.ts'
+import { sample, sampleOf } from '../setup/sample.ts'
 import { failedSeeds } from './failed-seeds.ts'
 
 const operations = 300
@@ -57,11 +57,13 @@ function check(name: string, isGood: boolean): void {
 
 async function runFailedSeeds(pool: WorkerPool): Promise<{ totals: SimulationTotals; failures: readonly ReportedRun[] }> {
   const finding = [...new Set(Object.values(findingSeeds))].map(seed => ({ seed, operations }))
-  const runs = [...failedSeeds.map(({ found: _found, ...options }) => options), ...finding]
+  // The latest come first: a seed repeats its fault only until the protocol's timing changes.
+  const kept = report === undefined ? failedSeeds : sampleOf(failedSeeds.toReversed())
+  const runs = [...kept.map(({ found: _found, ...options }) => options), ...finding]
   // One job for each, so that all cores have work.
   const results = await Promise.all(runs.map(run => pool.run({ type: 'run', runs: [run] })))
   const reported = results.flatMap(result => result.reported)
-  for (const { found, ...options } of failedSeeds)
+  for (const { found, ...options } of kept)
     check(
       `seed ${options.seed}: ${found}`,
       reported.every(run => JSON.stringify(run.options) !== JSON.stringify(options))
