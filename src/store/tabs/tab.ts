@@ -187,7 +187,9 @@ export class Tab {
 }
 
 /** One for each secret, so that tabs still share while a secret is rotated. Secrets are too strong to be guessed from a hash. */
-function fingerprintsOf({ cluster, secrets, isLocalOnly, partitions, replicas, r, w, durable }: CheckedPeerOptions): readonly string[] {
+function fingerprintsOf(options: CheckedPeerOptions): readonly string[] {
+  const { cluster, isLocalOnly, partitions, replicas, r, w, durable } = options
+  const secrets = [...options.secrets, ...options.authorities]
   return (secrets.length > 0 ? secrets : ['']).map(secret => digest([cluster, secret, isLocalOnly, partitions, replicas, r, w, durable]))
 }
 
