@@ -127,7 +127,7 @@ export async function loadStorageState(
     ...memory,
     hasExpiries,
     view,
-    revocationRows: (configuration.keys ?? []).length === 0 ? [] : await collect(intactRows(storage, { prefix: revocationKey() }, found)),
+    revocationRows: await loadRevocations(storage, configuration, found),
     hintRows: await collect(intactRows(storage, { prefix: prefixes.hint }, found)),
     damagedRows
   }
@@ -333,6 +333,15 @@ function withTickets(view: MembershipView, { cluster, hasAuthority }: ClusterCon
 
 function memberRows(view: MembershipView | undefined): readonly StorageOperation[] {
   return (view?.all() ?? []).map(member => ({ type: 'put', key: memberKey(member.peerId), value: encodeMember(member) }))
+}
+
+/** An open cluster has none. */
+async function loadRevocations(
+  storage: Storage,
+  { keys = [] }: ClusterConfiguration,
+  damaged: (key: Uint8Array) => void
+): Promise<readonly StorageRow[]> {
+  return keys.length === 0 ? [] : collect(intactRows(storage, { prefix: revocationKey() }, damaged))
 }
 
 async function loadView(

@@ -2,7 +2,7 @@
  * How a command reaches the ring: through the control socket of a peer that runs on this machine, or as a client peer of its own
  * that stores nothing. Both look the same to the command.
  */
-import type { RevokeResult } from '../../store/access/access-api.ts'
+import type { RevokeResult } from '../../entry/public.ts'
 import type {
   DeleteOptions,
   DeleteResult,

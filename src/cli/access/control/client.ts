@@ -2,7 +2,7 @@
  * A command's side of the control socket: the methods of a peer, each as one request. What travels and how is in `call.ts`.
  */
 import { toBase64Url } from '../../../core/bytes.ts'
-import type { RevokeResult } from '../../../store/access/access-api.ts'
+import type { RevokeResult } from '../../../entry/public.ts'
 import type { DeleteOptions, DeleteResult, GetOptions, KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../../store/api.ts'
 import type { ChangePlan, EvictResult, MemberInfo } from '../../../store/member-api.ts'
 import type { KeyRange, LeaveProgress, LocalAccess } from '../access.ts'
