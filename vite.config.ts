@@ -17,7 +17,7 @@ const entries = ['core', 'react', 'simulation', 'conformance'].map(name => ({
   find: `dynamesh/${name}`,
   replacement: at(`src/entry/${name}.ts`)
 }))
-const alias = [...entries, { find: /^dynamesh$/, replacement: at('src/entry/browser.ts') }]
+const alias = [...entries, { find: /^dynamesh$/, replacement: at('src/entry/browser-split.ts') }]
 const executablePath = findBrowser()
 const nodejsTests = [
   'core',

@@ -14,6 +14,7 @@ import type { Storage } from '../ports/storage.ts'
 import type { Peer, PeerOptions } from '../store/api.ts'
 import { sendForClosedTabs } from '../store/closed-tabs.ts'
 import { createPeerOn } from '../store/create-peer.ts'
+import type { CheckedPeerOptions } from '../store/options.ts'
 import type { Platform } from '../store/platform.ts'
 import { lead, type Leader, type Term } from '../store/tabs/leader.ts'
 import { browserDefaults } from './browser-defaults.ts'
@@ -51,9 +52,16 @@ function isTcp(address: string): boolean {
   return parsed?.transport === 'tcp' && !parsed.relayed
 }
 
-/** Runs the peer that all tabs share, on the database `location`. */
-export function leadTabs(location: string, clock: ReturnType<typeof workerClock>, options: PeerOptions, term: Term): Promise<Leader> {
-  return lead({ ...browserPlatform(clock), storage: (_name, bytesMax) => leasedStorage(location, bytesMax, term.lease) }, options, term)
+/** Gets ready to run the peer that all tabs share, on the database `location`. The slow key derivation is done now, not in a takeover. */
+export function prepareToLead(
+  location: string,
+  clock: ReturnType<typeof workerClock>,
+  options: PeerOptions,
+  { secrets, cluster }: CheckedPeerOptions
+): (term: Term) => Promise<Leader> {
+  const keys = new Map(secrets.map(secret => [secret, clusterKey(secret, cluster)]))
+  const platform: Platform = { ...browserPlatform(clock), clusterKey: secret => keys.get(secret) ?? clusterKey(secret, cluster) }
+  return term => lead({ ...platform, storage: (_name, bytesMax) => leasedStorage(location, bytesMax, term) }, options, term)
 }
 
 /** Runs a peer for this tab alone. */

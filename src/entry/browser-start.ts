@@ -26,10 +26,7 @@ export async function startInBrowser(given: PeerOptions, importEngine: () => Pro
     return (await engine()).ownPeer(options)
   const name = `dynamesh:${checked.storage}`
   const clock = workerClock()
-  const load: TabPlatform['load'] = async () => {
-    const { leadTabs } = await engine()
-    return term => leadTabs(name, clock, options, term)
-  }
+  const load: TabPlatform['load'] = async () => (await engine()).prepareToLead(name, clock, options, checked)
   const platform: TabPlatform = {
     name,
     version: libraryVersion,

@@ -41,4 +41,4 @@ export {
   type StoreErrorOptions,
   type WriteOutcome
 } from '../core/errors.ts'
-export * as limits from '../core/limits.ts'
+export { keyBytesMax, membersMax, partitionsMax, partitionsMin, replicasMax, siblingsMax, valueBytesMax } from '../core/limits.ts'

@@ -67,7 +67,7 @@ async function runningPeer(earlier: Promise<Peer> | undefined, options: PeerOpti
   if (peer !== undefined && peer.status().state !== 'stopped') return peer
   await peer?.stop()
   // Imported here, so that the hooks load no network code on a server.
-  const { createPeer } = await import('./browser.ts')
+  const { createPeer } = await import('./browser-split.ts')
   return createPeer(options)
 }
 

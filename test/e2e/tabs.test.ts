@@ -12,7 +12,7 @@ import { EdgePeer } from './fixture/edge-peer.ts'
 import { startBrowser } from './page-demo.ts'
 
 const patient = { timeout: 60_000 }
-const entry = fileURLToPath(new URL('../../src/entry/browser.ts', import.meta.url))
+const entry = fileURLToPath(new URL('../../src/entry/browser-split.ts', import.meta.url))
 
 let folder: string
 let server: PreviewServer

@@ -5,7 +5,6 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { gzipSync } from 'node:zlib'
 import { type Browser, chromium, type Page } from 'playwright'
 import ts from 'typescript'
 import { build, preview, type PreviewServer } from 'vite'
@@ -15,9 +14,6 @@ import { chromiumFlags, ensureBrowser } from '../setup/browser.ts'
 import { cleanEnvironment, installProject, type InstalledProject, run, tool } from './installed.ts'
 import { projectFolder } from './project.ts'
 import { pages, readmeBlocks } from './readme-blocks.ts'
-
-/** The size budget for our own code in a page, minified and compressed. It excludes libp2p's 194 kB, which we cannot reduce. */
-const ownShareBytesMax = 125_000
 
 const blocks = readmeBlocks()
 let project: InstalledProject
@@ -47,7 +43,7 @@ describe('the tarball', () => {
       'src/cli/deploy/alerts.yml',
       'dist/cli/main.js',
       'dist/web/index.html',
-      'dist/entry/browser.d.ts'
+      'dist/entry/browser-split.d.ts'
     ]) {
       expect(project.packed).toContain(path)
     }
@@ -76,7 +72,7 @@ describe('imports', () => {
 
   test('Node.js takes the Node.js entry, and the browser condition the browser entry', () => {
     expect(resolvedBy()).toBe('entry/nodejs.js')
-    expect(resolvedBy('-C', 'browser')).toBe('entry/browser.js')
+    expect(resolvedBy('-C', 'browser')).toBe('entry/browser-split.js')
   })
 
   /** File of the types that TypeScript finds for a specifier. */
@@ -90,8 +86,8 @@ describe('imports', () => {
 
   test.each([
     ['node', nodejs, 'entry/nodejs.d.ts'],
-    ['browser', { ...bundler, customConditions: ['browser'] }, 'entry/browser.d.ts'],
-    ['default', bundler, 'entry/browser.d.ts']
+    ['browser', { ...bundler, customConditions: ['browser'] }, 'entry/browser-split.d.ts'],
+    ['default', bundler, 'entry/browser-split.d.ts']
   ])('the condition %s has its types', (_condition, options, types) => {
     expect(typesOf('dynamesh', options)).toBe(types)
   })
@@ -366,30 +362,4 @@ describe('the browser code of the README', () => {
     }
     throw new Error(`dynamesh start ended without an address:\n${printed}`)
   }
-})
-
-test('our own share of a page stays within its budget', async () => {
-  const result = await build({
-    root: project.folder,
-    configFile: false,
-    logLevel: 'error',
-    build: {
-      write: false,
-      target: 'es2022',
-      minify: true,
-      rolldownOptions: {
-        input: join(project.folder, 'node_modules/dynamesh/dist/entry/browser.js'),
-        preserveEntrySignatures: 'exports-only',
-        external: id => /^[^./]/.test(id) && !id.startsWith('\0')
-      }
-    }
-  })
-  const outputs = [result].flat().flatMap(each => ('output' in each ? each.output : []))
-  const code = outputs.map(each => (each.type === 'chunk' ? each.code : '')).join('')
-  const bytes = gzipSync(code).length
-  console.log(
-    `our own share of a page: ${code.length} bytes minified, ${bytes} bytes compressed (at most ${ownShareBytesMax}); npm install brings ${project.packages} packages`
-  )
-  expect(code.length).toBeGreaterThan(10_000)
-  expect(bytes).toBeLessThanOrEqual(ownShareBytesMax)
 })

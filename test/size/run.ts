@@ -12,7 +12,8 @@ async function measure(name: string, entry: string): Promise<{ readonly ours: Si
 }
 
 row('kB, gzipped', 'at once: ours', 'dependencies', 'in all: ours', 'dependencies')
-const store = await measure('dynamesh', 'browser')
+const store = await measure('dynamesh', 'browser-split')
+await measure('dynamesh/unsplit', 'browser')
 const core = await measure('dynamesh/core', 'core')
 for (const entry of ['react', 'yjs', 'level', 'simulation', 'conformance']) await measure(`dynamesh/${entry}`, entry)
 console.log('\nThe dependencies that dynamesh loads on demand are libp2p and its cryptography. dynamesh/react loads dynamesh on demand.\n')

@@ -29,7 +29,7 @@ test('server rendering shows that nothing is known, and does not even load a pee
   }
   expect(renderToString(createElement(App))).toBe('[false,false,[],null]')
   await setImmediate()
-  expect(imported).not.toContain('./browser.ts')
+  expect(imported).not.toContain('./browser-split.ts')
 })
 
 test('a component suspends until its first read', async () => {

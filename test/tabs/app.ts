@@ -1,5 +1,5 @@
 /** An app with one list, for a page or any kind of worker. While it writes, it adds items and counts them in an entry that all tabs share. */
-import { counter, createPeer, isStoreError, record, text, type PeerOptions } from '../../src/entry/browser.ts'
+import { counter, createPeer, isStoreError, record, text, type PeerOptions } from '../../src/entry/browser-split.ts'
 
 /** Tells the test at once, so that a tab that dies takes no acknowledgement with it. */
 const tell = (kind: 'ack' | 'count' | 'counted' | 'error', what = ''): void => console.log(`app ${kind} ${what}`)

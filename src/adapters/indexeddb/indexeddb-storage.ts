@@ -52,13 +52,20 @@ export function indexedDbStorage(name: string, options: IndexedDbStorageOptions 
   return new IndexedDbStorage(`dynamesh:${name}`, options.bytesMax ?? browserStorageBytesMaxDefault, options.lockWaitMs ?? LOCK_WAIT_MS)
 }
 
-/** The storage of a caller that holds the database's lock itself, until `lease` aborts. */
-export function leasedStorage(location: string, bytesMax: number | undefined, lease: AbortSignal): Storage {
-  return new IndexedDbStorage(location, bytesMax ?? browserStorageBytesMaxDefault, 0, lease)
+interface Holder {
+  /** Aborts when the lock is lost. */
+  readonly lease: AbortSignal
+  /** The last opener was a tab of this same run of the browser, so the log cannot be torn. */
+  readonly isTakeover: boolean
+}
+
+/** The storage of a caller that holds the database's lock itself. */
+export function leasedStorage(location: string, bytesMax: number | undefined, holder: Holder): Storage {
+  return new IndexedDbStorage(location, bytesMax ?? browserStorageBytesMaxDefault, 0, holder)
 }
 
 class IndexedDbStorage implements Storage {
-  readonly #lease: AbortSignal | undefined
+  readonly #holder: Holder | undefined
   readonly #location: string
   readonly #bytesMax: number
   readonly #lockWaitMs: number
@@ -76,8 +83,8 @@ class IndexedDbStorage implements Storage {
   #bytes = 0
   #isPersistent = false
 
-  constructor(location: string, bytesMax: number, lockWaitMs: number, lease?: AbortSignal) {
-    this.#lease = lease
+  constructor(location: string, bytesMax: number, lockWaitMs: number, holder?: Holder) {
+    this.#holder = holder
     this.#location = location
     this.#bytesMax = bytesMax
     this.#lockWaitMs = lockWaitMs
@@ -87,12 +94,12 @@ class IndexedDbStorage implements Storage {
   async open(): Promise<void> {
     await this.#lifecycle.open(async () => {
       assertIndexedDb(this.#location)
-      if (this.#lease === undefined) this.#releaseLock = await holdWebLock(this.#location, this.#location, this.#lockWaitMs)
+      if (this.#holder === undefined) this.#releaseLock = await holdWebLock(this.#location, this.#location, this.#lockWaitMs)
       try {
         this.#epoch = undefined
         const { wasLeftOpen } = await this.#connected()
         // Only a precaution: the storage still works if it fails, for example at the quota.
-        if (wasLeftOpen) void beginNewLog().catch(() => undefined)
+        if (wasLeftOpen && this.#holder?.isTakeover !== true) void beginNewLog().catch(() => undefined)
       } catch (error) {
         this.#releaseLock?.()
         throw indexedDbError(error, 'open', this.#location)
@@ -239,7 +246,7 @@ class IndexedDbStorage implements Storage {
   }
 
   async #connected(): Promise<IndexedDbDatabase> {
-    if (this.#lease?.aborted === true) throw lockedError(this.#location, 'another tab has taken it over')
+    if (this.#holder?.lease.aborted === true) throw lockedError(this.#location, 'another tab has taken it over')
     if (this.#database !== undefined) return this.#database
     this.#connecting ??= this.#connect().finally(() => {
       this.#connecting = undefined

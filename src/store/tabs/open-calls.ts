@@ -5,7 +5,7 @@ import { tickMs, type Caller, type Link } from './link.ts'
 import type { Service } from './service.ts'
 
 /** How long a call without its own `timeoutMs` waits for a leader. A hanging one is replaced well within it. */
-const leaderWaitMs = 30_000
+export const leaderWaitMs = 30_000
 
 type Input<Name extends keyof Service> = Parameters<Service[Name]> extends [unknown, ...infer Rest] ? Rest : never
 
@@ -98,8 +98,10 @@ export class OpenCalls {
     const isCurrent = (): boolean => this.#link === link && this.#calls.has(call)
     const answer = call.options.attempt?.()
     const back: Caller['back'] = async question => {
+      const answered = isCurrent() ? await answer?.(question) : undefined
+      // An update that has failed meanwhile must not be written.
       if (!isCurrent()) throw aborted(undefined)
-      return answer?.(question)
+      return answered
     }
     link.call(call.name, call.input, { signal: call.options.signal, back }).then(
       result => isCurrent() && call.resolve(result),

@@ -12,12 +12,14 @@ import { Election } from './election.ts'
 import { readLastRun } from './last-run.ts'
 import type { Leader, Term } from './leader.ts'
 import { tickMs, type Link, type Mirror } from './link.ts'
-import { noTab, OpenCalls } from './open-calls.ts'
+import { leaderWaitMs, noTab, OpenCalls } from './open-calls.ts'
 
 /** How long `stop` waits for calls under way. */
 const drainMs = 2000
 /** How long a read waits for the peer's code before it answers from the database. */
 const loadWaitMs = 250
+
+type Lead = (term: Term) => Promise<Leader>
 
 export interface TabPlatform {
   /** Name of the database and of its lock. */
@@ -27,7 +29,7 @@ export interface TabPlatform {
   readonly random: Random
   readonly rows: StoredRows
   /** Fetches the code of the peer. `undefined` in a service worker, which the browser ends too often to run one. */
-  readonly load: (() => Promise<(term: Term) => Promise<Leader>>) | undefined
+  readonly load: (() => Promise<Lead>) | undefined
   /** Reports when the page is frozen or left, and when it is back. Returns a function that ends the platform. */
   onLifecycle(away: () => void, back: () => void): () => void
 }
@@ -45,8 +47,8 @@ export class Tab {
   readonly #release: () => void
   #source: { readonly mirror: Mirror } | undefined
   #early: Promise<EarlyReads | undefined> | undefined
-  #loading: ReturnType<NonNullable<TabPlatform['load']>> | undefined
-  #patience: Promise<boolean> | undefined
+  #loading: Promise<Lead> | undefined
+  readonly #isSlow = Promise.withResolvers<boolean>()
   #wasLinked = false
   #lonelyTicks = 0
   #stopping: Promise<void> | undefined
@@ -63,7 +65,7 @@ export class Tab {
       lead:
         load &&
         (async term => {
-          const lead = await (this.#loading = load())
+          const lead = await this.#load(load)
           return lead({ ...term, isTakeover: this.#wasLinked, runName: this.#runName })
         }),
       linked: link => this.#linked(link),
@@ -82,6 +84,7 @@ export class Tab {
   /** Resolves when there is a mirror: the leader's, or that of the last run. */
   start(): Promise<void> {
     this.#election.enter()
+    this.platform.clock.schedule(loadWaitMs, () => this.#isSlow.resolve(true))
     return this.#ready.promise
   }
 
@@ -111,11 +114,7 @@ export class Tab {
 
   /** True if the peer's code is slow to arrive. Otherwise a read had better wait and ask the owners. */
   isLoadingSlowly(): Promise<boolean> {
-    this.#patience ??= new Promise(resolve => {
-      this.platform.clock.schedule(loadWaitMs, () => resolve(true))
-      this.#loading?.then(() => resolve(false)).catch(() => resolve(true))
-    })
-    return this.#patience
+    return this.#isSlow.promise
   }
 
   /** For a call that nobody awaits. */
@@ -131,6 +130,7 @@ export class Tab {
   }
 
   async #stop(reason: StoreError): Promise<void> {
+    this.#isSlow.resolve(false)
     const drained = Promise.withResolvers<void>()
     const cancel = this.platform.clock.schedule(drainMs, drained.resolve)
     void this.calls.drain(reason).then(drained.resolve)
@@ -138,6 +138,15 @@ export class Tab {
     cancel()
     this.#release()
     this.#ready.reject(reason)
+  }
+
+  #load(load: () => Promise<Lead>): Promise<Lead> {
+    this.#loading ??= load()
+    this.#loading.then(
+      () => this.#isSlow.resolve(false),
+      () => (this.#loading = undefined)
+    )
+    return this.#loading
   }
 
   #linked(link: Link | undefined): void {
@@ -148,8 +157,10 @@ export class Tab {
     this.calls.linked(link)
     if (link === undefined) return
     // Followers fetch the code too, so that a takeover is quick and works offline.
-    if (!this.#wasLinked) this.platform.clock.schedule(tickMs / 2, () => void this.platform.load?.().catch(() => undefined))
+    const { load, clock } = this.platform
+    if (!this.#wasLinked && load !== undefined) clock.schedule(tickMs / 2, () => void this.#load(load))
     this.#wasLinked = true
+    this.#isSlow.resolve(false)
     this.calls.run('join', [this.join]).then(this.#ready.resolve, (error: unknown) => {
       if (before === undefined && isStoreError(error)) this.#refused(error)
     })
@@ -170,7 +181,8 @@ export class Tab {
     this.calls.waited()
     if (this.platform.load !== undefined || this.#source !== undefined) return
     // A service worker would wait for ever.
-    const check = (lock: Lock | null): void => (lock === null && ++this.#lonelyTicks < 30 ? undefined : this.#refused(noTab()))
+    const check = (lock: Lock | null): void =>
+      lock === null && ++this.#lonelyTicks * tickMs < leaderWaitMs ? undefined : this.#refused(noTab())
     navigator.locks.request(this.platform.name, { ifAvailable: true }, check).catch(() => this.#refused(noTab()))
   }
 
@@ -186,11 +198,11 @@ export class Tab {
   }
 }
 
-/** One for each secret, so that tabs still share while a secret is rotated. Secrets are too strong to be guessed from a hash. */
+/** One for each secret or authority, so that tabs still share during a rotation. Secrets are too strong to be guessed from a hash. */
 function fingerprintsOf(options: CheckedPeerOptions): readonly string[] {
   const { cluster, isLocalOnly, partitions, replicas, r, w, durable } = options
-  const secrets = [...options.secrets, ...options.authorities]
-  return (secrets.length > 0 ? secrets : ['']).map(secret => digest([cluster, secret, isLocalOnly, partitions, replicas, r, w, durable]))
+  const keys = [...options.secrets, ...options.authorities]
+  return (keys.length > 0 ? keys : ['']).map(key => digest([cluster, key, isLocalOnly, partitions, replicas, r, w, durable]))
 }
 
 function digest(value: unknown): string {
