@@ -8,7 +8,9 @@ const patient = { timeout: 60_000 }
 
 beforeAll(() => site.start())
 afterAll(() => site.stop())
-afterEach(() => void expect(site.errors.splice(0)).toEqual([]))
+afterEach(() => {
+  expect(site.errors.splice(0)).toEqual([])
+})
 
 async function closeAll(): Promise<void> {
   await Promise.all([...site.tabs].map(page => page.close()))

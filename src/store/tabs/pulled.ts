@@ -19,16 +19,16 @@ export function pulled<Item>(
       wake()
       return wanted.promise
     }
-    const done = (): void => {
+    const finish = (): void => {
       producer.isDone = true
       wanted.resolve()
       wake()
     }
     const producing = produce(push, over)
-    void producing.then(done, done)
+    void producing.then(finish, finish)
     while (!over.aborted) {
       if (slot.length > 0) yield slot.pop() as Item
-      else if (producer.isDone) return void (await producing)
+      else if (producer.isDone) return producing.then(() => undefined)
       else {
         wanted.resolve()
         wanted = Promise.withResolvers()
