@@ -449,6 +449,7 @@ describe('a page that may not be a peer', () => {
       .filter({ hasText: demo.peers[0]?.name ?? '' })
       .getByText('WebSocket', { exact: true })
       .waitFor(patient)
+    await members(tab.page).getByText('WebRTC is missing or switched off here.').first().waitFor(patient)
     await openKey(tab.page, 'cart:45')
     await put(tab.page, 'tea')
     await blocked.close()
