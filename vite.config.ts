@@ -31,6 +31,7 @@ const nodejsTests = [
   'cli',
   'conformance',
   'planted-bugs',
+  'fuzz',
   'chaos'
 ]
 

@@ -108,6 +108,7 @@ const steps: readonly Step[] = [
   tool('unused', 'knip'),
   build,
   browser,
+  { ...tool('fuzz', 'node', 'test/fuzz/run.ts', '--mutants', '10000'), isBackground: true },
   counted('simulation', 'test/simulation/run.ts'),
   { ...project('package'), isBackground: true },
   { ...project('chromium'), isBackground: true },

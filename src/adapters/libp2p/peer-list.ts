@@ -26,11 +26,17 @@ export async function fetchPeerList(site: string, signal: AbortSignal): Promise<
   )
   const text = await boundedText(response)
   if (!response.ok) throw new Error(`${url.href} answers with status ${response.status}.`)
-  const addresses = entriesOf(text)
-    .map(entry => (entry.startsWith('/p2p/') ? webSocketAddress(new URL(response.url)) + entry : entry))
-    .filter(address => !isUrl(address) && checkAddress(address) === undefined)
+  const addresses = addressesIn(text, response.url)
   if (addresses.length === 0) throw new Error(`${url.href} is not a list of peers like {"join": ["/dns4/edge.example/tcp/443/wss"]}.`)
-  return addresses.slice(0, memberAddressesMax)
+  return addresses
+}
+
+/** The usable addresses in a list that came from `url`. */
+export function addressesIn(text: string, url: string): readonly string[] {
+  return entriesOf(text)
+    .map(entry => (entry.startsWith('/p2p/') ? webSocketAddress(new URL(url)) + entry : entry))
+    .filter(address => !isUrl(address) && checkAddress(address) === undefined)
+    .slice(0, memberAddressesMax)
 }
 
 /** The multiaddr for WebSockets to the host and port of a URL. */

@@ -29,7 +29,7 @@ export async function readConfigFile(terminal: Terminal, file: string, flags: Fl
 }
 
 /** The values in the configuration `text`. */
-function configValues(file: string, text: string, flags: Flags): ReadonlyMap<string, FlagValue> {
+export function configValues(file: string, text: string, flags: Flags): ReadonlyMap<string, FlagValue> {
   const root = parse(file, text)
   if (root.kind !== 'object') throw configError(file, [{ at: root.at, message: `expected an object { … }, found ${describe(root)}` }])
   const problems: Problem[] = []

@@ -132,7 +132,7 @@ function writeTerms(out: Writer, { role, grants, expiresMs, issuedMs }: TicketTe
   out.uint(4, issuedMs)
 }
 
-function readTicket(bytes: Uint8Array): { readonly terms: TicketTerms; readonly signatures: readonly Uint8Array[] } {
+export function readTicket(bytes: Uint8Array): { readonly terms: TicketTerms; readonly signatures: readonly Uint8Array[] } {
   const reader = new Reader(bytes)
   let role = 0
   let expiresMs = 0

@@ -24,7 +24,7 @@ import { partitionSet, rowCodec, uint } from '../wire/fields.ts'
 /** Meta row of the extent: the copies in `partitions` whose epoch is below `keptFrom`. */
 export const discardKey: Uint8Array = metaKey('discard')
 export const noDiscard: BatchOperation = { type: 'delete', key: discardKey }
-const extentRow = rowCodec('the extent of a discard', { keptFrom: uint(1), partitions: partitionSet(2) })
+export const extentRow = rowCodec('the extent of a discard', { keptFrom: uint(1), partitions: partitionSet(2) })
 
 interface Extent {
   readonly keptFrom: number

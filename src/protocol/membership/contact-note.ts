@@ -6,7 +6,7 @@ import { bool, codecOf, list, part, partitionSet, peer, rowCodec, uint } from '.
 export const contactKey: Uint8Array = metaKey('contact')
 
 const voucher = codecOf('a voucher', { owner: peer(1), partitions: partitionSet(2) })
-const noteRow = rowCodec('a note of contacts', {
+export const noteRow = rowCodec('a note of contacts', {
   timeMs: uint(1),
   countedMs: uint(2),
   knownMs: uint(3),

@@ -34,7 +34,7 @@ export interface Hello {
   readonly greeting: Greeting
 }
 
-const helloCodec = codecOf('a hello', {
+export const helloCodec = codecOf('a hello', {
   versionMin: uint(1),
   versionMax: uint(2),
   cluster: text(3, nameBytesMax),

@@ -30,7 +30,7 @@ export function freshReplicaId(random: Prng): ReplicaId {
 }
 
 /** The id, the name of the run that left it (`runOf`), and when. */
-const leftRow = rowCodec('a minting id', { id: hex<ReplicaId>(1, identifierBytes.replica), run: text(2, 64), wallMs: uint(3) })
+export const leftRow = rowCodec('a minting id', { id: hex<ReplicaId>(1, identifierBytes.replica), run: text(2, 64), wallMs: uint(3) })
 
 export interface MintingRun {
   readonly mintingId: ReplicaId

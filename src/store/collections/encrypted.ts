@@ -57,7 +57,7 @@ export function encrypted<Inner extends Codec<unknown> | DataType<unknown>>(
   return { inner: codec, wrap: (format, host, key) => encryptedFormat(format, keyring, host, key) }
 }
 
-function keyringOf(keys: unknown): Keyring {
+export function keyringOf(keys: unknown): Keyring {
   const [first, ...others] = (Array.isArray(keys) ? Array.from(keys as unknown[]) : []).map(derived)
   if (first === undefined || new Set([first, ...others].map(({ id }) => id)).size <= others.length)
     throw new StoreError('ERR_OPTIONS', 'encrypted needs a list of keys with different ids, the newest first: [{ id, key }].')
@@ -108,13 +108,13 @@ function encryptedFormat<Value>(format: Format<Value>, keyring: Keyring, { peer,
 }
 
 /** The nonce is a keyed hash of the salt and all else. So a repeated salt repeats a nonce only for the very same message. */
-function seal({ id, forValues, forNonces }: DerivedKey, place: readonly string[], bytes: Uint8Array, salt: Uint8Array): Uint8Array {
+export function seal({ id, forValues, forNonces }: DerivedKey, place: readonly string[], bytes: Uint8Array, salt: Uint8Array): Uint8Array {
   const bound = associatedData(id, place)
   const nonce = hmacSha256(hmacSha256(forNonces, salt), concatBytes(bound, bytes)).subarray(0, nonceBytes)
   return concatBytes(Uint8Array.of(formatVersion, id.length), utf8(id), nonce, xchacha20poly1305(forValues, nonce, bound).encrypt(bytes))
 }
 
-function open(keyring: Keyring, place: readonly string[], bytes: Uint8Array): Uint8Array {
+export function open(keyring: Keyring, place: readonly string[], bytes: Uint8Array): Uint8Array {
   const nonceAt = 2 + (bytes[1] ?? 0)
   const keyId = String.fromCharCode(...bytes.subarray(2, nonceAt))
   if (bytes[0] !== formatVersion || !KEY_ID.test(keyId)) throw unopened('is not encrypted: something else wrote it')

@@ -1,0 +1,133 @@
+/** Decoders of what is on a disk. Where a checksum would refuse nearly every mutant, the content is also fuzzed under a correct one. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { ClassicLevel } from 'classic-level'
+import { readLog, readRun, writeLog } from '../../src/adapters/filesystem/level-log.ts'
+import { readManifest } from '../../src/adapters/filesystem/level-manifest.ts'
+import { isTableSound, rescueTable } from '../../src/adapters/filesystem/level-table.ts'
+import * as checksummed from '../../src/adapters/rows/row-checksum.ts'
+import { sha256 } from '../../src/core/hash.ts'
+import type { ReplicaId } from '../../src/core/identifiers.ts'
+import { extentRow } from '../../src/protocol/absence/discard.ts'
+import { decodeNumber, decodeRow, encodeNumber, encodeRow, hintKey, parseHintKey } from '../../src/protocol/machine/storage-layout.ts'
+import { noteRow } from '../../src/protocol/membership/contact-note.ts'
+import { leftRow } from '../../src/protocol/membership/minting-id.ts'
+import { parseTombstoneKey, tombstoneKey } from '../../src/protocol/replica/tombstone-index.ts'
+import { rowCodec } from '../../src/protocol/wire/fields.ts'
+import { parts } from '../../src/protocol/wire/messages.ts'
+import { BackupWriter, readBackup } from '../../src/store/device/backup-format.ts'
+import { decodeKept, encodeKept } from '../../src/store/kept-copies.ts'
+import { written, type Target } from './fuzz.ts'
+import { key, records, replicaTicket, signer } from './samples.ts'
+
+function rows<Row>(
+  name: string,
+  codec: { encode(row: Row): Uint8Array; decode(bytes: Uint8Array): Row | undefined },
+  samples: readonly NoInfer<Row>[]
+): Target {
+  const read: Target['read'] = bytes => {
+    const row = codec.decode(bytes)
+    return row === undefined ? undefined : codec.encode(row)
+  }
+  return { name: `disk: ${name}`, seeds: samples.map(row => codec.encode(row)), read }
+}
+
+/** The files of a small real database. */
+async function levelFiles(): Promise<Record<'table' | 'log' | 'manifest', Buffer>> {
+  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-fuzz-'))
+  // The second opening turns the first log into a table.
+  for (const run of [1, 2]) {
+    const level = new ClassicLevel<Uint8Array, Uint8Array>(folder, { keyEncoding: 'view', valueEncoding: 'view', compression: false })
+    for (const name of 'abcdef') await level.put(Buffer.from(`r${name}${run}`), checksummed.encodeRow(Buffer.from(`${name}${run}`), key))
+    await level.close()
+  }
+  const file = (pattern: RegExp): Buffer => readFileSync(join(folder, readdirSync(folder).find(name => pattern.test(name)) ?? ''))
+  const files = { table: file(/\.ldb$/), log: file(/\.log$/), manifest: file(/^MANIFEST/) }
+  rmSync(folder, { recursive: true })
+  return files
+}
+
+const { table, log, manifest } = await levelFiles()
+const partitions = new Set([0, 9, 30])
+const { peerId } = signer
+
+const head = new BackupWriter().head({ cluster: 'shop', wallMs: 1e12, clusterMs: 5, copies: 1 })
+const blocks = records.map(record => new BackupWriter().block([{ key, record, kind: 'replica', isContinued: false }]).slice(4, -32))
+
+function backupOf(block: Uint8Array): Uint8Array {
+  return written(out => {
+    out.raw(head)
+    for (const body of [block, new Uint8Array()]) {
+      const sum = sha256(Buffer.concat([out.view().subarray(-32), body]))
+      out.uint32(body.length)
+      out.raw(body)
+      out.raw(sum)
+    }
+  })
+}
+
+async function blockOf(backup: Uint8Array): Promise<Uint8Array> {
+  const read = await Array.fromAsync(readBackup(backup))
+  return new BackupWriter().block(read.flatMap(({ entries }) => entries)).subarray(4, -32)
+}
+
+export const targets: readonly Target[] = [
+  rows(
+    'replica row',
+    { encode: encodeRow, decode: decodeRow },
+    records.map((record, minted) => ({ epoch: 7, minted, record }))
+  ),
+  rows<NonNullable<ReturnType<typeof decodeKept>>>(
+    'kept copy',
+    { encode: ({ usedMs, record }) => encodeKept(usedMs, record) ?? new Uint8Array(), decode: decodeKept },
+    records.map(record => ({ usedMs: 1e12, record }))
+  ),
+  rows('number', { encode: encodeNumber, decode: decodeNumber }, [0, 1, 2 ** 40]),
+  rows('contact note', noteRow, [
+    { timeMs: 9, countedMs: 8, knownMs: 7, confirmedMs: 6, isInDoubt: true, vouchers: [{ owner: peerId, partitions }] }
+  ]),
+  rows('extent of a discard', extentRow, [{ keptFrom: 7, partitions }]),
+  rows('minting id', leftRow, [{ id: 'ab'.repeat(8) as ReplicaId, run: '1.2', wallMs: 1e12 }]),
+  rows('revocation', rowCodec('a revocation', parts.Revocation), [
+    { peer: peerId, atMs: 1e12, wasMember: true, issuer: peerId, signature: signer.sign(key), ticket: replicaTicket }
+  ]),
+  // A scan gives only keys with the right first letter.
+  rows<NonNullable<ReturnType<typeof parseHintKey>>>(
+    'key of a hint',
+    { encode: hint => hintKey(hint.target, hint.key).subarray(1), decode: bytes => parseHintKey(Buffer.concat([Buffer.from('h'), bytes])) },
+    [{ target: peerId, key }]
+  ),
+  rows<NonNullable<ReturnType<typeof parseTombstoneKey>>>(
+    'key of a tombstone',
+    {
+      encode: row => tombstoneKey(row.atMs, row.key).subarray(1),
+      decode: bytes => parseTombstoneKey(Buffer.concat([Buffer.from('d'), bytes]))
+    },
+    [{ atMs: 1e12, key }]
+  ),
+  {
+    name: 'disk: checksum of a row',
+    form: 'sealed',
+    seeds: [checksummed.encodeRow(key, replicaTicket)],
+    read: bytes => checksummed.decodeRow(key, bytes)
+  },
+  { name: 'disk: LevelDB log', form: 'stable', seeds: [log], read: bytes => writeLog(readLog(Buffer.from(bytes)).commits) },
+  {
+    name: 'disk: LevelDB manifest',
+    form: 'stable',
+    seeds: [Buffer.concat(readRun(manifest, 0).bodies)],
+    read: bytes => readManifest(writeLog([Buffer.from(bytes)])) && bytes
+  },
+  {
+    name: 'disk: LevelDB table',
+    form: 'stable',
+    seeds: [table],
+    read: bytes => {
+      rescueTable(Buffer.from(bytes))
+      return isTableSound(Buffer.from(bytes)) ? bytes : undefined
+    }
+  },
+  { name: 'backup: file', form: 'sealed', seeds: blocks.map(backupOf), read: blockOf },
+  { name: 'backup: block', seeds: blocks, read: bytes => blockOf(backupOf(bytes)) }
+]
