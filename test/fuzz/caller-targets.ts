@@ -37,7 +37,7 @@ function commandLine(bytes: Uint8Array): Uint8Array | undefined {
     const values = kind === 'list' ? invocation.list(flag) : [kind === 'text' ? invocation.text(flag) : invocation.number(flag)]
     return values.flatMap(value => (value === undefined ? [] : [`--${flag}=${value}${kind === 'duration' ? 'ms' : ''}`]))
   })
-  return encodeUtf8([name, ...flags, '--', ...invocation.positionals].join(' '))
+  return encodeUtf8([name, ...flags, '--', ...command.arguments.flatMap(argument => invocation.argument(argument.name) ?? [])].join(' '))
 }
 
 const lines = commands.flatMap(command =>

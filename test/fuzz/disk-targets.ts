@@ -17,7 +17,7 @@ import { parseTombstoneKey, tombstoneKey } from '../../src/protocol/replica/tomb
 import { rowCodec } from '../../src/protocol/wire/fields.ts'
 import { parts } from '../../src/protocol/wire/messages.ts'
 import { BackupWriter, readBackup } from '../../src/store/device/backup-format.ts'
-import { decodeKept, encodeKept } from '../../src/store/kept-copies.ts'
+import { decodeKept, encodeKept } from '../../src/store/kept-rows.ts'
 import { written, type Target } from './fuzz.ts'
 import { key, records, replicaTicket, signer } from './samples.ts'
 
@@ -68,7 +68,8 @@ function backupOf(block: Uint8Array): Uint8Array {
 }
 
 async function blockOf(backup: Uint8Array): Promise<Uint8Array> {
-  const read = await Array.fromAsync(readBackup(backup))
+  const read = []
+  for await (const block of readBackup(backup)) read.push(block)
   return new BackupWriter().block(read.flatMap(({ entries }) => entries)).subarray(4, -32)
 }
 

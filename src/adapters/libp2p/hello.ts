@@ -37,7 +37,7 @@ export function readHello(body: Uint8Array): Hello {
   const reader = new Reader(body)
   let startedMs = 0
   let session = ''
-  let greeting = new Uint8Array(0)
+  let greeting: Uint8Array | undefined
   for (let field = reader.field(); field !== 0; field = reader.field()) {
     if (field === 1) startedMs = reader.uint()
     else if (field === 2) session = reader.hex(sessionBytes)
@@ -45,23 +45,26 @@ export function readHello(body: Uint8Array): Hello {
     else reader.unknown(field)
   }
   if (session === '') throw new StoreError('ERR_WIRE_MALFORMED', 'A hello does not name its session.')
-  return { startedMs, session, greeting }
+  if (greeting?.length === 0) throw new StoreError('ERR_WIRE_MALFORMED', 'A hello writes out an empty greeting.')
+  return { startedMs, session, greeting: greeting ?? new Uint8Array(0) }
 }
 
 export function writeRefusal(out: Writer, refusal: Reason): void {
-  out.string(1, clip(refusal.code))
-  out.string(2, clip(refusal.message))
+  out.string(1, clip(refusal.code), true)
+  out.string(2, clip(refusal.message), true)
 }
 
 export function readRefusal(body: Uint8Array): Reason {
   const reader = new Reader(body)
-  let code = 'ERR_NOT_ADMITTED'
-  let message = 'The other peer gave no reason.'
+  let code: string | undefined
+  let message: string | undefined
   for (let field = reader.field(); field !== 0; field = reader.field()) {
     if (field === 1) code = reader.string(refusalBytesMax)
     else if (field === 2) message = reader.string(refusalBytesMax)
     else reader.unknown(field)
   }
+  if (code === undefined || message === undefined || code !== clip(code) || message !== clip(message))
+    throw new StoreError('ERR_WIRE_MALFORMED', 'The code or the message of a refusal is missing or too long.')
   return { code, message }
 }
 

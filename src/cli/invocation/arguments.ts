@@ -9,6 +9,9 @@ import { suggestion } from './did-you-mean.ts'
 
 const DURATION_UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
+/** The time that `node:util` takes grows with the square of the number of words. */
+const wordsMax = 4096
+
 interface OptionToken {
   readonly name: string
   readonly rawName: string
@@ -22,6 +25,10 @@ export function usageError(message: string): StoreError {
 
 /** Parses the words after the command's name. */
 export function parseInvocation(command: Command, words: readonly string[]): Invocation {
+  // `-abc` counts as three.
+  const count = words.reduce((sum, word) => sum + (/^-[^-]/.test(word) ? word.length - 1 : 1), 0)
+  if (count > wordsMax)
+    throw usageError(`The command line has more than ${wordsMax} flags and arguments. Write a value that begins with a dash as --value=-x.`)
   const tokens = tokenize(command.flags, words)
   const values = new Map<string, FlagValue>()
   const positionals: string[] = []

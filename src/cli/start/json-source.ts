@@ -44,6 +44,8 @@ export function parseJsonSource(text: string): JsonNode {
 class JsonReader {
   readonly #text: string
   #offset = 0
+  /** Lines are counted on from the last place, or a long file would take minutes. */
+  #counted = { offset: 0, line: 1, column: 1 }
 
   constructor(text: string) {
     this.#text = text
@@ -158,8 +160,10 @@ class JsonReader {
   }
 
   #place(): TextPlace {
-    const before = this.#text.slice(0, this.#offset)
-    return { line: before.split('\n').length, column: this.#offset - before.lastIndexOf('\n') }
+    let { offset, line, column } = this.#counted
+    for (; offset < this.#offset; offset++) [line, column] = this.#text[offset] === '\n' ? [line + 1, 1] : [line, column + 1]
+    this.#counted = { offset, line, column }
+    return { line, column }
   }
 
   #error(message: string): JsonSourceError {

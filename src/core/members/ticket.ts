@@ -153,7 +153,7 @@ export function readTicket(bytes: Uint8Array): { readonly terms: TicketTerms; re
 }
 
 function readGrant(reader: Reader): Grant {
-  let prefix: Uint8Array = new Uint8Array()
+  let prefix: Uint8Array | undefined
   let [read, write] = [false, false]
   for (let field = reader.field(); field !== 0; field = reader.field()) {
     if (field === 1) prefix = reader.bytes(keyBytesMax).slice()
@@ -161,6 +161,7 @@ function readGrant(reader: Reader): Grant {
     else if (field === 3) read = reader.bool()
     else reader.unknown(field)
   }
+  if (prefix === undefined) throw new StoreError('ERR_WIRE_MALFORMED', 'A grant has no prefix.')
   return { prefix, read, write }
 }
 

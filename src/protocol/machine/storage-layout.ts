@@ -125,7 +125,9 @@ export function encodeNumber(value: number): Uint8Array {
 
 export function decodeNumber(bytes: Uint8Array): number {
   const reader = new Reader(bytes)
-  const value = reader.field() === 1 ? reader.uint() : 0
+  const field = reader.field()
+  if (field > 1) reader.unknown(field)
+  const value = field === 1 ? reader.uint() : 0
   reader.finish()
   return value
 }

@@ -397,7 +397,8 @@ export class Membership extends Machine<MembershipParts> {
   #isRefutable({ peerId, issuer, incarnation }: MemberRecord): boolean {
     if (incarnation >= forgedMin)
       this.parts.witness.accuse('forged-member', issuer, `It signed a record of ${peerId} with the incarnation ${incarnation}.`)
-    return incarnation <= ceilingAt(this.io.now.wallMs)
+    // A refutation counts wherever the eviction did, even if the clock was set back since.
+    return incarnation <= ceilingAt(this.io.now.wallMs) || incarnation <= (this.#view.get(peerId)?.incarnation ?? 0) + 1
   }
 
   /** Merges checked records. A full view takes no new member. `told` is called once their write has ended, durable or not. */

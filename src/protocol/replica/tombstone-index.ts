@@ -43,7 +43,8 @@ export interface Tombstone {
 export function parseTombstoneKey(storageKey: Uint8Array): Tombstone | undefined {
   if (storageKey.length <= HEADER_BYTES) return undefined
   const view = new DataView(storageKey.buffer, storageKey.byteOffset)
-  return { atMs: Number(view.getBigUint64(1)), key: storageKey.subarray(HEADER_BYTES) }
+  const atMs = Number(view.getBigUint64(1))
+  return Number.isSafeInteger(atMs) ? { atMs, key: storageKey.subarray(HEADER_BYTES) } : undefined
 }
 
 /** Changes of tombstone and expiry rows, to be written in one batch with the record. */

@@ -192,7 +192,11 @@ export function numbers(number: number, most: number): Field<readonly number[]> 
 /** Partitions, one bit each. */
 export function partitionSet(number: number): Field<ReadonlySet<number>> {
   const write = (out: Writer, partitions: ReadonlySet<number>): void => out.bytes(number, packPartitions(partitions))
-  return field(number, 'bytes', new Set(), write, reader => unpackPartitions(reader.bytes(partitionSetBytesMax)))
+  return field(number, 'bytes', new Set(), write, reader => {
+    const bits = reader.bytes(partitionSetBytesMax)
+    need((bits.at(-1) ?? 0) !== 0, 'partitions in their shortest form')
+    return unpackPartitions(bits)
+  })
 }
 
 /** A list with a custom encoding in one bytes field. */

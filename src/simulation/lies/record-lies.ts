@@ -63,6 +63,7 @@ async function forgedStamps(scene: LieScene, stamp: number): Promise<void> {
   scene.loses = undefined
   await cluster.run(repairMs)
   scene.expectHeld(target, 'after forged stamps', value)
+  scene.expect(cluster.copy(first, key)?.siblings.length === 1, 'LASTING: after forged stamps, a superseded value is stored again')
 }
 
 function claiming(actors: readonly Actor[], stamp: number): CausalContext {
