@@ -23,7 +23,7 @@ export const reserveUsersMax = 4096
 /** Reports of misconduct that a peer keeps; past it the oldest goes, those without a culprit first. */
 export const misconductReportsMax = 64
 /** Latest writes whose coordinator is remembered, as evidence against one that uses a dot twice. */
-export const claimsMax = 1024
+export const claimsMax = 256
 /**
  * Superseded writes that a sibling lists, to recognise retries. An older write is recognised only by peers that have seen it in their
  * current run. (*wire*)

@@ -32,7 +32,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'hash-ignores-request',
     breaks: 'anti-entropy does not see that a dot has two values',
     file: 'core/versions/record-hash.ts',
-    find: 'addPair(request, value?.length ?? -1)',
+    find: 'addWords(wordOf(request, 24), wordOf(request, 28) ^ (value?.length ?? -1))',
     replace: 'void [request, value]',
     foundBy: 'simulation/lies.test.ts'
   },

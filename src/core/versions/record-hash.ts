@@ -1,6 +1,6 @@
 /**
- * The hash of a record: 64 bits over its context, and the dot, request id and size of each sibling. Replicas are compared by it. It reads
- * no value, but a request id ends in the value's CRC-32.
+ * The hash of a record: 64 bits over its context, and the dot, size and CRC-32 of each sibling. Replicas are compared by it. It reads no
+ * value: the CRC is the end of the request id.
  *
  * Like the sums of a Merkle trie (`merkle-trie.ts`), it resists accidents and not a member that chooses its dots. Every replica computes
  * it for every write, so it is made without encoding the record. `protocol/README.md` says what a collision can do.
@@ -23,10 +23,10 @@ export function recordHashBytes({ context: { vector, loose }, siblings }: Hashed
   state[1] = 0x3c6ef372
   addWords(vector.size, loose.length)
   vector.forEach(addEntry)
-  for (const dot of loose) addPair(dot.actor, dot.counter)
+  for (const dot of loose) addDot(dot.actor, dot.counter)
   for (const { dot, request, value } of siblings) {
-    addPair(dot.actor, dot.counter)
-    addPair(request, value?.length ?? -1)
+    addDot(dot.actor, dot.counter)
+    addWords(wordOf(request, 24), wordOf(request, 28) ^ (value?.length ?? -1))
   }
   const bytes = new Uint8Array(8)
   for (let index = 0; index < 8; index++) bytes[index] = (state[index >> 2] as number) >> (8 * index)
@@ -34,13 +34,13 @@ export function recordHashBytes({ context: { vector, loose }, siblings }: Hashed
 }
 
 function addEntry({ counter, stamp }: VectorEntry, actor: string): void {
-  addPair(actor, counter)
+  addDot(actor, counter)
   addWords(stamp, stamp / 2 ** 32)
 }
 
-function addPair(id: string, count: number): void {
-  for (let at = 0; at < id.length; at += 8) addWords(wordOf(id, at), wordOf(id, at + 4))
-  addWords(count, count / 2 ** 32)
+function addDot(actor: string, counter: number): void {
+  for (let at = 0; at < actor.length; at += 8) addWords(wordOf(actor, at), wordOf(actor, at + 4))
+  addWords(counter, counter / 2 ** 32)
 }
 
 function wordOf(text: string, at: number): number {

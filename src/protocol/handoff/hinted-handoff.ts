@@ -63,6 +63,7 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
 
   /** At the bound a fallback refuses further writes. It never drops a hint. A stray also needs room at the owners that it will go to. */
   takes(source: Source, targets: readonly PeerId[], key: Uint8Array, record: StoredRecord): boolean {
+    if (targets.length === 0) return true
     return targets.every(target => {
       const { used, more } = this.growth(target, key, record)
       const owners = this.#ownersOwed(key)

@@ -17,9 +17,9 @@ export class Equivocations extends Machine<{ readonly witness: Witness }> {
 
   /** `theirs` is about to be merged into `copy`. */
   check({ peer, as }: Source, key: Uint8Array, copy: StoredRecord, theirs: StoredRecord): void {
-    const [rivals] = rivalsOf(copy, theirs)
+    const rivals = rivalsOf(copy, theirs)[0]
     if (rivals !== undefined) this.#report({ peer, as }, key, ...rivals)
-    const [write] = theirs.siblings
+    const write = theirs.siblings[0]
     if (as === 'own' && write !== undefined) this.#claims[this.#next++ % claimsMax] = { peer, dot: write.dot, request: write.request }
   }
 
