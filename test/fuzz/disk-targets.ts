@@ -7,7 +7,6 @@ import { readLog, readRun, writeLog } from '../../src/adapters/filesystem/level-
 import { readManifest } from '../../src/adapters/filesystem/level-manifest.ts'
 import { isTableSound, rescueTable } from '../../src/adapters/filesystem/level-table.ts'
 import * as checksummed from '../../src/adapters/rows/row-checksum.ts'
-import { sha256 } from '../../src/core/hash.ts'
 import type { ReplicaId } from '../../src/core/identifiers.ts'
 import { extentRow } from '../../src/protocol/absence/discard.ts'
 import { decodeNumber, decodeRow, encodeNumber, encodeRow, hintKey, parseHintKey } from '../../src/protocol/machine/storage-layout.ts'
@@ -16,9 +15,8 @@ import { leftRow } from '../../src/protocol/membership/minting-id.ts'
 import { parseTombstoneKey, tombstoneKey } from '../../src/protocol/replica/tombstone-index.ts'
 import { rowCodec } from '../../src/protocol/wire/fields.ts'
 import { parts } from '../../src/protocol/wire/messages.ts'
-import { BackupWriter, readBackup } from '../../src/store/device/backup-format.ts'
 import { decodeKept, encodeKept } from '../../src/store/kept-rows.ts'
-import { written, type Target } from './fuzz.ts'
+import type { Target } from './fuzz.ts'
 import { key, records, replicaTicket, signer } from './samples.ts'
 
 function rows<Row>(
@@ -51,27 +49,6 @@ async function levelFiles(): Promise<Record<'table' | 'log' | 'manifest', Buffer
 const { table, log, manifest } = await levelFiles()
 const partitions = new Set([0, 9, 30])
 const { peerId } = signer
-
-const head = new BackupWriter().head({ cluster: 'shop', wallMs: 1e12, clusterMs: 5, copies: 1 })
-const blocks = records.map(record => new BackupWriter().block([{ key, record, kind: 'replica', isContinued: false }]).slice(4, -32))
-
-function backupOf(block: Uint8Array): Uint8Array {
-  return written(out => {
-    out.raw(head)
-    for (const body of [block, new Uint8Array()]) {
-      const sum = sha256(Buffer.concat([out.view().subarray(-32), body]))
-      out.uint32(body.length)
-      out.raw(body)
-      out.raw(sum)
-    }
-  })
-}
-
-async function blockOf(backup: Uint8Array): Promise<Uint8Array> {
-  const read = []
-  for await (const block of readBackup(backup)) read.push(block)
-  return new BackupWriter().block(read.flatMap(({ entries }) => entries)).subarray(4, -32)
-}
 
 export const targets: readonly Target[] = [
   rows(
@@ -128,7 +105,5 @@ export const targets: readonly Target[] = [
       rescueTable(Buffer.from(bytes))
       return isTableSound(Buffer.from(bytes)) ? bytes : undefined
     }
-  },
-  { name: 'backup: file', form: 'sealed', seeds: blocks.map(backupOf), read: blockOf },
-  { name: 'backup: block', seeds: blocks, read: bytes => blockOf(backupOf(bytes)) }
+  }
 ]

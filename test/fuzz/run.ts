@@ -38,8 +38,11 @@ function supervise(): void {
 }
 
 async function fuzzAll(progress: Int32Array): Promise<void> {
-  const groups = await Promise.all([import('./wire-targets.ts'), import('./disk-targets.ts'), import('./caller-targets.ts')])
-  const all = groups.flatMap(({ targets }) => targets)
+  const all = [
+    ...(await import('./wire-targets.ts')).targets,
+    ...(await import('./disk-targets.ts')).targets,
+    ...(await import('./caller-targets.ts')).targets
+  ]
   const chosen = all.filter(({ name }) => name.includes(values.only))
   let [total, failed] = [0, 0]
   for (const target of chosen) {

@@ -221,10 +221,11 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       if (mayFollow({ ...last, counter: next.minted }, held, context)) return next
     }
     const epoch = this.parts.lease.take()
+    if (epoch === undefined) return undefined
     // Only a forged context knows an epoch that has not begun. It may list millions, so the id changes instead of the epoch.
-    while (epoch !== undefined && !mayFollow({ actor: actorOf(this.mintingId, epoch), counter: 1 }, held, context))
+    while (!mayFollow({ actor: actorOf(this.mintingId, epoch), counter: 1 }, held, context))
       this.mintingId = this.#ownId(freshReplicaId(this.#random))
-    return epoch === undefined ? undefined : { epoch, minted: 1 }
+    return { epoch, minted: 1 }
   }
 
   #merge(source: Source, row: LocalRow | undefined, key: Uint8Array, theirs: StoredRecord, listener: MergeListener): RowChange | 'wait' {

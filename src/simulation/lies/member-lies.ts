@@ -36,8 +36,8 @@ export async function forgedMember(scene: LieScene): Promise<void> {
   await cluster.run(1000)
   scene.expectTold('forged-member', 'culprit')
   // With wrong clocks, the refutation of an eviction at the ceiling waits for the slowest clock.
-const highest = scene.isCalm ? ceilingAt(cluster.peer(first).clock.wallMs()) : ceilingAt(0) / 2
-for (const incarnation of [Number.MAX_SAFE_INTEGER, forgedMin - 1, highest]) {
+  const highest = scene.isCalm ? ceilingAt(cluster.peer(first).clock.wallMs()) : ceilingAt(0) / 2
+  for (const incarnation of [Number.MAX_SAFE_INTEGER, forgedMin - 1, highest]) {
     const eviction = signMember(evictionOf({ ...record, incarnation }, 1), cluster.configuration.cluster, simulatedSigner(liar.peer))
     cluster.network.publish(liar.peer, encodeMember(eviction))
     await cluster.run(repairMs / 2)
