@@ -9,7 +9,7 @@ test('each line about trust names a test that exists, and every kind of attacker
       match => match[2] ?? ''
     )
     expect(
-      names.filter(each => each.startsWith(name)),
+      names.filter(each => each.includes(name)),
       `${file}: ${name}`
     ).toHaveLength(1)
   }
