@@ -22,6 +22,7 @@ async function visit(query: URLSearchParams): Promise<string | undefined> {
     check('the cart while offline', (await peer.get('cart')).texts.join(), 'milk, eggs')
     return `ok; to another page's peer: ${query.get('link') ?? ''}`
   }
+  await checkFence()
   const sharing = await createPeer({ ...options, storage: 'shop-data' })
   check('the peer of a second caller', sharing.peerId, peer.peerId)
   const { texts, context } = await sharing.get('cart')
@@ -32,6 +33,19 @@ async function visit(query: URLSearchParams): Promise<string | undefined> {
   query.set('peer', peer.peerId)
   location.search = query.toString()
   return undefined
+}
+
+/** Browsers differ in when they abort a transaction, and fencing depends on it. */
+async function checkFence(): Promise<void> {
+  // Not a static import: Next.js also builds this file for the server, whose entry has no IndexedDB.
+  const { indexedDbStorage } = await import('dynamesh')
+  const [old, next, key] = [indexedDbStorage('fence'), indexedDbStorage('fence'), Uint8Array.of(1)]
+  await old.open()
+  await navigator.locks.request('dynamesh:fence', { steal: true }, () => undefined)
+  await next.open()
+  const [write] = await Promise.allSettled([old.write([{ type: 'put', key, value: key }])])
+  check('the write of a fenced tab', write.status, 'rejected')
+  check('the row of a fenced tab', (await next.read([key]))[0], undefined)
 }
 
 /** Waits for a direct link, or for a relayed one where there is no WebRTC. */

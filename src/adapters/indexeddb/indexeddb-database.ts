@@ -5,7 +5,7 @@
  * open, and rows that were found damaged. A transaction commits by itself as soon as it has nothing to do, so nothing but its own requests
  * is awaited inside one. The version of the database is the format of its contents.
  *
- * Transactions are committed in the task that begins them. One that waited for its tab would lock out the next opener if that tab hung.
+ * In Chromium a write is committed in the task that begins it. One that waits for its tab locks out the next opener if that tab hangs.
  */
 import { openDB, unwrap, type DBSchema, type IDBPDatabase, type IDBPObjectStore, type OpenDBCallbacks } from 'idb'
 import { StoreError } from '../../core/errors.ts'
@@ -136,10 +136,12 @@ export class IndexedDbDatabase {
       const store = transaction.objectStore('rows')
       const stored = transaction.objectStore('meta').get('epoch')
       unwatched(stored)
-      if (kept !== 'nothing') passFence(unwrap(transaction.objectStore('meta')), this.epoch)
+      // Firefox goes through with a commit in which a request fails, and at the quota there is no room to pass the fence.
+      const isFenced = kept !== 'nothing' && 'userAgentData' in navigator
+      if (isFenced) passFence(unwrap(transaction.objectStore('meta')), this.epoch)
       if (plan.operations.length > 0) apply(unwrap(store), unwrap(transaction.objectStore('meta')), plan, kept)
-      // At the quota there is no room for the fence. Then the abort below takes the deletes back.
-      if (kept !== 'nothing') transaction.commit()
+      // Without the fence the transaction waits for the epoch, and the abort below takes the rows back.
+      if (isFenced) transaction.commit()
       const epoch = await stored
       if (epoch !== this.epoch) throw this.#fenced(epoch === undefined)
       await done
