@@ -361,9 +361,9 @@ export function encodeUtf8(text: string): Uint8Array {
 function encodeBeyondAscii(text: string): Uint8Array {
   const out = new Writer(text.length * 3 + 8)
   out.string(1, text, true)
-  const reader = new Reader(out.view())
-  reader.field()
-  return reader.bytes(Number.MAX_SAFE_INTEGER).slice()
+  // Skips tag and length by hand, so that `dynamesh/core` needs no reader.
+  const field = out.view()
+  return field.slice(field.findIndex((byte, index) => index > 0 && byte < 0x80) + 1)
 }
 
 function varintBytes(value: number): number {
