@@ -52,6 +52,9 @@ interface ErrorTable {
   ERR_STORE_EVICTED: 'StorageError'
   ERR_STORE_ROLLED_BACK: 'CorruptionError'
   ERR_RECORD_CORRUPT: 'CorruptionError'
+  ERR_BACKUP_CORRUPT: 'CorruptionError'
+  ERR_BACKUP_STALE: 'InvalidArgumentError'
+  ERR_UNSENT_WRITES: 'QuorumError'
   ERR_IDB_UNAVAILABLE: 'StorageError'
   ERR_IDB_CONNECTION_LOST: 'StorageError'
   ERR_WIRE_FRAME_TOO_LARGE: 'ProtocolError'
@@ -124,6 +127,9 @@ const CODES: { readonly [Code in ErrorCode]: readonly [errorClass: ErrorTable[Co
   ERR_STORE_EVICTED: ['StorageError', true],
   ERR_STORE_ROLLED_BACK: ['CorruptionError', false],
   ERR_RECORD_CORRUPT: ['CorruptionError', false],
+  ERR_BACKUP_CORRUPT: ['CorruptionError', false],
+  ERR_BACKUP_STALE: ['InvalidArgumentError', false],
+  ERR_UNSENT_WRITES: ['QuorumError', true],
   ERR_IDB_UNAVAILABLE: ['StorageError', false],
   ERR_IDB_CONNECTION_LOST: ['StorageError', true],
   ERR_WIRE_FRAME_TOO_LARGE: ['ProtocolError', false],

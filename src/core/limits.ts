@@ -193,6 +193,9 @@ export const peerListBytesMax: number = 64 * 1024
 export const transferPageRows = 256
 /** Pending hints for one peer during a ring change; past it no more are added until some are delivered. */
 export const transferHintsMax = 512
+/** Copies in a block of a backup, and the bytes from which it is full. Further copies go into the next. */
+export const backupBlockCopiesMax = 128
+export const backupBlockBytes: number = 256 * 1024
 /** Partitions handed off to one peer at the same time; the others wait. */
 export const givenPartitionsMax = 8
 /** Peers that receive handoff at the same time after a ring change; the others wait. */
@@ -352,6 +355,8 @@ export const damagedRowsMax = 1024
 export const rowSizesMax = 4096
 /** Absence after which a member that is not durable is evicted by default (`evictAfterMs`), in milliseconds. */
 export const evictAfterMsDefault = 600_000
+/** Time in contact after which a browser's peer becomes an owner by default (`settleMs`), in milliseconds. */
+export const settleMsBrowser = 60_000
 /** Tombstones that owners agree to reap at a time; the rest waits for the next round. (*wire*) */
 export const reapBatchMax = 256
 /** How long an owner remembers what it reaped, in milliseconds. */

@@ -1,5 +1,5 @@
 /** The defaults of a peer in a browser. */
-import { browserStorageBytesMaxDefault, neighboursMaxBrowser } from '../core/limits.ts'
+import { browserStorageBytesMaxDefault, neighboursMaxBrowser, settleMsBrowser } from '../core/limits.ts'
 import type { PlatformDefaults } from '../store/platform.ts'
 
 /** Workers have no WebRTC. Other tabs reach them through a relay. */
@@ -9,6 +9,7 @@ export const browserDefaults: PlatformDefaults = {
   weight: 1,
   durable: false,
   relay: false,
+  settleMs: settleMsBrowser,
   listen,
   listenLocally: listen,
   storageBytesMax: browserStorageBytesMaxDefault,

@@ -58,6 +58,7 @@ export type {
   MoveSize,
   NewMember
 } from '../store/member-api.ts'
+export type { BackupProgress, BackupSource, ForgetOptions, ForgetResult, ImportOptions, ImportResult } from '../store/device/device-api.ts'
 export type { MoveCount, MoveProgress } from '../protocol/machine/move-progress.ts'
 export type { PartitionMove, RingChange, RingHealth, Spread } from '../core/ring/change-plan.ts'
 export type { Role } from '../core/members/ticket.ts'

@@ -77,5 +77,9 @@ export interface Storage {
    * key to resume from, or `undefined` at the end. Omit it if deleting already frees the space.
    */
   reclaim?(after: Uint8Array | undefined, rowsMax: number): Promise<Uint8Array | undefined>
+  /** Asks the platform not to evict the data, and returns its answer. It may ask the user. Omit it where data is always kept. */
+  persist?(): Promise<boolean>
+  /** Deletes the whole storage; only `close` follows. If it is omitted, the rows are deleted one by one. */
+  erase?(): Promise<void>
   status(): StorageStatus
 }

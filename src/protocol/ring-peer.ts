@@ -39,6 +39,7 @@ import { Membership, type MembershipOptions } from './membership/membership.ts'
 import { Neighbourhood, type NeighbourhoodOptions } from './membership/neighbourhood.ts'
 import type { Rings } from './membership/rings.ts'
 import { Rpc } from './membership/rpc.ts'
+import { Settling } from './membership/settling.ts'
 import { ComparisonServer } from './partition/comparison-server.ts'
 import { Comparisons } from './partition/comparison.ts'
 import { KeyIndex } from './partition/key-index.ts'
@@ -111,6 +112,7 @@ export class RingPeer implements Routing {
   readonly rpc: Rpc
   readonly neighbourhood: Neighbourhood
   readonly membership: Membership
+  readonly settling: Settling
   readonly index: KeyIndex
   readonly comparisons: Comparisons
   readonly comparisonServer: ComparisonServer
@@ -160,6 +162,7 @@ export class RingPeer implements Routing {
     this.neighbourhood = new Neighbourhood(this, options)
     this.discard = new Discard(this, absenceRows.discard)
     this.membership = new Membership(this, { ...options, own: this.discard.isRunning ? { ...own, status: 'joining' } : own })
+    this.settling = new Settling(this, options.settling)
     this.index = new KeyIndex(this.io, options.configuration.partitions, options.sums)
     this.comparisons = new Comparisons(this)
     this.comparisonServer = new ComparisonServer(this)
@@ -287,6 +290,7 @@ export class RingPeer implements Routing {
     this.wireVersions.delete(peer)
     this.gate.disconnected(peer)
     this.detector.disconnected(peer)
+    if (this.view.get(peer) === undefined) this.detector.forget(peer)
     for (const lease of this.watches.leases.values()) lease.unsent(peer)
     // A suspect could still have answered on that connection.
     for (const put of this.puts.values()) put.unreachable(peer)
@@ -333,9 +337,11 @@ export class RingPeer implements Routing {
       for (const request of this.#openRequests()) request.ringChanged?.()
     }
     for (const peer of hopeful) this.detector.trust(peer)
+    this.settling.check()
   }
 
   viewsAgreed(): void {
+    this.settling.check()
     if (this.absence.rejoin !== undefined) this.absence.rejoin.knowsMembers = true
     if (!this.isClosed()) this.completion.begin()
   }

@@ -10,6 +10,7 @@ import type { MoveProgress } from '../protocol/machine/move-progress.ts'
 import type { RevokeResult, TicketInfo, TicketSource } from './access/access-api.ts'
 import type { Encrypted } from './collections/encrypted.ts'
 import type { DataType } from './data-types/data-types.ts'
+import type { BackupProgress, DeviceCalls } from './device/device-api.ts'
 import type { Live } from './live.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from './member-api.ts'
 import type { MisconductReport } from './misconduct.ts'
@@ -105,6 +106,12 @@ export interface PeerOptions {
   readonly iceServers?: readonly IceServer[] | undefined
   /** Absence in milliseconds after which this peer evicts a member that is not durable (a tab that was closed). @default 600,000 */
   readonly evictAfterMs?: number | undefined
+  /**
+   * Milliseconds for which a new peer must stay connected before it owns partitions, so that short visits move no data. It reads and
+   * writes meanwhile. Where nobody else owns anything, it owns at once.
+   * @default 60,000 in a browser, 0 under Node.js
+   */
+  readonly settleMs?: number | undefined
   /**
    * Time in milliseconds after which a delete is forgotten, once all owners hold it. At least 60,000; best the same on all peers.
    * @default 86,400,000 (24 hours)
@@ -387,6 +394,13 @@ export interface PeerStatus {
   readonly networkCut: boolean
   /** Lies and floods that this peer has seen since it started: at most 64 reports. */
   readonly misconduct: readonly MisconductReport[]
+  /** True while this peer owns nothing yet; see `settleMs`. */
+  readonly settling: boolean
+  /**
+   * Set if the storage was empty at the start: `emptied` under the running peer, or else `new`. A browser that was emptied while it was
+   * closed looks new. The other owners have refilled it once `state` is `up`.
+   */
+  readonly startedEmpty: 'new' | 'emptied' | undefined
 }
 
 /** Changes of one key. */
@@ -438,6 +452,12 @@ export interface PeerEvents {
   'storage:lost': { readonly code: ErrorCode; readonly message: string }
   /** The storage is open again. If it was empty, it has a new `replicaId` and the other owners refill it. */
   'storage:reopened': { readonly replicaId: string }
+  /** The browser has answered whether it will keep the data. It is asked after the first write; see `status().storage.persistent`. */
+  'storage:persistence': { readonly persistent: boolean }
+  /** `forget` has deleted this device's data, or a tab that was away finds it gone. The peer stops; every tab should sign out. */
+  'storage:forgotten': { readonly location: string }
+  /** Progress of `export` or `import`, after each block. */
+  'backup:progress': BackupProgress
   'network:cut': { readonly cut: boolean }
   error: { readonly code: ErrorCode; readonly message: string; readonly outcome: WriteOutcome }
 }
@@ -646,7 +666,7 @@ export interface Presence<State> extends Live<readonly Visitor<State>[]> {
 }
 
 /** A member of the ring: a running store with its own identity, storage and network. */
-export interface Peer extends EventTarget {
+export interface Peer extends EventTarget, DeviceCalls {
   readonly peerId: string
   readonly replicaId: string
   readonly cluster: string

@@ -3,7 +3,7 @@ import { toHex } from '../core/bytes.ts'
 import { contextSeal, type ContextSeal } from '../core/versions/context-token.ts'
 import type { StoreError } from '../core/errors.ts'
 import type { PeerId, ReplicaId } from '../core/identifiers.ts'
-import { isGone, isPassing, nextRun, type MemberRecord } from '../core/members/member-record.ts'
+import { isGone, isPassing, type MemberRecord } from '../core/members/member-record.ts'
 import { prng } from '../core/prng.ts'
 import { RecentMap } from '../core/recent-map.ts'
 import { membersMax, partBytesMaxDefault } from '../core/limits.ts'
@@ -12,6 +12,7 @@ import type { Storage } from '../ports/storage.ts'
 import type { ProtocolEvent } from '../protocol/machine/effect.ts'
 import type { ClusterConfiguration } from '../protocol/membership/hello.ts'
 import { mintingIdOf } from '../protocol/membership/minting-id.ts'
+import { startOfRun } from '../protocol/membership/settling.ts'
 import type { MoveProgress } from '../protocol/machine/move-progress.ts'
 import { watchNamesOf } from '../protocol/requests/watch-server.ts'
 import { RingPeer, type RingPeerOptions } from '../protocol/ring-peer.ts'
@@ -258,6 +259,7 @@ async function startOn(
     },
     storageGone: gone.promise,
     indexed: index.read,
+    startedEmpty: state.isNew ? (remembered === undefined ? 'new' : 'emptied') : undefined,
     hasMetOthers: state.view.size > 1
   }
 }
@@ -292,17 +294,18 @@ function createRingPeer(
   const othersAreThere = state.view
     .all()
     .some(({ peerId, status, weight: share }) => peerId !== identity.peerId && share > 0 && !isGone(status))
-  const mustJoin = (state.isNew || own?.status !== 'up') && (options.join.length > 0 || othersAreThere)
+  const hasOthers = options.join.length > 0 || othersAreThere
+  // No view has a client's records, so each of its runs is a first one.
+  const start = startOfRun(isClient ? undefined : own, { weight, durable, settleMs: isClient ? 0 : options.settleMs }, hasOthers)
+  const mustJoin = (state.isNew || own?.status !== 'up' || (own.weight === 0 && start.weight > 0)) && hasOthers
   return new RingPeer({
     configuration,
     signer: { ...identity, ...(ticket === undefined ? {} : { ticket }) },
     verifier: platform.verifier,
     random: prng(toHex(platform.random.bytes(16))),
     own: {
-      // No view has a client's records, so each of its runs is a first one.
-      ...nextRun(isClient ? undefined : own),
+      ...start,
       status: mustJoin ? 'joining' : 'up',
-      weight,
       durable,
       zone,
       replica: state.replica
@@ -321,6 +324,7 @@ function createRingPeer(
     neighboursMax: platform.defaults.neighboursMax ?? membersMax,
     partBytesMax: platform.defaults.partBytesMax ?? partBytesMaxDefault,
     evictAfterMs,
+    settling: { weight, settleMs: options.settleMs },
     tombstoneGraceMs,
     absenceRows: state.absenceRows,
     ...sharedWork(platform.inspection)

@@ -59,6 +59,10 @@ export class KeptCopies {
     this.#bytesMax = bytesMax
   }
 
+  get size(): number {
+    return this.#entries.size
+  }
+
   /** Indexes the copies kept by the last run. Copies can be read and kept meanwhile. */
   load(): Promise<void> {
     this.#loading ??= this.#load().catch(() => undefined)
@@ -157,7 +161,7 @@ export class KeptCopies {
   }
 
   /** Resolves when all pending writes are on disk. */
-  async stop(): Promise<void> {
+  async written(): Promise<void> {
     await this.#loading
     await this.#writing
   }

@@ -52,6 +52,11 @@ import { nextEditDot } from './edit-dots.ts'
 import type { Live } from './live.ts'
 import { SyncStates } from './sync-state.ts'
 import { departureOf, type Departure } from './departure.ts'
+import type { BackupSource, ForgetOptions, ForgetResult, ImportOptions, ImportResult } from './device/device-api.ts'
+import { exportBackup } from './device/export.ts'
+import { forgetDevice, type Forgetting } from './device/forget.ts'
+import { importBackup } from './device/import.ts'
+import { persistAtFirstWrite } from './device/persistence.ts'
 import type { Entrance } from './entrance.ts'
 import { checkEviction } from './eviction.ts'
 import { intactRows } from './intact-rows.ts'
@@ -76,7 +81,7 @@ const drainTimeoutMs = 2000
 /** Bounds of the exponential backoff for reopening a lost storage. */
 const [reopenMsMin, reopenMsMax] = [250, 10_000]
 
-export interface LocalPeerParts extends Omit<RequestParts, 'mustRun' | 'sync'> {
+export interface LocalPeerParts extends Omit<RequestParts, 'mustRun' | 'sync' | 'wrote'> {
   readonly platform: Platform
   readonly network: JoiningNetwork
   readonly events: PeerEventEmitter
@@ -86,6 +91,7 @@ export interface LocalPeerParts extends Omit<RequestParts, 'mustRun' | 'sync'> {
   /** Releases listeners and timers outside the driver. */
   readonly release: () => void
   readonly seed: Uint8Array
+  readonly startedEmpty: PeerStatus['startedEmpty']
   /** Resolves when the storage becomes unusable and must be reopened. */
   readonly storageGone: Promise<StoreError>
 }
@@ -112,6 +118,7 @@ export class LocalPeer extends EventTarget implements Peer {
   #stopping: Promise<void> | undefined
   #departure: Departure | undefined
   #isCut = false
+  #forgetting: Promise<ForgetResult> | undefined
 
   constructor(parts: LocalPeerParts, origin: LocalPeerOrigin) {
     super()
@@ -286,6 +293,8 @@ export class LocalPeer extends EventTarget implements Peer {
       backgroundRecordsPerSecond: ringPeer.admission.recordsPerSecond,
       members: ringPeer.view.all().filter(({ status }) => !isGone(status)).length,
       misconduct: ringPeer.witness.reports.map(misconductOf),
+      settling: ringPeer.settling.isUnderWay,
+      startedEmpty: this.#parts.startedEmpty,
       networkCut: this.#isCut
     }
   }
@@ -355,6 +364,57 @@ export class LocalPeer extends EventTarget implements Peer {
     await this.stop()
   }
 
+  async *export(): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+    const mustRun = this.#thisRun()
+    for await (const chunk of exportBackup(this.#parts)) {
+      mustRun()
+      yield chunk
+    }
+  }
+
+  async import(backup: BackupSource, options?: ImportOptions): Promise<ImportResult> {
+    this.#mustRun()
+    return importBackup(this.#parts, backup, options)
+  }
+
+  /** Calls take turns: one that follows a failure tries again, and one that follows a success gets its result. */
+  forget(options?: ForgetOptions): Promise<ForgetResult> {
+    const forget = async (): Promise<ForgetResult> => {
+      const peer: Forgetting = {
+        mustRun: this.#thisRun(),
+        leave: () => (this.#departure ??= this.#depart()).left(undefined),
+        end: erase => this.#endForGood(erase)
+      }
+      return forgetDevice(this.#parts, peer, options)
+    }
+    this.#forgetting = this.#forgetting?.catch(forget) ?? forget()
+    return this.#forgetting
+  }
+
+  async #endForGood(erase: () => Promise<void>): Promise<void> {
+    const { events, storage } = this.#parts
+    this.#phase = 'storage-lost'
+    const erased = this.#end(new StoreError('ERR_CLOSED', 'The request was ended by forget().'), erase)
+    this.#returning = erased.then(
+      () => false,
+      () => this.#reopen()
+    )
+    await this.#returning
+    await erased
+    events.emit('storage:forgotten', { location: storage.status().location })
+    await this.stop()
+  }
+
+  /** Returns a check that throws once the current run has ended. */
+  #thisRun(): () => void {
+    const parts = this.#parts
+    this.#mustRun()
+    return () => {
+      this.#mustRun()
+      if (parts !== this.#parts) throw storageLostError(parts.storage.status().location)
+    }
+  }
+
   #depart(): Departure {
     const { driver, events, options, ringPeer } = this.#parts
     const isWaitedFor = (peer: PeerId): boolean => peer !== ringPeer.self && ringPeer.isDurable(peer) && !ringPeer.isReachable(peer)
@@ -391,7 +451,7 @@ export class LocalPeer extends EventTarget implements Peer {
     void parts.storageGone.then(error => {
       if (this.#phase === 'running') this.#returning = this.#return(error)
     })
-    return new Requests({ ...parts, sync: this.#sync, mustRun: () => this.#mustRun() })
+    return new Requests({ ...parts, sync: this.#sync, wrote: persistAtFirstWrite(parts), mustRun: () => this.#mustRun() })
   }
 
   /**
@@ -400,17 +460,20 @@ export class LocalPeer extends EventTarget implements Peer {
    */
   async #return(error: StoreError): Promise<boolean> {
     this.#phase = 'storage-lost'
-    const { events, options, clock, ringPeer, seed } = this.#parts
+    const { events, options } = this.#parts
     options.logger.warn('the storage is gone', { code: error.code, message: error.message })
     events.emit('storage:lost', { code: error.code, message: error.message })
-    this.#departure?.close()
-    this.#departure = undefined
     try {
       await this.#end(error)
     } catch (failure) {
       // Failing to close a lost storage is harmless.
       options.logger.warn('the storage could not be closed', { reason: reasonOf(failure) })
     }
+    return this.#reopen()
+  }
+
+  async #reopen(): Promise<boolean> {
+    const { events, options, clock, ringPeer, seed } = this.#parts
     for (let waitMs = reopenMsMin; this.#phase === 'storage-lost'; waitMs = Math.min(waitMs * 2, reopenMsMax)) {
       try {
         this.#parts = await this.#origin.restart({ seed, view: ringPeer.view })
@@ -444,7 +507,9 @@ export class LocalPeer extends EventTarget implements Peer {
   }
 
   /** Ends the current run. Calls in flight get a grace period, then fail with `reason`. */
-  async #end(reason: StoreError): Promise<void> {
+  async #end(reason: StoreError, lastWrite = (): Promise<void> => this.#leaveMintingId()): Promise<void> {
+    this.#departure?.close()
+    this.#departure = undefined
     const { calls, clock, driver, kept, network, release, ringPeer, storage } = this.#parts
     await new Promise<void>(resolve => {
       const cancel = clock.schedule(drainTimeoutMs, resolve)
@@ -458,9 +523,12 @@ export class LocalPeer extends EventTarget implements Peer {
     await network.stop()
     driver.step(() => ringPeer.index.sums.rest())
     await driver.stop()
-    await kept.stop()
-    await this.#leaveMintingId()
-    await storage.close()
+    await kept.written()
+    try {
+      await lastWrite()
+    } finally {
+      await storage.close()
+    }
   }
 
   async #leaveMintingId(): Promise<void> {

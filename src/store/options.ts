@@ -55,6 +55,7 @@ export interface CheckedPeerOptions {
   readonly keysMax: number
   readonly keptBytesMax: number
   readonly evictAfterMs: number
+  readonly settleMs: number
   readonly tombstoneGraceMs: number
   readonly logger: Logger
 }
@@ -84,6 +85,7 @@ const PEER_OPTIONS = [
   'keysMax',
   'keptBytesMax',
   'evictAfterMs',
+  'settleMs',
   'tombstoneGraceMs',
   'logger'
 ] as const
@@ -129,6 +131,7 @@ export function checkPeerOptions(platform: Pick<Platform, 'defaults' | 'isLocal'
     keysMax: reader.integer('keysMax', keysMaxDefault, 1, Number.MAX_SAFE_INTEGER),
     keptBytesMax: reader.integer('keptBytesMax', keptBytesMaxDefault, 0, Number.MAX_SAFE_INTEGER),
     evictAfterMs: reader.integer('evictAfterMs', evictAfterMsDefault, 1000, Number.MAX_SAFE_INTEGER),
+    settleMs: reader.integer('settleMs', defaults.settleMs ?? 0, 0, Number.MAX_SAFE_INTEGER),
     tombstoneGraceMs: reader.integer('tombstoneGraceMs', tombstoneGraceMsDefault, tombstoneGraceMsMin, Number.MAX_SAFE_INTEGER),
     logger: loggerOption(reader)
   }

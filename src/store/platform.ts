@@ -47,6 +47,8 @@ export interface PlatformDefaults {
   /** Where a cluster without a secret listens. */
   readonly listenLocally: readonly string[]
   readonly storageBytesMax: number | undefined
+  /** @default 0 */
+  readonly settleMs?: number
   /** Maximum number of members to stay connected to. @default all */
   readonly neighboursMax?: number
   /**

@@ -77,6 +77,8 @@ type AsyncChange = { readonly mayBeBlind: boolean } & (
 
 export interface RequestParts extends ReadParts {
   readonly sync: SyncStates
+  /** A write was acknowledged. */
+  wrote(key: Uint8Array): void
   readonly reads: Reads
   readonly seal: ContextSeal
   readonly random: Random
@@ -354,6 +356,7 @@ export class Requests {
     const sibling = { dot, request, wallTime, clusterMs: 0, value, superseded: seen.writes, ...expiring(expiresAtMs) }
     const written = { context: afterPut(seen.context, dot, stamp), siblings: [sibling] }
     this.#reads.wrote(key, written)
+    this.#parts.wrote(key)
     return outcome.durable ? undefined : this.#parts.sync.owe(key, written)
   }
 

@@ -18,6 +18,11 @@ const checkEveryMs = 250
 /** Selects keys, given by {@link toMapKey}. */
 type Scope = (name: string) => boolean
 
+/** True while a settling device may hold writes from before it met the cluster, which have no hints. */
+function holdsUnhinted({ settling, transfer }: ReadParts['ringPeer']): boolean {
+  return settling.isUnderWay && [...transfer.pass.owed.values()].some(({ sums }) => sums.length === 0)
+}
+
 export class SyncStates {
   /** False until the application uses a collection or a sync state. Other peers do not pay for the tracking. */
   isOn = false
@@ -107,7 +112,7 @@ export class SyncStates {
       .serving.members.map(({ peerId }) => peerId)
       .filter(peer => ringPeer.isDurable(peer))
     // A peer that has just met the cluster may not have made its hints yet.
-    if (servers.length === 0 || ringPeer.status === 'joining')
+    if (servers.length === 0 || ringPeer.status === 'joining' || holdsUnhinted(ringPeer))
       return peerState(ringPeer, 'running', options.join.length > 0) === 'isolated' ? 'waiting for the network' : 'saved here'
     for (const server of servers) {
       for (const [name, { key }] of ringPeer.hints.targets.get(server)?.hints ?? []) {

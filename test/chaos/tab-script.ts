@@ -48,7 +48,7 @@ const logger = { debug: log, info: log, warn: log }
 /** The functions that the run calls. */
 export const tabFunctions = {
   async start(cluster: string, join: readonly string[], storage: string): Promise<string> {
-    const started = await createPeer({ cluster, join, storage, tabs: 'each', logger })
+    const started = await createPeer({ cluster, join, storage, tabs: 'each', settleMs: 0, logger })
     started.addEventListener('error', ({ detail }) => broken.push(`${detail.code}: ${detail.message}`))
     running = started
     return started.peerId

@@ -114,6 +114,10 @@ export class SmallStore {
       return { peerId: peer, changed: true }
     },
     revoke: async peer => ({ peerId: peer, changed: true, confirmed: true, warnings: [] }),
+    export: () => {
+      throw new StoreError('ERR_IO', 'This store makes no backups.')
+    },
+    import: () => Promise.reject(new StoreError('ERR_IO', 'This store takes no backups.')),
     leave: async options => {
       if (this.hold) await this.#untilAborted(options?.signal)
     }
@@ -242,6 +246,8 @@ const status: PeerStatus = {
   links: [],
   joinFailures: [],
   misconduct: [],
+  settling: false,
+  startedEmpty: undefined,
   networkCut: false,
   refusal: undefined
 }

@@ -350,6 +350,14 @@ describe('a tab', () => {
     expect(await copy.locator('.long-code').innerText()).not.toBe(await left.page.locator('.long-code').innerText())
     await copy.close()
   })
+
+  test('B092: whose data was cleared is refilled and says so, and shows whether the browser will keep it', async () => {
+    const { page } = left
+    const devtools = await context.newCDPSession(page)
+    await devtools.send('Storage.clearDataForOrigin', { origin: new URL(page.url()).origin, storageTypes: 'indexeddb' })
+    await page.getByText('This browser’s data was cleared. The other peers have refilled it.').waitFor(patient)
+    await page.getByText(/kept for good|it declined to keep it/).waitFor(patient)
+  })
 })
 
 describe('an invite', () => {

@@ -1,7 +1,7 @@
 /** Tabs and workers of one real Chromium share a peer. `npm run tabs` is the long form, with times. */
 import type { Page } from 'playwright'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
-import { Site } from '../tabs/site.ts'
+import { deaths, Site } from '../tabs/site.ts'
 
 const site = new Site()
 const patient = { timeout: 60_000 }
@@ -58,6 +58,38 @@ test('a newer version takes over, and the older says that it must be reloaded', 
   expect(await site.leader()).toBe(newer)
   await expect(older.evaluate(() => app.add())).rejects.toThrow('Reload this page')
   expect(site.errors.splice(0).map(error => error.split(' ')[0])).toEqual(['ERR_STORE_VERSION', 'ERR_STORE_VERSION'])
+  await closeAll()
+})
+
+test('a follower exports, imports and forgets; no tab brings the database back, not even one that was frozen', async () => {
+  const [leader, follower, frozen] = [await site.open(), await site.open(), await site.open()]
+  const answer = await follower.evaluate(async () => {
+    const told = new Promise(resolve => app.peer.addEventListener('storage:persistence', ({ detail }) => resolve(detail)))
+    await app.add('saved')
+    return told
+  })
+  expect(answer).toEqual({ persistent: await leader.evaluate(() => navigator.storage.persisted()) })
+  const { copies } = await follower.evaluate(async () => {
+    const chunks = []
+    for await (const chunk of app.peer.export()) chunks.push(chunk)
+    return app.peer.import(new Blob(chunks))
+  })
+  expect(copies).toBeGreaterThan(0)
+
+  await site.inAll(() => app.peer.addEventListener('storage:forgotten', () => (window.name += 'signed out')))
+  const thaw = await deaths.frozen(frozen)
+  await leader.evaluate(() => app.peer.cutNetwork(true))
+  await leader.evaluate(() => app.add('unsent'))
+  await expect(follower.evaluate(() => app.peer.forget({ timeoutMs: 0 }))).rejects.toThrow('Nothing was deleted')
+  await leader.evaluate(() => app.peer.cutNetwork(false))
+  expect(await follower.evaluate(() => app.peer.forget({ timeoutMs: 60_000 }))).toEqual({ givenUp: 0 })
+  expect((await site.edge.get(['items', 'unsent'])).values).toHaveLength(1)
+  await thaw?.()
+  await expect
+    .poll(() => site.inAll(() => `${window.name}, ${app.peer.status().state}`), patient)
+    .toEqual(Array(3).fill('signed out, stopped'))
+  await site.inAll(() => app.peer.stop())
+  expect(await leader.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name))).not.toContain('dynamesh:list')
   await closeAll()
 })
 

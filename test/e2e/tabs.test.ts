@@ -41,7 +41,7 @@ afterAll(async () => {
 /** Bundles the code of the README as its reader would, with the library's sources instead of an installed package. */
 async function servePage(root: string): Promise<PreviewServer> {
   for (const { file, text } of readmeBlocks().filter(block => ['index.html', 'main.js'].includes(block.file)))
-    await writeFile(join(root, file), text.replace("cluster: 'shop',", "$& tabs: 'each',"))
+    await writeFile(join(root, file), text.replace("cluster: 'shop',", "$& tabs: 'each', settleMs: 0,"))
   const common = { root, configFile: false, logLevel: 'error' } as const
   await build({ ...common, resolve: { alias: { dynamesh: entry } }, build: { target: 'es2023' } })
   return preview({ ...common, preview: { host: '127.0.0.1', port: 0 } })

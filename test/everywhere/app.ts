@@ -14,7 +14,7 @@ function check(what: string, found: unknown, expected: unknown): void {
 
 /** The first visit reads and writes. The second finds the data without a network. */
 async function visit(query: URLSearchParams): Promise<string | undefined> {
-  const options = { cluster: 'shop', secret: query.get('secret') ?? '', join: query.get('join') ?? '', timeoutMs: 30_000 }
+  const options = { cluster: 'shop', secret: query.get('secret') ?? '', join: query.get('join') ?? '', timeoutMs: 30_000, settleMs: 0 }
   const peer = await createPeer({ ...options, storage: 'shop-data' })
   if (query.has('peer')) {
     check('the peer after a reload', peer.peerId, query.get('peer'))

@@ -19,7 +19,7 @@ export interface HomePage {
 
 async function start(options: PeerOptions): Promise<Home> {
   const beginMs = performance.now()
-  const home: Home = { peer: await createPeer(options), links: {}, closes: 0 }
+  const home: Home = { peer: await createPeer({ ...options, settleMs: 0 }), links: {}, closes: 0 }
   home.peer.addEventListener('connection:closed', () => void home.closes++)
   setInterval(() => {
     const nowMs = performance.now() - beginMs

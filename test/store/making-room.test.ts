@@ -11,7 +11,7 @@ test('a write that waited for room does not overwrite a later write of its row',
   const kept = new KeptCopies(disk, systemClock(), 10_000)
   await kept.load()
   kept.keep(new Uint8Array(600), emptyRecord)
-  await kept.stop()
+  await kept.written()
   const key = Uint8Array.of(1)
   const results = await Promise.allSettled(
     [500, 1].map(bytes => kept.makingRoom().write([{ type: 'put', key, value: new Uint8Array(bytes) }]))

@@ -21,7 +21,7 @@ export async function startPeer(inMemory: boolean, agrees: Agrees): Promise<Star
   checkAddresses(invitation)
   const storage = inMemory ? 'memory' : `page:${invitation.cluster}`
   const { cluster, join, secret } = invitation
-  const peer = await createPeer({ cluster, join, storage, tabs: 'each', ...(secret === undefined ? {} : { secret }) })
+  const peer = await createPeer({ cluster, join, storage, tabs: 'each', settleMs: 0, ...(secret === undefined ? {} : { secret }) })
   return { peer, invitation }
 }
 

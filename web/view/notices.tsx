@@ -6,6 +6,7 @@ import { usePeerView } from '../model/use-peer.ts'
 export function Notices() {
   const { peer, status, ring } = usePeerView()
   const [trouble, setTrouble] = useState<string>()
+  const [dismissedReplica, setDismissedReplica] = useState<string>()
   useEffect(() => {
     const ended = new AbortController()
     const show = (event: CustomEvent<{ readonly message: string; readonly code?: string }>): void =>
@@ -26,6 +27,15 @@ export function Notices() {
         <Notice tone='alone'>
           <strong>No other peer can be reached.</strong> The tab keeps trying. Is <code>npm start</code> (or the edge peer) still running?{' '}
           {[...new Set(status.joinFailures.map(({ message }) => message))].join(' ')}
+        </Notice>
+      )}
+      {status.startedEmpty === 'emptied' && status.replicaId !== dismissedReplica && (
+        <Notice tone='plain' onClose={() => setDismissedReplica(status.replicaId)}>
+          <strong>This browser’s data was cleared.</strong>{' '}
+          {status.state === 'up' && status.members > 1
+            ? 'The other peers have refilled it.'
+            : 'The other peers refill it once they are reached.'}{' '}
+          Writes that had not left this browser are lost.
         </Notice>
       )}
       {typeof RTCPeerConnection === 'undefined' && (

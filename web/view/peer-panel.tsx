@@ -21,6 +21,14 @@ export function PeerPanel({ onStopped }: { readonly onStopped: (hasLeft: boolean
           <StorageKept isGranted={storage.persistent} isMemory={storage.location === 'memory'} />
           {storage.recovered > 0 && `, ${storage.recovered} damaged rows set aside`}
         </dd>
+        {status.startedEmpty === 'new' && status.members > 1 && (
+          <>
+            <dt>Started</dt>
+            <dd>
+              empty (a first visit, or cleared by the browser); {status.state === 'up' ? 'filled' : 'to be filled'} by the other peers
+            </dd>
+          </>
+        )}
         <dt>Hints waiting</dt>
         <dd>
           <Hints />
@@ -66,9 +74,17 @@ function Hints() {
   )
 }
 
-/** Whether the browser promised to keep the data. Persistence is requested on a click, which browsers prefer. */
+/** Whether the browser promised to keep the data. It is asked at the first write, or on a click. */
 function StorageKept({ isGranted, isMemory }: { readonly isGranted: boolean; readonly isMemory: boolean }) {
   const [answer, setAnswer] = useState<'unasked' | 'granted' | 'refused'>('unasked')
+  const { peer } = usePeerView()
+  useEffect(() => {
+    const ended = new AbortController()
+    peer.addEventListener('storage:persistence', ({ detail }) => setAnswer(detail.persistent ? 'granted' : 'refused'), {
+      signal: ended.signal
+    })
+    return () => ended.abort()
+  }, [peer])
   useEffect(() => {
     navigator.storage?.persisted().then(
       isKept => isKept && setAnswer('granted'),

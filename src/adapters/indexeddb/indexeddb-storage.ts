@@ -11,6 +11,7 @@
  * A browser may remove the whole database at any time unless it granted persistence (`status().persistent`); then the storage says
  * `ERR_STORE_EVICTED` once and starts empty at the next opening.
  */
+import { deleteDB } from 'idb'
 import { StoreError } from '../../core/errors.ts'
 import { browserStorageBytesMaxDefault, damagedRowsMax, scanPageBytes, scanPageRows } from '../../core/limits.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
@@ -105,7 +106,20 @@ class IndexedDbStorage implements Storage {
         throw indexedDbError(error, 'open', this.#location)
       }
     })
-    void this.#askForPersistence()
+    void this.#notePersistence('persisted')
+  }
+
+  persist(): Promise<boolean> {
+    return this.#notePersistence('persist')
+  }
+
+  /** The lock is still held, so no other opener comes in between. */
+  async erase(): Promise<void> {
+    this.#lifecycle.assertOpen()
+    await this.#commits.drained()
+    this.#disconnect()
+    await deleteDB(this.#location).catch((error: unknown) => Promise.reject(indexedDbError(error, 'write', this.#location)))
+    this.#bytes = 0
   }
 
   async close(): Promise<void> {
@@ -272,13 +286,13 @@ class IndexedDbStorage implements Storage {
     this.#database = undefined
   }
 
-  /** Not awaited: the browser may prompt its user. */
-  async #askForPersistence(): Promise<void> {
+  async #notePersistence(question: 'persist' | 'persisted'): Promise<boolean> {
     try {
-      this.#isPersistent = await navigator.storage.persist()
+      this.#isPersistent = await navigator.storage[question]()
     } catch {
-      this.#isPersistent = false
+      // A worker cannot ask.
     }
+    return this.#isPersistent
   }
 }
 

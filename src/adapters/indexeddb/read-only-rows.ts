@@ -5,7 +5,7 @@ import { scanBounds } from '../rows/key-text.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
 import { damagedError, unavailableError } from './indexeddb-error.ts'
 
-/** `scan` goes forwards and has no limit. */
+/** `scan` goes forwards and has no limit. A database that does not exist has no rows. */
 export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {
   const checked = (key: Uint8Array, row: unknown): Uint8Array => {
     const value = decodeRow(key, row as Uint8Array)
@@ -22,10 +22,10 @@ export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {
         const { from, end, isBehind } = bounds
         // An array sorts after every binary key.
         const page = IDBKeyRange.bound(from, end ?? [], isBehind, true)
-        const [keys, rows] = (await results(location, store => [
+        const [keys = [], rows = []] = (await results(location, store => [
           store.getAllKeys(page, scanPageRows),
           store.getAll(page, scanPageRows)
-        ])) as [ArrayBuffer[], unknown[]]
+        ])) as [ArrayBuffer[]?, unknown[]?]
         for (const [index, key] of keys.map(each => new Uint8Array(each)).entries()) yield { key, value: checked(key, rows[index]) }
         const last = keys[scanPageRows - 1]
         bounds = last && scanBounds({ ...range, after: new Uint8Array(last) })
@@ -41,8 +41,11 @@ async function results(location: string, ask: (rows: IDBObjectStore) => readonly
       request.onerror = () => reject(unavailableError(location, request.error))
     })
   const opening = indexedDB.open(location)
-  opening.onupgradeneeded = () => opening.transaction?.abort()
-  const database = (await resultOf(opening)) as IDBDatabase
+  const absent = new Promise<undefined>(resolve => {
+    opening.onupgradeneeded = () => resolve(void opening.transaction?.abort())
+  })
+  const database = (await Promise.race([absent, resultOf(opening)])) as IDBDatabase | undefined
+  if (database === undefined) return []
   try {
     const transaction = database.transaction('rows')
     const requests = ask(transaction.objectStore('rows'))

@@ -100,6 +100,14 @@ export class TabStorage implements Storage {
     return this.#storage.scan(range)
   }
 
+  async persist(): Promise<boolean> {
+    return (await this.#storage.persist?.()) === true
+  }
+
+  async erase(): Promise<void> {
+    await this.#storage.erase?.()
+  }
+
   status(): StorageStatus {
     return this.#storage.status()
   }

@@ -15,6 +15,7 @@ import type {
   PutResult,
   RingInfo
 } from '../../store/api.ts'
+import type { ImportOptions, ImportResult } from '../../entry/public.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from '../../store/member-api.ts'
 import type { RingTools } from './ring-tools.ts'
 
@@ -46,6 +47,8 @@ export type LeaveProgress = Pick<PeerStatus, 'moves' | 'keys'>
 
 /** A peer on this machine. Only a local peer can be told to leave. */
 export interface LocalAccess extends Access {
+  export(): AsyncIterable<Uint8Array>
+  import(backup: AsyncIterable<Uint8Array>, stale: ImportOptions['stale']): Promise<ImportResult>
   /** Resolves when the peer has left. The signal aborts the wait, but the peer keeps leaving. */
   leave(tell: (progress: LeaveProgress) => void, signal: AbortSignal): Promise<void>
 }

@@ -126,11 +126,11 @@ export function isFirstRun({ incarnation, sequence }: Pick<UnsignedMember, 'inca
 
 /**
  * True for a transient client: it stores nothing, is not durable, and is in the first run of its storage. It has no earlier records and
- * nothing depends on it, so other peers leave it out of their views.
+ * nothing depends on it, so other peers leave it out of their views. With incarnation 0 that holds for later runs too.
  */
 export function isPassing(member: UnsignedMember): boolean {
   const { weight, durable, status } = member
-  return weight === 0 && !durable && status !== 'evicted' && isFirstRun(member)
+  return weight === 0 && !durable && status !== 'evicted' && (member.incarnation === 0 || isFirstRun(member))
 }
 
 /** True if the peer left or was evicted. */

@@ -15,6 +15,8 @@ import { otherMembers } from '../partition/routing.ts'
 import type { AbsenceParts } from './absence.ts'
 
 const askEveryMs = 1000
+/** Time for settling devices to notice that the last owner is leaving, and to become its heirs. */
+const heirsMs = 5000
 export const partingMs = 30_000
 
 export class Departure extends Machine<AbsenceParts> {
@@ -50,6 +52,7 @@ export class Departure extends Machine<AbsenceParts> {
     this.#noteHeirs()
     membership.setStatus('leaving')
     completion.begin()
+    yield* this.#awaitHeirs()
     yield* this.#until(() => this.#hasHandedOver())
     this.isUnderWay = false
     const hasHeirs = otherMembers(routing).length > 0 && !(membership.record !== undefined && isPassing(membership.record))
@@ -66,6 +69,13 @@ export class Departure extends Machine<AbsenceParts> {
     transfer.dropAll()
     yield* this.#until(() => !transfer.isRunning)
     this.io.report({ type: 'left', isHeard: this.#isHeard })
+  }
+
+  *#awaitHeirs(): Task {
+    const { routing, detector, membership } = this.parts
+    const maySettle = (peer: PeerId): boolean => !routing.isDurable(peer) && (membership.view.get(peer)?.weight ?? 0) === 0
+    const isAwaited = (): boolean => routing.ring().isMember(routing.self) && detector.connectedPeers().some(maySettle)
+    for (const untilMs = this.nowMs + heirsMs; this.nowMs < untilMs && isAwaited();) yield* this.io.sleep(askEveryMs)
   }
 
   *#until(isSo: () => boolean): Task {

@@ -69,7 +69,7 @@ export interface PutOutcome extends Omit<MessageOf<'put-result'>, 'type' | 'id'>
 
 /** The eviction was written and sent to the other members. */
 export interface EvictOutcome {
-  readonly kind: 'evict'
+  readonly kind: 'evict' | 'import'
 }
 
 export type CallOutcome = GetOutcome | RangeOutcome | PutOutcome | EvictOutcome

@@ -95,6 +95,12 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
     if (wasReachable && !this.isReachable(peer)) this.parts.reachabilityChanged(peer, false)
   }
 
+  /** Drops what is known of a peer that is no member. Visitors come and go without end. */
+  forget(peer: PeerId): void {
+    this.#peers.get(peer)?.timer.stop()
+    this.#peers.delete(peer)
+  }
+
   /** A distant peer could not be dialled. */
   unreachable(peer: PeerId): void {
     const health = this.#peers.get(peer) ?? this.#meet(peer, false)

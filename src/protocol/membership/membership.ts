@@ -71,6 +71,8 @@ export interface MembershipOptions {
   readonly view: MembershipView
   /** Absence after which a member that is not durable is evicted. */
   readonly evictAfterMs: number
+  /** See `settling.ts`. @default the peer owns at once */
+  readonly settling?: { readonly weight: number; readonly settleMs: number }
   /** Decodes a gossiped record. Simulated peers share the results. @default `decodeMember` */
   readonly recordOf?: (bytes: Uint8Array) => MemberRecord
 }
@@ -178,6 +180,12 @@ export class Membership extends Machine<MembershipParts> {
       throw new StoreError('ERR_INTERNAL', `A peer that has left was about to become ${status}. Please report this.`)
     this.#own = { ...this.#own, status }
     this.#publish(told)
+  }
+
+  /** A peer that owned nothing takes its share of the ring. */
+  joinWith(weight: number): void {
+    this.#own = { ...this.#own, incarnation: Math.max(this.#own.incarnation, 1), status: 'joining', weight }
+    this.#publish()
   }
 
   setAddresses(addresses: readonly string[]): void {
@@ -436,7 +444,9 @@ export class Membership extends Machine<MembershipParts> {
     const forgotten = record.issuer === this.#options.signer.peerId
     const replica = forgotten ? freshReplicaId(this.#options.random) : this.#own.replica
     const status = this.#own.status === 'up' && !forgotten ? 'joining' : this.#own.status
+    const settlesAgain = !forgotten && status === 'joining' && (this.#options.settling?.settleMs ?? 0) > 0
     this.#own = { ...this.#own, incarnation: record.incarnation + 1, replica, status }
+    if (settlesAgain) this.#own = { ...this.#own, weight: 0 }
     this.#sequence = this.#options.own.sequence
     if (forgotten) this.parts.rolledBack(replica)
     this.#publish()

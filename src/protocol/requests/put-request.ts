@@ -15,6 +15,7 @@ import { nothingWritten } from '../wire/refusals.ts'
 import type { PutAnswer, PutCoordinatorParts } from './put-coordinator.ts'
 
 export interface PutRequestParts extends PutCoordinatorParts {
+  readonly settling: { readonly isUnderWay: boolean }
   /** The open puts of this peer's callers, by the number of the call. */
   readonly puts: InFlightMap<number, PutRequest>
 }
@@ -115,7 +116,9 @@ export class PutRequest extends Machine<PutRequestParts> {
     const isUnfit = routing.isClosed() || coordinator.isStalled
     const other = isUnfit ? nextCoordinator(routing, partition, !this.put.sloppy, new Set([...this.#tried, routing.self])) : undefined
     if (other !== undefined && (routing.isClosed() || routing.isDurable(other))) return other
-    return nextCoordinator(routing, partition, !this.put.sloppy, this.#tried)
+    // A settling device is in no preference list, and must still take writes while it is offline.
+    const isLastResort = this.parts.settling.isUnderWay && this.put.sloppy && !this.#tried.has(routing.self)
+    return nextCoordinator(routing, partition, !this.put.sloppy, this.#tried) ?? (isLastResort ? routing.self : undefined)
   }
 
   #exhausted(): void {

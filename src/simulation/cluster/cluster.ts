@@ -136,9 +136,9 @@ export class Cluster {
     for (let index = 0; index < peers; index++) this.add()
   }
 
-  /** Waits until the initial peers are up. */
+  /** Waits until the initial peers are up. Devices among them may still be settling. */
   async comeUp(): Promise<void> {
-    assert(await this.settle(), 'a simulated cluster did not come up')
+    assert(await this.runUntil(() => this.#isAtRest()), 'a simulated cluster did not come up')
   }
 
   /** All peers that ever were, in order. */
@@ -278,6 +278,10 @@ export class Cluster {
   }
 
   isSettled(): boolean {
+    return !this.running().some(({ ringPeer }) => ringPeer?.settling.isUnderWay === true) && this.#isAtRest()
+  }
+
+  #isAtRest(): boolean {
     if (this.running().some(({ isStarting }) => isStarting)) return false
     const running = this.running()
       .map(({ ringPeer }) => ringPeer)

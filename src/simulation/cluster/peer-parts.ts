@@ -19,6 +19,8 @@ export interface PeerProfile {
   readonly zone?: string
   /** How it gets in. @default an open cluster */
   readonly entry?: Pick<PeerOptions, 'secret' | 'authority' | 'ticket'>
+  /** Time in contact before it owns anything. @default 0 */
+  readonly settleMs?: number
   /** Error of its wall clock at the start. @default 0 */
   readonly wallSkewMs?: number
   /** True if its storage may be restored from an older snapshot. @default false */

@@ -118,6 +118,7 @@ export class PeerRun {
       weight,
       durable,
       evictAfterMs,
+      settleMs: profile.settleMs,
       tombstoneGraceMs,
       ...(zone === undefined ? {} : { zone }),
       ...(keysMax === undefined ? {} : { keysMax })

@@ -286,10 +286,16 @@ function drawProfile(
   const durable = random.below(3) > 0
   return {
     ...(isMixed ? { weight: isClient ? 0 : weight, durable } : {}),
+    ...(isMixed && !durable ? { settleMs: drawSettling(random.fork('settling')) } : {}),
     ...(hasSkew ? { wallSkewMs: drawSkew(random) } : {}),
     // Folders can be rolled back, browser databases cannot. Runs with disk damage model folders.
     mayRollBack: random.below(2) === 0 || takesDamage
   }
+}
+
+/** Half of the devices own nothing at first, and again after an eviction. */
+function drawSettling(random: Prng): number {
+  return random.below(2) * random.below(20_000)
 }
 
 /** No set if values are limited to a few hundred bytes: it would outgrow them. */

@@ -10,7 +10,7 @@ export type Announcement =
   | { readonly type: 'hello' }
   | { readonly type: 'leader'; readonly term: string; readonly fingerprints: readonly string[]; readonly isReady: boolean }
   | { readonly type: 'connect'; readonly term: string; readonly session: string }
-  | { readonly type: 'ended' }
+  | { readonly type: 'ended'; readonly isForgotten: boolean }
 
 /** On the channel of one session. */
 export type FollowerMessage =

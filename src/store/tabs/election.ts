@@ -35,7 +35,7 @@ export interface Candidate {
   /** This tab cannot use the peer any more. */
   refused(error: StoreError): void
   /** See {@link Term.ended}. */
-  ended(): void
+  ended(isForgotten: boolean): void
 }
 
 type Versioned = Announcement & { readonly version: string }
@@ -104,7 +104,7 @@ export class Election {
       case 'connect':
         return message.term === this.#term ? this.leader?.accept(message.session) : undefined
       case 'ended':
-        return this.#ended()
+        return this.#ended(message.isForgotten)
       case 'leader':
         if (this.#term !== undefined) return
         this.#silentTicks = 0
@@ -115,9 +115,9 @@ export class Election {
     }
   }
 
-  #ended(): void {
+  #ended(isForgotten: boolean): void {
     if (this.leader === undefined) this.#resign()
-    this.#tab.ended()
+    this.#tab.ended(isForgotten)
   }
 
   #connect(term: string): void {
@@ -180,9 +180,9 @@ export class Election {
       this.#resign()
       this.#announce({ type: 'hello' })
     }
-    const ended = (): void => {
-      this.#announce({ type: 'ended' })
-      this.#ended()
+    const ended = (isForgotten: boolean): void => {
+      this.#announce({ type: 'ended', isForgotten })
+      this.#ended(isForgotten)
     }
     const hold = async (): Promise<void> => {
       if (lease.aborted) return

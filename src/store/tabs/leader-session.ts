@@ -6,7 +6,7 @@ import type { Link } from './link.ts'
 /** Ticks of silence that end a session. Fewer while an update waits for the follower, because other updates of that key wait too. */
 const silentTicksMax = { idle: 10, updating: 2 } as const
 /** Calls and events that are too frequent to send the mirror with each. */
-const FREQUENT = /^(get|range|put|delete|update|nextDot|stream|sync|(key|hint|repair):.*)$/
+const FREQUENT = /^(get|range|put|delete|update|nextDot|export|import|stream|sync|(key|hint|repair):.*)$/
 
 export class LeaderSession {
   readonly #channel: Channel<LeaderMessage, FollowerMessage>

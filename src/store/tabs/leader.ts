@@ -18,7 +18,7 @@ export interface Term {
   /** The database shows that another tab has taken over. */
   fenced(): void
   /** The peer has stopped for all tabs, as after `leave`. */
-  ended(): void
+  ended(isForgotten: boolean): void
 }
 
 export async function lead(platform: Platform, options: unknown, term: Term): Promise<Leader> {
@@ -41,6 +41,7 @@ export class Leader {
   readonly #sessions = new Set<LeaderSession>()
   #isResigning = false
   #lastFollower: PromiseWithResolvers<void> | undefined
+  #isForgotten = false
   #saved = ''
 
   constructor(peer: LocalPeer, term: Term, goodbye: () => void) {
@@ -49,6 +50,7 @@ export class Leader {
     this.#goodbye = goodbye
     this.link = directLink(peer)
     this.peer.addEventListener('storage:lost', ({ detail }) => detail.code === 'ERR_STORE_LOCKED' && queueMicrotask(term.fenced))
+    this.peer.addEventListener('storage:forgotten', () => (this.#isForgotten = true))
     this.#save()
   }
 
@@ -74,7 +76,7 @@ export class Leader {
     if (this.#isResigning) return
     // Keep the lock until the followers know, or one of them would start the peer again.
     if (this.#sessions.size > 0) this.#lastFollower = Promise.withResolvers()
-    this.#term.ended()
+    this.#term.ended(this.#isForgotten)
   }
 
   /** Sends the followers away and stops the peer. */

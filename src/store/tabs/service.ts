@@ -13,6 +13,7 @@ import type {
   SyncState,
   UpdateOptions
 } from '../api.ts'
+import type { ForgetOptions, ImportOptions } from '../device/device-api.ts'
 import { nextEditDot } from '../edit-dots.ts'
 import { LocalPeer } from '../local-peer.ts'
 import type { EvictOptions } from '../member-api.ts'
@@ -60,6 +61,12 @@ function serviceOf(peer: LocalPeer) {
         return () => peer.removeEventListener(name, listener)
       }),
     sync: (caller: Caller<SyncState>, scope: SyncScope | undefined) => notifying(caller, peer.sync(scope).subscribe),
+    export: async ({ back }: Caller<Uint8Array<ArrayBuffer>>) => {
+      for await (const chunk of peer.export()) await back(chunk)
+    },
+    import: ({ signal, back }: Caller<void, Uint8Array | undefined>, options: ImportOptions) =>
+      peer.import(asked(back), { ...options, signal }),
+    forget: (_: Caller, options: ForgetOptions) => peer.forget(options),
     join: async (_: Caller, addresses: readonly string[]) => peer.join(addresses),
     cutNetwork: async (_: Caller, isCut: boolean) => peer.cutNetwork(isCut),
     revoke: ({ signal }: Caller, name: string) => peer.revoke(name, { signal }),
@@ -67,6 +74,10 @@ function serviceOf(peer: LocalPeer) {
     evict: ({ signal }: Caller, member: string, options: EvictOptions) => peer.evict(member, { ...options, signal }),
     leave: ({ signal }: Caller) => peer.leave({ signal })
   }
+}
+
+async function* asked<Item>(next: () => Promise<Item | undefined>): AsyncGenerator<Item> {
+  for (let item = await next(); item !== undefined; item = await next()) yield item
 }
 
 /** Passes on notifications until the caller aborts. */

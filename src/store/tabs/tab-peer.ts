@@ -12,6 +12,7 @@ import { planChange } from '../change-plan.ts'
 import { Collections } from '../collections/collection.ts'
 import type { Host } from '../collections/host.ts'
 import { presenceOf } from '../collections/presence.ts'
+import type { BackupSource, ForgetOptions, ForgetResult, ImportOptions, ImportResult } from '../device/device-api.ts'
 import { asContext, contextInput, keyBytes, partBytes, valueBytes } from '../key-input.ts'
 import { live, type Live } from '../live.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from '../member-api.ts'
@@ -20,6 +21,7 @@ import { checkRange, checkRequestOptions, mustBeMet, requestOptions } from '../o
 import { placement, ringInfo } from '../peer-view.ts'
 import type { PlannedWrite } from '../requests.ts'
 import { kindOf } from '../text.ts'
+import { exportThrough, importThrough } from './backup-calls.ts'
 import type { EarlyReads } from './early-reads.ts'
 import { pulled } from './pulled.ts'
 import type { Stream, UpdateRound } from './service.ts'
@@ -230,6 +232,21 @@ export class TabPeer extends EventTarget implements Api.Peer {
     await this.stop()
   }
 
+  export(): AsyncIterable<Uint8Array<ArrayBuffer>> {
+    return exportThrough(this.#tab.calls)
+  }
+
+  async import(backup: BackupSource, options?: ImportOptions): Promise<ImportResult> {
+    const { plain, wait } = split('import', options, ['signal', 'stale'])
+    return importThrough(this.#tab.calls, backup, { ...plain, signal: wait.signal })
+  }
+
+  async forget(options?: ForgetOptions): Promise<ForgetResult> {
+    const result = await this.#tab.calls.run('forget', [split('forget', options, ['timeoutMs', 'force']).plain])
+    await this.#tab.forgotten()
+    return result
+  }
+
   stop(): Promise<void> {
     return this.#tab.stop()
   }
@@ -241,7 +258,8 @@ export class TabPeer extends EventTarget implements Api.Peer {
   override addEventListener(name: string, listener: unknown, options?: unknown): void {
     const { events, calls } = this.#tab
     events.add(name, listener, options)
-    if (this.#listening.has(name)) return
+    // That event must reach tabs without a link too, so the tab emits it itself.
+    if (this.#listening.has(name) || name === 'storage:forgotten') return
     this.#listening.add(name)
     const unheard = new AbortController()
     const tell = async (detail: unknown): Promise<void> => {

@@ -4,6 +4,7 @@ import { isStoreError, StoreError } from '../../core/errors.ts'
 import { sha256 } from '../../core/hash.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Random } from '../../ports/random.ts'
+import { metaKey } from '../../protocol/machine/storage-layout.ts'
 import type { Peer } from '../api.ts'
 import type { CheckedPeerOptions } from '../options.ts'
 import { PeerEventEmitter } from '../peer-events.ts'
@@ -66,6 +67,7 @@ export class Tab {
         load &&
         (async term => {
           const lead = await this.#load(load)
+          if (this.#source !== undefined) await this.#mustBeStored()
           return lead({ ...term, isTakeover: this.#wasLinked, runName: this.#runName })
         }),
       linked: link => this.#linked(link),
@@ -73,7 +75,7 @@ export class Tab {
       waited: () => this.#waited(),
       failed: error => void this.#failed(error),
       refused: error => this.#refused(error),
-      ended: () => void this.stop()
+      ended: isForgotten => void (isForgotten ? this.forgotten() : this.stop())
     })
     this.#release = platform.onLifecycle(
       () => this.#election.withdraw(),
@@ -129,6 +131,22 @@ export class Tab {
     return this.#stopping
   }
 
+  /** The peer's data is deleted, so this tab stops. */
+  forgotten(): Promise<void> {
+    const isNews = !this.isStopped
+    const stopping = this.stop(forgottenError())
+    if (isNews) this.events.emit('storage:forgotten', { location: this.platform.name })
+    return stopping
+  }
+
+  /** A tab that was frozen or in the back-forward cache has missed `forget`. It must not create the database again. */
+  async #mustBeStored(): Promise<void> {
+    const rows = await this.platform.rows.read([metaKey('seed'), metaKey('cluster')]).catch(() => undefined)
+    if (rows === undefined || rows.some(Boolean)) return
+    void this.forgotten()
+    throw forgottenError()
+  }
+
   async #stop(reason: StoreError): Promise<void> {
     this.#isSlow.resolve(false)
     const drained = Promise.withResolvers<void>()
@@ -151,6 +169,8 @@ export class Tab {
 
   #linked(link: Link | undefined): void {
     const before = this.#source?.mirror
+    // The next user has started a new peer meanwhile, which must not get this tab's calls.
+    if (link !== undefined && before !== undefined && link.mirror.peerId !== before.peerId) return void this.forgotten()
     // The mirror of a peer that has resigned would say that it is stopped.
     this.#source = link ?? (before && { mirror: { ...before } })
     if (link !== undefined && before?.status.networkCut === true) this.ownPeer?.cutNetwork(true)
@@ -203,6 +223,10 @@ function fingerprintsOf(options: CheckedPeerOptions): readonly string[] {
   const { cluster, isLocalOnly, partitions, replicas, r, w, durable } = options
   const keys = [...options.secrets, ...options.authorities]
   return (keys.length > 0 ? keys : ['']).map(key => digest([cluster, key, isLocalOnly, partitions, replicas, r, w, durable]))
+}
+
+function forgottenError(): StoreError {
+  return new StoreError('ERR_CLOSED', 'The data of this device was deleted. Reload the page to go on.')
 }
 
 function digest(value: unknown): string {

@@ -18,7 +18,7 @@ const query = new URLSearchParams(location.search)
 const newId = () => `${new Date().toISOString()} ${crypto.randomUUID()}`
 
 function App() {
-  const peer = usePeer({ cluster: 'family', storage: 'lists', join: query.getAll('join') })
+  const peer = usePeer({ cluster: 'family', storage: 'lists', settleMs: 0, join: query.getAll('join') })
   return peer ? <Lists peer={peer} /> : <p>Starting…</p>
 }
 

@@ -5,6 +5,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import { request as httpRequest, type IncomingMessage } from 'node:http'
+import { pipeline } from 'node:stream/promises'
 import { errorCodes, isStoreError, StoreError, type ErrorCode, type WriteOutcome } from '../../../core/errors.ts'
 import { readBytesMax } from '../../../core/limits.ts'
 import { encodeFrame, headBytesMax } from './frame.ts'
@@ -73,6 +74,27 @@ export async function* callLines(socket: ControlSocket, operation: string, head:
   throw endedEarly(undefined)
 }
 
+/** Sends one request and returns its body as it comes. */
+export async function* download(socket: ControlSocket, operation: string, signal?: AbortSignal): AsyncIterable<Uint8Array> {
+  const response = await send(socket, operation, encodeFrame({}), socket.silenceMs, signal)
+  try {
+    yield* response as AsyncIterable<Uint8Array>
+  } catch (error) {
+    throw signal?.aborted === true ? interrupted(operation) : endedEarly(error)
+  }
+  if (response.trailers['error'] !== undefined) throw parseError(Buffer.from(response.trailers['error'], 'base64'))
+}
+
+/** Streams `body` in place of a frame, and returns the answer. */
+export async function upload(
+  socket: ControlSocket,
+  operation: string,
+  body: AsyncIterable<Uint8Array>,
+  signal?: AbortSignal
+): Promise<Uint8Array> {
+  return readAll(await send(socket, operation, body, socket.silenceMs, signal))
+}
+
 function endedEarly(cause: unknown): StoreError {
   return new StoreError('ERR_CLOSED', 'The answer ended early: the peer stopped or could not go on.', { cause })
 }
@@ -111,17 +133,18 @@ function unansweredError(operation: string): StoreError {
 async function send(
   socket: ControlSocket,
   operation: string,
-  frame: Uint8Array,
+  frame: Uint8Array | AsyncIterable<Uint8Array>,
   silenceMs: number,
   signal?: AbortSignal
 ): Promise<IncomingMessage> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const headers = { 'content-type': 'application/octet-stream', 'content-length': frame.length, connection: 'close' }
+    const headers = { 'content-type': 'application/octet-stream', connection: 'close' }
     const where = { socketPath: socket.path, path: `/v1/${operation}`, method: 'POST', headers }
     const request = httpRequest({ ...where, timeout: silenceMs, ...(signal === undefined ? {} : { signal }) }, resolve)
     request.on('timeout', () => request.destroy(silent(socket, operation, silenceMs)))
     request.on('error', error => reject(isStoreError(error) ? error : connectionError(socket, operation, error)))
-    request.end(frame)
+    if (frame instanceof Uint8Array) request.end(frame)
+    else pipeline(frame, request).catch((error: unknown) => reject(endedEarly(error)))
   })
   if (response.statusCode === 200) return response
   throw parseError(await readAll(response))
@@ -152,7 +175,7 @@ function silent({ folder }: ControlSocket, operation: string, silenceMs: number)
 }
 
 function outcomeOf(operation: string): WriteOutcome {
-  return CHANGES.has(operation) ? 'indeterminate' : 'none'
+  return CHANGES.has(operation) || operation.startsWith('import') ? 'indeterminate' : 'none'
 }
 
 function connectionError(socket: ControlSocket, operation: string, error: Error): StoreError {

@@ -4,11 +4,12 @@
 import { toBase64Url } from '../../../core/bytes.ts'
 import type { RevokeResult } from '../../../entry/public.ts'
 import type { DeleteOptions, DeleteResult, GetOptions, KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../../store/api.ts'
+import type { ImportResult } from '../../../entry/public.ts'
 import type { ChangePlan, EvictResult, MemberInfo } from '../../../store/member-api.ts'
 import type { KeyRange, LeaveProgress, LocalAccess } from '../access.ts'
 import type { RepairProgress } from '../../../entry/nodejs-operations.ts'
 import type { TopReport } from '../ring-tools.ts'
-import { call, callLines, silenceMsDefault, type ControlSocket } from './call.ts'
+import { call, callLines, download, upload, silenceMsDefault, type ControlSocket } from './call.ts'
 import { findEndpoint } from './endpoint.ts'
 import { decodeGetResult, parseKeyed, parseResult, type Plain } from './plain.ts'
 
@@ -36,6 +37,8 @@ export async function controlClient(folder: string, { signal: over, silenceMs }:
     async *repair(range, signal) {
       for await (const line of callLines(socket, 'repair', { ...range }, signal)) yield JSON.parse(line) as RepairProgress
     },
+    export: () => download(socket, 'export', over),
+    import: async (backup, stale) => parse(await upload(socket, `import/${stale ?? ''}`, backup, over)) as unknown as ImportResult,
     members: async () => (await ask('members', {})) as readonly MemberInfo[],
     ring: async () => (await ask('ring', {})) as RingInfo,
     place: async key => parseKeyed<KeyPlacement>((await ask('place', { key: toBase64Url(key) })) as Plain),

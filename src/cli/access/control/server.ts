@@ -6,6 +6,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import process from 'node:process'
 import { once } from 'node:events'
+import { finished } from 'node:stream/promises'
 import { StoreError } from '../../../core/errors.ts'
 import { valueBytesMax } from '../../../core/limits.ts'
 import type { ContextInput, Peer } from '../../../store/api.ts'
@@ -34,7 +35,20 @@ export interface ControlServer {
 /** What the endpoint needs of a peer. */
 export type ControlledPeer = Pick<
   Peer,
-  'get' | 'put' | 'delete' | 'keys' | 'members' | 'ring' | 'place' | 'status' | 'planChange' | 'evict' | 'revoke' | 'leave'
+  | 'get'
+  | 'put'
+  | 'delete'
+  | 'keys'
+  | 'members'
+  | 'ring'
+  | 'place'
+  | 'status'
+  | 'planChange'
+  | 'evict'
+  | 'revoke'
+  | 'leave'
+  | 'export'
+  | 'import'
 > &
   RingTools
 
@@ -60,6 +74,7 @@ const OPERATIONS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
   top: async ({ peer, head, signal, response }) =>
     sendJson(response, await peer.top({ limit: numberField(head, 'limit') ?? 0, timeoutMs: numberField(head, 'timeoutMs') ?? 0 }, signal)),
   repair: streamRepair,
+  export: streamBackup,
   members: async ({ peer, response }) => sendJson(response, peer.members()),
   ring: async ({ peer, response }) => sendJson(response, peer.ring()),
   place: async ({ peer, head, response }) => sendJson(response, plainKeyed(peer.place(keyOf(head)))),
@@ -76,6 +91,8 @@ export async function controlServer(peer: ControlledPeer, folder: string): Promi
   const endpoint = await claimEndpoint(folder)
   const calls = new Map<string, AbortController>()
   const server = createServer((request, response) => void answer(peer, calls, request, response))
+  // A restore sends its request for as long as it takes.
+  server.requestTimeout = 0
   server.maxConnections = connectionsMax
   await listenPrivately(server, endpoint.path)
   // A failed accept, as when file descriptors run out, must not crash the peer.
@@ -116,6 +133,7 @@ async function answer(
   let id: string | undefined
   try {
     const operation = operationOf(request)
+    if (operation === 'import') return sendJson(response, await takeBackup(peer, request, abort.signal))
     const frame = await readFrame(request)
     id = textField(frame.head, 'id')
     if (operation === 'cancel') return cancel(calls, id, response)
@@ -186,6 +204,30 @@ async function streamRepair({ peer, head, signal, response }: Call): Promise<voi
   for await (const progress of peer.repair({ first: numberField(head, 'first') ?? 0, last: numberField(head, 'last') ?? 0 }, signal))
     if (!response.write(JSON.stringify(progress) + '\n')) await drained(response, signal)
   response.end(lastLine)
+}
+
+async function streamBackup({ peer, signal, response }: Call): Promise<void> {
+  response.writeHead(200, { 'content-type': 'application/octet-stream', trailer: 'error' })
+  try {
+    for await (const chunk of peer.export()) {
+      if (signal.aborted) return
+      if (!response.write(chunk)) await drained(response, signal)
+    }
+  } catch (error) {
+    const { code, message } = toStoreError(error)
+    response.addTrailers({ error: Buffer.from(JSON.stringify({ code, message })).toString('base64') })
+  }
+  response.end()
+}
+
+/** The body is the backup itself. After a refusal the rest is read too, or the command would see a broken pipe and not the reason. */
+async function takeBackup(peer: ControlledPeer, request: IncomingMessage, signal: AbortSignal): Promise<unknown> {
+  const stale = (['restore', 'skip'] as const).find(word => request.url === `/v1/import/${word}`)
+  try {
+    return await peer.import(request.iterator({ destroyOnReturn: false }), { stale, signal })
+  } finally {
+    await finished(request.resume())
+  }
 }
 
 /** Streams progress until the peer has left. The peer keeps leaving if the client disconnects. */

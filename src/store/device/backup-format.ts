@@ -1,0 +1,135 @@
+/**
+ * The bytes of a backup: a line that names the format, a head, blocks of copies, and an empty block as the end.
+ *
+ * Head and blocks are frames: a length (4 bytes, big-endian), a protobuf message, and a SHA-256 that also covers all frames before. So
+ * damage, and frames that are missing or out of order, are found before a copy is used. It does not protect against forgery.
+ */
+import { concatBytes, equalBytes } from '../../core/bytes.ts'
+import { encodeUtf8 } from '../../core/codec.ts'
+import { StoreError } from '../../core/errors.ts'
+import { sha256 } from '../../core/hash.ts'
+import { backupBlockCopiesMax, frameBytesMax, nameBytesMax } from '../../core/limits.ts'
+import { bool, codecOf, list, needed, part, rowCodec, text, uint, word } from '../../protocol/wire/fields.ts'
+import { parts, type KeyCopy } from '../../protocol/wire/messages.ts'
+import { chunksOf } from './backup-source.ts'
+import type { BackupSource } from './device-api.ts'
+
+export interface BackupHead {
+  readonly cluster: string
+  /** When the export began, by the wall clock and in cluster time. */
+  readonly wallMs: number
+  readonly clusterMs: number
+  /** An estimate. */
+  readonly copies: number
+}
+
+export interface BackupEntry extends KeyCopy {
+  readonly kind: 'replica' | 'unsent' | 'kept'
+  /** True for each part of a large copy after the first; see `record-parts.ts`. */
+  readonly isContinued: boolean
+}
+
+const firstLine = encodeUtf8('dynamesh backup 1\n')
+const headCodec = rowCodec('a head', { cluster: needed(text(1, nameBytesMax)), wallMs: uint(2), clusterMs: uint(3), copies: uint(4) })
+const entryCodec = codecOf('a copy', {
+  ...parts.KeyCopy,
+  kind: word<BackupEntry['kind']>(3, ['replica', 'unsent', 'kept']),
+  isContinued: bool(4)
+})
+const blockCodec = rowCodec('a block', { entries: list(part(1, 'Entry', entryCodec), backupBlockCopiesMax) })
+
+export function copiesIn(entries: readonly BackupEntry[]): number {
+  return entries.filter(({ isContinued }) => !isContinued).length
+}
+
+function nextSum(sum: Uint8Array, body: Uint8Array): Uint8Array {
+  return sha256(concatBytes(sum, body)).slice()
+}
+
+export class BackupWriter {
+  #sum = firstLine
+
+  head(head: BackupHead): Uint8Array<ArrayBuffer> {
+    return new Uint8Array(concatBytes(firstLine, this.#frame(headCodec.encode(head))))
+  }
+
+  /** A block without entries ends the backup. */
+  block(entries: readonly BackupEntry[]): Uint8Array<ArrayBuffer> {
+    return this.#frame(blockCodec.encode({ entries }))
+  }
+
+  #frame(body: Uint8Array): Uint8Array<ArrayBuffer> {
+    this.#sum = nextSum(this.#sum, body)
+    const frame = new Uint8Array(4 + body.length + this.#sum.length)
+    new DataView(frame.buffer).setUint32(0, body.length)
+    frame.set(body, 4)
+    frame.set(this.#sum, 4 + body.length)
+    return frame
+  }
+}
+
+/**
+ * The checked blocks of a backup, each with the head. The first has no entries.
+ *
+ * @throws `ERR_BACKUP_CORRUPT`; `ERR_OPTIONS` for a source that gives no bytes; `ERR_IO` when it fails
+ */
+export async function* readBackup(source: BackupSource): AsyncGenerator<{ head: BackupHead; entries: readonly BackupEntry[] }> {
+  const chunks = chunksOf(source)
+  const input = new FrameReader(chunks)
+  try {
+    if (!equalBytes(await input.take(firstLine.length), firstLine)) input.fail('is not in a format that this version reads')
+    const head = headCodec.decode(await input.frame()) ?? input.fail('has a malformed head')
+    yield { head, entries: [] }
+    for (let body = await input.frame(); body.length > 0; body = await input.frame())
+      yield { head, entries: blockCodec.decode(body)?.entries ?? input.fail('has a malformed block') }
+    if (await input.hasMore()) input.fail('goes on after its end')
+  } finally {
+    await chunks.return()
+  }
+}
+
+class FrameReader {
+  readonly #chunks: AsyncIterator<Uint8Array, void>
+  #rest: Uint8Array = new Uint8Array(0)
+  #sum = firstLine
+  #offset = 0
+
+  constructor(chunks: AsyncIterator<Uint8Array, void>) {
+    this.#chunks = chunks
+  }
+
+  async frame(): Promise<Uint8Array> {
+    const length = new DataView((await this.take(4)).buffer).getUint32(0)
+    if (length > frameBytesMax) this.fail('is damaged')
+    const body = await this.take(length)
+    this.#sum = nextSum(this.#sum, body)
+    return equalBytes(await this.take(this.#sum.length), this.#sum) ? body : this.fail('is damaged')
+  }
+
+  async take(length: number): Promise<Uint8Array> {
+    const bytes = new Uint8Array(length)
+    for (let filled = 0; filled < length;) {
+      if (!(await this.hasMore())) this.fail('is cut short')
+      const taken = this.#rest.subarray(0, length - filled)
+      bytes.set(taken, filled)
+      filled += taken.length
+      this.#offset += taken.length
+      this.#rest = this.#rest.subarray(taken.length)
+    }
+    return bytes
+  }
+
+  async hasMore(): Promise<boolean> {
+    while (this.#rest.length === 0) {
+      const { done, value } = await this.#chunks.next()
+      if (done === true) return false
+      this.#rest = value
+    }
+    return true
+  }
+
+  fail(what: string): never {
+    const offset = this.#offset
+    throw new StoreError('ERR_BACKUP_CORRUPT', `The backup ${what} (near byte ${offset}). Use another copy.`, { details: { offset } })
+  }
+}

@@ -1,0 +1,72 @@
+/** The calls that take data out of a peer, bring it back, and delete it. */
+
+/** The bytes of a backup, in chunks of any size. A `File` is a `Blob`, and a stream of Node.js is an async iterable. */
+export type BackupSource = Uint8Array | Blob | Iterable<Uint8Array> | AsyncIterable<Uint8Array>
+
+export interface ImportOptions {
+  /**
+   * What to do with stale copies: those of a backup that is nearly as old as `tombstoneGraceMs`, and kept copies of values that old. They
+   * may have been deleted since, and the cluster no longer knows. `'restore'` takes them, and so brings such values back. `'skip'` leaves
+   * them out. Writes that the exporting peer had not delivered are never left out.
+   * @default an old backup is refused, and stale kept copies are skipped
+   */
+  readonly stale?: 'restore' | 'skip' | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface ImportResult {
+  /** Copies that were merged. */
+  readonly copies: number
+  /** Stale copies that were left out. */
+  readonly skipped: number
+}
+
+export interface BackupProgress {
+  readonly direction: 'export' | 'import'
+  readonly copiesDone: number
+  /** An estimate until the last event, in which it equals `copiesDone`. */
+  readonly copies: number
+}
+
+export interface ForgetOptions {
+  /** Milliseconds to wait for the delivery of unsent writes. @default the peer's `timeoutMs` */
+  readonly timeoutMs?: number | undefined
+  /** True gives up the writes that are still unsent then. @default false */
+  readonly force?: boolean | undefined
+}
+
+export interface ForgetResult {
+  /** Keys whose writes may have been only on this device. 0 without `force`. */
+  readonly givenUp: number
+}
+
+export interface DeviceCalls {
+  /**
+   * Streams a backup of what this peer holds: replicas, deletes, unsent writes and kept copies. It has no key pair, secret or ticket, and
+   * is not encrypted. The peer keeps serving, so each key is saved as it is when it is read. Emits `backup:progress`.
+   *
+   * @throws StoreError `ERR_IO`, `ERR_RECORD_CORRUPT` when a copy cannot be read; `ERR_CLOSED`
+   *
+   * @example for await (const chunk of peer.export()) console.log(chunk.length)
+   */
+  export(): AsyncIterable<Uint8Array<ArrayBuffer>>
+  /**
+   * Merges a backup into the cluster. Later writes and deletes stay, and a second import changes nothing. Each block is checked before it
+   * is used. Resolves when all copies are on this peer's disk or with their owners. Emits `backup:progress`.
+   *
+   * @throws StoreError `ERR_BACKUP_CORRUPT` (the blocks before the damage are merged), `ERR_BACKUP_STALE`, `ERR_STORE_CLUSTER` for a backup
+   * of another cluster, `ERR_FORBIDDEN` with a client's ticket, `ERR_QUOTA`, `ERR_MAX_KEYS`, `ERR_HINTS_FULL`, `ERR_IO`, `ERR_ABORTED`
+   *
+   * @example await peer.import(await (await fetch('/shop.backup')).blob())
+   */
+  import(backup: BackupSource, options?: ImportOptions): Promise<ImportResult>
+  /**
+   * For a sign-out: delivers unsent writes, leaves the cluster, stops, and deletes this peer's data and key pair. It ends the peer in all
+   * tabs that share it. With nothing unsent it works offline, too.
+   *
+   * @throws StoreError `ERR_UNSENT_WRITES` with `details.keys`, their number: nothing is deleted, and the peer keeps running
+   *
+   * @example await peer.forget({ force: true })
+   */
+  forget(options?: ForgetOptions): Promise<ForgetResult>
+}

@@ -1,0 +1,12 @@
+/** What export, import and forget need of a running peer. */
+import type { Clock } from '../../ports/clock.ts'
+import type { PeerEventEmitter } from '../peer-events.ts'
+import type { ReadParts } from '../reads.ts'
+
+export interface DeviceParts extends ReadParts {
+  readonly events: PeerEventEmitter
+}
+
+export function pause(clock: Clock, ms: number): Promise<void> {
+  return new Promise(resolve => void clock.schedule(ms, resolve))
+}

@@ -1,0 +1,87 @@
+/** Writes a backup. It holds only records: nothing in it names the peer, so no restore can reuse an identity or a counter. */
+import { equalBytes } from '../../core/bytes.ts'
+import { StoreError } from '../../core/errors.ts'
+import { backupBlockBytes, backupBlockCopiesMax } from '../../core/limits.ts'
+import { missingParts } from '../../core/versions/record-parts.ts'
+import { recordBytesGuess } from '../../core/versions/record-codec.ts'
+import { emptyRecord, type StoredRecord } from '../../core/versions/record.ts'
+import { decodeRow, keyOfRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
+import { isInCharge, otherMembers } from '../../protocol/partition/routing.ts'
+import { valueRowsOf, withStoredValues } from '../../protocol/replica/value-rows.ts'
+import { intactRows } from '../intact-rows.ts'
+import { decodeKept } from '../kept-rows.ts'
+import { BackupWriter, copiesIn, type BackupEntry } from './backup-format.ts'
+import { pause, type DeviceParts } from './device-parts.ts'
+
+export async function* exportBackup(parts: DeviceParts): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  const { ringPeer, options, clock, events, kept } = parts
+  const writer = new BackupWriter()
+  await kept.load()
+  const copies = ringPeer.index.keys + kept.size
+  // A closed peer has missed deletes already, so its backup is stale from the start.
+  const clusterMs = ringPeer.isClosed() ? 0 : ringPeer.time.latestMs
+  yield writer.head({ cluster: options.cluster, wallMs: Math.max(Math.floor(clock.wallMs()), 0), clusterMs, copies })
+  let [copiesDone, bytes] = [0, 0]
+  const block: BackupEntry[] = []
+  for await (const entry of entriesOf(parts)) {
+    copiesDone += copiesIn([entry])
+    bytes += recordBytesGuess(entry.record)
+    if (block.push(entry) < backupBlockCopiesMax && bytes < backupBlockBytes) continue
+    bytes = 0
+    yield writer.block(block.splice(0))
+    events.emit('backup:progress', { direction: 'export', copiesDone, copies: Math.max(copies, copiesDone + 1) })
+    // Lets requests run between blocks, however fast the storage and the reader are.
+    await pause(clock, 0)
+  }
+  if (block.length > 0) yield writer.block(block)
+  events.emit('backup:progress', { direction: 'export', copiesDone, copies: copiesDone })
+  yield writer.block([])
+}
+
+/** A damaged replica fails the export: a backup must not lack a key in silence. */
+async function* entriesOf(parts: DeviceParts): AsyncGenerator<BackupEntry> {
+  const { storage, driver, ringPeer, kept } = parts
+  const damaged = (key: Uint8Array): never => {
+    driver.step(() => ringPeer.damaged.found([key]))
+    throw damagedCopy()
+  }
+  for await (const { key, value } of intactRows(storage, { prefix: prefixes.row }, damaged))
+    yield* replicaEntries(parts, keyOfRow(key), value)
+  await kept.written()
+  for await (const { key, value } of intactRows(storage, { prefix: prefixes.kept }, () => undefined)) {
+    const record = decodeKept(value)?.record ?? emptyRecord
+    if (record.siblings.length > 0) yield* partsOf(parts, keyOfRow(key), record, 'kept')
+  }
+}
+
+/** A large value may be superseded before it is read. Then the newer copy follows. */
+async function* replicaEntries(parts: DeviceParts, key: Uint8Array, row: Uint8Array): AsyncGenerator<BackupEntry> {
+  const { ringPeer, storage, options } = parts
+  const isLoneDevice = !options.durable && otherMembers(ringPeer).length === 0
+  const isUnsent = ringPeer.hints.holds(key) || !isInCharge(ringPeer, key) || isLoneDevice
+  if (yield* partsOf(parts, key, decodeRow(row).record, isUnsent ? 'unsent' : 'replica')) return
+  const [newer] = await storage.read([rowKey(key)])
+  if (newer === undefined) return
+  if (equalBytes(newer, row)) throw damagedCopy()
+  yield* replicaEntries(parts, key, newer)
+}
+
+/** Returns false if a value is no longer stored. */
+async function* partsOf(
+  { ringPeer, storage }: DeviceParts,
+  key: Uint8Array,
+  copy: StoredRecord,
+  kind: BackupEntry['kind']
+): AsyncGenerator<BackupEntry, boolean> {
+  for (const [index, { record, hasValues }] of missingParts(copy, emptyRecord, ringPeer.replica.partBytesMax, Infinity).entries()) {
+    const rows = hasValues ? valueRowsOf(key, record) : []
+    const values = rows.length === 0 ? [] : await storage.read(rows)
+    if (values.includes(undefined)) return false
+    yield { key, record: hasValues ? withStoredValues(record, values) : record, kind, isContinued: index > 0 }
+  }
+  return true
+}
+
+function damagedCopy(): StoreError {
+  return new StoreError('ERR_RECORD_CORRUPT', 'A stored copy is damaged. Export again once the other owners have repaired it.')
+}
