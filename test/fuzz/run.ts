@@ -41,6 +41,7 @@ async function fuzzAll(progress: Int32Array): Promise<void> {
   const all = [
     ...(await import('./wire-targets.ts')).targets,
     ...(await import('./disk-targets.ts')).targets,
+    ...(await import('./backup-targets.ts')).targets,
     ...(await import('./caller-targets.ts')).targets
   ]
   const chosen = all.filter(({ name }) => name.includes(values.only))

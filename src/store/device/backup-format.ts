@@ -107,10 +107,16 @@ class FrameReader {
   }
 
   async take(length: number): Promise<Uint8Array> {
-    const bytes = new Uint8Array(length)
+    // The buffer grows with what arrives, because a damaged length may claim anything.
+    let bytes = new Uint8Array(Math.min(length, 65_536))
     for (let filled = 0; filled < length;) {
       if (!(await this.hasMore())) this.fail('is cut short')
       const taken = this.#rest.subarray(0, length - filled)
+      if (filled + taken.length > bytes.length) {
+        const grown = new Uint8Array(Math.min(length, 2 * (filled + taken.length)))
+        grown.set(bytes)
+        bytes = grown
+      }
       bytes.set(taken, filled)
       filled += taken.length
       this.#offset += taken.length
