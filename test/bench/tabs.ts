@@ -72,6 +72,7 @@ async function round(staying: BareTab, options?: object): Promise<object> {
   sent = { all: 0, moved: 0 }
   const goodbyesMs = await Promise.all(Array.from({ length: visits }, (_, number) => visit(number, options)))
   const { put, get, failed } = (await staying.evaluate('visitor.takeTimes()')) as ReturnType<typeof visitor.takeTimes>
+  console.error(`${visits} visits done, ${sent.moved} bytes moved`)
   return {
     'kB moved': Math.round(sent.moved / 1000),
     'kB sent': Math.round(sent.all / 1000),

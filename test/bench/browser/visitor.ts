@@ -12,7 +12,8 @@ async function timed(kind: 'put' | 'get', call: () => Promise<unknown>): Promise
 export const visitor = {
   async visit(options: PeerOptions): Promise<string> {
     const peer = await createPeer(options)
-    await peer.get('key-7')
+    // On a busy machine the first connection may take longer than a `get` waits.
+    await peer.watch('key-7')[Symbol.asyncIterator]().next()
     await peer.put(peer.peerId, null, 'was here')
     return peer.peerId
   },
