@@ -259,7 +259,7 @@ async function startOn(
     },
     storageGone: gone.promise,
     indexed: index.read,
-    startedEmpty: state.isNew ? (remembered === undefined ? 'new' : 'emptied') : undefined,
+    startedEmpty: emptinessOf(state, remembered),
     hasMetOthers: state.view.size > 1
   }
 }
@@ -275,6 +275,11 @@ function indexRead(platform: Platform): { readonly read: Promise<void>; done(): 
     }
   })
   return { read, done }
+}
+
+function emptinessOf({ isNew }: StorageState, remembered: RememberedPeer | undefined): LocalPeerParts['startedEmpty'] {
+  if (!isNew) return undefined
+  return remembered === undefined ? 'new' : 'emptied'
 }
 
 function createRingPeer(

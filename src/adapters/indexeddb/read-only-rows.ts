@@ -42,7 +42,10 @@ async function results(location: string, ask: (rows: IDBObjectStore) => readonly
     })
   const opening = indexedDB.open(location)
   const absent = new Promise<undefined>(resolve => {
-    opening.onupgradeneeded = () => resolve(void opening.transaction?.abort())
+    opening.onupgradeneeded = () => {
+      opening.transaction?.abort()
+      resolve(undefined)
+    }
   })
   const database = (await Promise.race([absent, resultOf(opening)])) as IDBDatabase | undefined
   if (database === undefined) return []
