@@ -96,3 +96,11 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 400m
         exp_samples: [{ labels: '{alertname="DynameshInternalErrors"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - { series: 'dynamesh_misconduct_total{job="dynamesh",instance="a"}', values: 0+0x199 0+60x400 }
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 190m }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 400m
+        exp_samples: [{ labels: '{alertname="DynameshMisconduct"}', value: 1 }]

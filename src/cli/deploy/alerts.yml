@@ -77,3 +77,9 @@ groups:
         annotations:
           summary: The peer hit a bug of dynamesh.
           runbook: dynamesh/src/cli/deploy/README.md#dynameshinternalerrors
+      - alert: DynameshMisconduct
+        expr: increase(dynamesh_misconduct_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A member may be lying.
+          runbook: dynamesh/src/cli/deploy/README.md#dynameshmisconduct

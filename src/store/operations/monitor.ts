@@ -53,6 +53,7 @@ export class Monitor {
     const counted = this.#peer.metrics()
     const repairs = { read_repair: 'repair.sent', anti_entropy: 'comparison.repaired', handoff: 'hint.delivered' }
     const events = Object.entries({ ...alerting, ...counted }).filter(([name]) => !GAUGES.test(name))
+    const misconduct = events.reduce((sum, [name, count]) => sum + (name.startsWith('misconduct.') ? count : 0), 0)
     const versions = new Counts<number>()
     for (const version of ringPeer.wireVersions.values()) versions.add(version, 1)
     const info = { cluster, state, wire_min: String(protocolVersions.min), wire_max: String(protocolVersions.max) }
@@ -75,6 +76,7 @@ export class Monitor {
       metric('background_rate', 'gauge', 'Records a second that handoff and repair may move.', backgroundRecordsPerSecond),
       metric('keys', 'gauge', 'Keys stored here.', keys),
       metric('storage_bytes', 'gauge', 'Bytes of the rows stored here.', storage.bytes),
+      metric('misconduct_total', 'counter', 'Forged or abusive messages that this peer has noticed.', misconduct),
       metric('events_total', 'counter', 'The counters of peer.metrics().', by('event', events))
     ].join('')
   }
