@@ -476,7 +476,9 @@ export class LocalPeer extends EventTarget implements Peer {
     const { events, options, clock, ringPeer, seed } = this.#parts
     for (let waitMs = reopenMsMin; this.#phase === 'storage-lost'; waitMs = Math.min(waitMs * 2, reopenMsMax)) {
       try {
-        this.#parts = await this.#origin.restart({ seed, view: ringPeer.view })
+        const parts = await this.#origin.restart({ seed, view: ringPeer.view })
+        // A storage may be lost again while it is being refilled, and is not empty then.
+        this.#parts = { ...parts, startedEmpty: parts.startedEmpty ?? this.#parts.startedEmpty }
         this.#requests = this.#begin(this.#parts)
         if (this.#isCut) this.#parts.network.cut(true)
         if (this.#phase === 'storage-lost') this.#phase = 'running'

@@ -355,7 +355,7 @@ describe('a tab', () => {
     const { page } = left
     const devtools = await context.newCDPSession(page)
     await devtools.send('Storage.clearDataForOrigin', { origin: new URL(page.url()).origin, storageTypes: 'indexeddb' })
-    await page.getByText('This browser’s data was cleared. The other peers have refilled it.').waitFor(patient)
+    await expect.poll(() => page.locator('body').innerText(), patient).toContain('data was cleared. The other peers have refilled it.')
     await page.getByText(/kept for good|it declined to keep it/).waitFor(patient)
   })
 })
