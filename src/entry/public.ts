@@ -3,6 +3,7 @@ export type {
   Codec,
   CodecCollection,
   CodecCollectionOptions,
+  Encrypted,
   Collection,
   CollectionOptions,
   CollectionReads,
@@ -62,7 +63,7 @@ export type { BackupProgress, BackupSource, ForgetOptions, ForgetResult, ImportO
 export type { MoveCount, MoveProgress } from '../protocol/machine/move-progress.ts'
 export type { PartitionMove, RingChange, RingHealth, Spread } from '../core/ring/change-plan.ts'
 export type { Role } from '../core/members/ticket.ts'
-export type { RevokeResult, TicketGrant, TicketInfo, TicketOptions, TicketSource } from '../store/access/access-api.ts'
+export type { RevokeOptions, RevokeResult, TicketGrant, TicketInfo, TicketOptions, TicketSource } from '../store/access/access-api.ts'
 export type { Logger } from '../ports/logger.ts'
 export type { JoinFailure, Link } from '../store/links.ts'
 export type { ConnectionInfo, IceServer, Obstacle } from '../ports/network.ts'
@@ -70,7 +71,7 @@ export type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } 
 export { type ErrorClass, type ErrorCode, isStoreError, StoreError, type WriteOutcome } from '../core/errors.ts'
 export { createSecret } from './secret.ts'
 export { counter, type DataType, flag, map, number, record, register, set, text, type ValueOf } from '../store/data-types/data-types.ts'
-export { encrypted, type Encrypted, type EncryptionKey } from '../store/collections/encrypted.ts'
+export { encrypted, type EncryptionKey } from '../store/collections/encrypted.ts'
 export { asContext } from '../store/key-input.ts'
 export type { Json } from '../store/json-types.ts'
 export type { Live } from '../store/live.ts'

@@ -7,8 +7,7 @@ import type { ConnectionInfo, IceServer } from '../ports/network.ts'
 import type { Storage, StorageStatus } from '../ports/storage.ts'
 import type { JoinFailure, Link } from './links.ts'
 import type { MoveProgress } from '../protocol/machine/move-progress.ts'
-import type { RevokeResult, TicketInfo, TicketSource } from './access/access-api.ts'
-import type { Encrypted } from './collections/encrypted.ts'
+import { type RevokeOptions, type RevokeResult, type TicketInfo, type TicketSource } from './access/access-api.ts'
 import type { DataType } from './data-types/data-types.ts'
 import type { BackupProgress, DeviceCalls } from './device/device-api.ts'
 import type { Live } from './live.ts'
@@ -468,6 +467,12 @@ export interface Codec<Value> {
   decode(bytes: Uint8Array): Value
 }
 
+/** The result of `encrypted`. Its members are internal. It has no `encode`, so it cannot write plaintext by mistake. */
+export interface Encrypted<Inner> {
+  readonly inner: Inner
+  readonly wrap: unknown
+}
+
 /** A collection whose values merge by themselves. */
 export interface CollectionOptions<Value> {
   /** The data type, e.g. `record({ title: text(), done: flag() })`. */
@@ -821,11 +826,11 @@ export interface Peer extends EventTarget, DeviceCalls {
   /**
    * Locks a peer out: all peers close their connections to it and refuse its tickets, and others take over its partitions. `peer` is a
    * whole peer id, or names a member as in `evict`. With an authority this needs the role `operator` (`ERR_FORBIDDEN`). With a secret,
-   * replace the secret as well.
+   * replace the secret as well. For an id that a visitor told you, pass `onlyClient`.
    *
    * @example await peer.revoke(lost.peerId)
    */
-  revoke(peer: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<RevokeResult>
+  revoke(peer: string, options?: RevokeOptions): Promise<RevokeResult>
   /**
    * Calls the `ticket` function now, as after a login or a change of grants. Rejects with `ERR_NOT_ADMITTED` if that gives no ticket.
    *

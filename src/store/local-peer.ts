@@ -9,7 +9,7 @@ import { partitionOfKey } from '../protocol/partition/routing.ts'
 import { decodeRow, keyOfRow, rowKey } from '../protocol/machine/storage-layout.ts'
 import type { PeerId } from '../core/identifiers.ts'
 import { watchName, type Watched } from '../protocol/requests/watch-server.ts'
-import type { RevokeResult } from './access/access-api.ts'
+import { type RevokeOptions, type RevokeResult } from './access/access-api.ts'
 import { mustBeOperator, revoke } from './access/revoking.ts'
 import type {
   CodecCollection,
@@ -345,9 +345,9 @@ export class LocalPeer extends EventTarget implements Peer {
     return { peerId, changed: true }
   }
 
-  async revoke(peer: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<RevokeResult> {
+  async revoke(peer: string, options?: RevokeOptions): Promise<RevokeResult> {
     this.#mustRun()
-    return revoke(this.#parts, peer, signalOf('revoke', options))
+    return revoke(this.#parts, peer, options)
   }
 
   async renewTicket(): Promise<void> {

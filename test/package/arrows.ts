@@ -25,6 +25,7 @@ const protocolFolders = [
   'wire',
   'machine',
   'membership',
+  'access',
   'partition',
   'replica',
   'handoff',

@@ -109,3 +109,9 @@ test('with a secret any member revokes, and is told to replace the secret; an op
   expect(cluster.network.connectionsOf(cyd)).toEqual([])
   await expect((await clusterOf(2)).ask(ada, peer => peer.revoke(ben))).rejects.toMatchObject({ code: 'ERR_SECRET_REQUIRED' })
 })
+
+test('onlyClient revokes no member', async () => {
+  const cluster = await guardedCluster()
+  await expect(cluster.ask(ada, peer => peer.revoke(ben, { onlyClient: true }))).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
+  expect(cluster.inside(ada).revocations.has(ben)).toBe(false)
+})

@@ -87,7 +87,7 @@ test('two users and a public page: each has only what is theirs, one is revoked 
   const ended = await errorOf(async () => {
     for (; ; written++) {
       await bob.put(['user:42:log', `${written}`], null, 'line', { w: 2 })
-      if (written === 5) revoked = server.revoke(bob.peerId)
+      if (written === 5) revoked = server.revoke(bob.peerId, { onlyClient: true })
     }
   })
   expect([ended.code, await revoked]).toMatchObject(['ERR_WRITE_QUORUM', { confirmed: true }])

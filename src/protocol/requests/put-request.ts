@@ -6,7 +6,7 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { InFlightMap } from '../../core/in-flight-map.ts'
-import { putOffline } from '../access/offline-put.ts'
+import { putOffline } from './offline-put.ts'
 import type { PutOutcome } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { nextCoordinator, ownersOf, partitionOfKey, waits } from '../partition/routing.ts'

@@ -38,6 +38,13 @@ export interface TicketInfo {
   readonly expiresAt: number | undefined
 }
 
+/** Options of `revoke`. */
+export interface RevokeOptions {
+  /** Rejects with `ERR_FORBIDDEN` if the peer is a member. A visitor can name any id to your ticket route, also a server's. @default false */
+  readonly onlyClient?: boolean | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
 /** What `revoke` did. */
 export interface RevokeResult {
   readonly peerId: string

@@ -4,6 +4,7 @@ import { isKeyId, type PeerId } from '../../core/identifiers.ts'
 import { revocationsMax } from '../../core/limits.ts'
 import { memberNamed } from '../../core/members/member-name.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
+import { OptionReader } from '../option-reader.ts'
 import type { ReadParts } from '../reads.ts'
 import { kindOf } from '../text.ts'
 import type { RevokeResult } from './access-api.ts'
@@ -15,7 +16,10 @@ export function mustBeOperator({ gate, membership }: RingPeer, call: string): vo
   if (!gate.isOperator(membership.record?.ticket)) throw new StoreError('ERR_FORBIDDEN', `${call} needs a ticket with the role operator.`)
 }
 
-export async function revoke(parts: ReadParts, name: unknown, signal: AbortSignal | undefined): Promise<RevokeResult> {
+export async function revoke(parts: ReadParts, name: unknown, given: unknown): Promise<RevokeResult> {
+  const reader = new OptionReader('revoke options', given, ['signal', 'onlyClient'])
+  const [signal, onlyClient] = [reader.signal('signal'), reader.boolean('onlyClient', false)]
+  reader.finish()
   const { ringPeer, calls, driver, options, clock } = parts
   const { revocations, io } = ringPeer
   if (typeof name !== 'string') throw new StoreError('ERR_OPTIONS', `revoke needs a peer id, got ${kindOf(name)}.`)
@@ -28,6 +32,8 @@ export async function revoke(parts: ReadParts, name: unknown, signal: AbortSigna
   const peerId = isKeyId(name) ? (name as PeerId) : memberNamed(ringPeer.view.all(), name).peerId
   if (peerId === ringPeer.self)
     throw new StoreError('ERR_MEMBER_SELF', 'A peer cannot revoke itself. Ask another one.', { details: { peerId } })
+  if (onlyClient && ringPeer.view.get(peerId) !== undefined)
+    throw new StoreError('ERR_FORBIDDEN', `${peerId} is a member, not a client. Nothing was revoked.`, { details: { peerId } })
   const changed = !revocations.has(peerId)
   if (changed && ringPeer.view.get(peerId) === undefined && !revocations.hasRoom(clock.wallMs()))
     throw new StoreError(

@@ -8,10 +8,10 @@ import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
 import { concatBytes, fromBase64Url } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { hmacSha256 } from '../../core/hash.ts'
-import type { Codec, SiblingInfo } from '../api.ts'
+import { type Codec, type Encrypted, type SiblingInfo } from '../api.ts'
 import type { DataType } from '../data-types/data-types.ts'
 import { textOf, utf8 } from '../text.ts'
-import type { Format } from './formats.ts'
+import { type Format, type Wrapper } from './formats.ts'
 import type { Host } from './host.ts'
 
 export interface EncryptionKey {
@@ -19,12 +19,6 @@ export interface EncryptionKey {
   readonly id: string
   /** 32 random bytes, or their base64url text. Not a password. */
   readonly key: Uint8Array | string
-}
-
-/** The result of {@link encrypted}. Its members are internal. It has no `encode`, so it cannot write plaintext by mistake. */
-export interface Encrypted<Inner> {
-  readonly inner: Inner
-  wrap<Value>(format: Format<Value>, host: Host, key: readonly [list: string, id: string]): Format<Value>
 }
 
 interface DerivedKey {
@@ -54,7 +48,8 @@ export function encrypted<Inner extends Codec<unknown> | DataType<unknown>>(
   keys: readonly EncryptionKey[]
 ): Encrypted<Inner> {
   const keyring = keyringOf(keys)
-  return { inner: codec, wrap: (format, host, key) => encryptedFormat(format, keyring, host, key) }
+  const wrapper: Wrapper<Inner> = { inner: codec, wrap: (format, host, key) => encryptedFormat(format, keyring, host, key) }
+  return wrapper
 }
 
 export function keyringOf(keys: unknown): Keyring {

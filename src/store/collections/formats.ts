@@ -2,7 +2,7 @@
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { sha256 } from '../../core/hash.ts'
-import type { CodecCollectionOptions, CollectionOptions, Item, SiblingInfo } from '../api.ts'
+import { type CodecCollectionOptions, type CollectionOptions, type Encrypted, type Item, type SiblingInfo } from '../api.ts'
 import type { DataType } from '../data-types/data-types.ts'
 import { decodeStore, emptyNode, encodeStore, mergeStores, sortedJson, type DotNode, type DotStore } from '../data-types/dot-store.ts'
 import { validated } from '../data-types/schema.ts'
@@ -10,7 +10,7 @@ import type { EditDot } from '../edit-dots.ts'
 import { json } from '../json-codec.ts'
 import { lastWritten } from '../last-write-wins.ts'
 import { textOf, utf8 } from '../text.ts'
-import type { Encrypted } from './encrypted.ts'
+import type { Host } from './host.ts'
 
 export type Decoded<Value> = Pick<Item<Value>, 'value' | 'values' | 'error'>
 
@@ -35,13 +35,17 @@ export interface Format<Value> {
 /** The format of each entry of a list. Encryption binds it to the entry's id. */
 export type Formats<Value> = (id: string) => Format<Value>
 
-export function isEncrypted<Inner>(given: Inner | Encrypted<Inner>): given is Encrypted<Inner> {
+export interface Wrapper<Inner> extends Encrypted<Inner> {
+  readonly wrap: <Value>(format: Format<Value>, host: Host, key: readonly [list: string, id: string]) => Format<Value>
+}
+
+export function isEncrypted<Inner>(given: Inner | Encrypted<Inner>): given is Wrapper<Inner> {
   return 'wrap' in Object(given) && 'inner' in Object(given)
 }
 
 /** A codec or data type without its encryption. */
 export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
-  return isEncrypted(given) ? given.inner : given
+  return isEncrypted(given) ? given.inner : (given as Inner)
 }
 
 export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }: CollectionOptions<Value>): Format<Value> {

@@ -2,6 +2,7 @@
  * The calls that the leader serves, for itself and for followers. Inputs and results must survive structured cloning, and each call must be
  * safe to repeat at the next leader. A new call of `Peer` gets a line here and one in `tab-peer.ts`.
  */
+import type { RevokeOptions } from '../access/access-api.ts'
 import type {
   ContextInput,
   DeleteOptions,
@@ -69,7 +70,7 @@ function serviceOf(peer: LocalPeer) {
     forget: (_: Caller, options: ForgetOptions) => peer.forget(options),
     join: async (_: Caller, addresses: readonly string[]) => peer.join(addresses),
     cutNetwork: async (_: Caller, isCut: boolean) => peer.cutNetwork(isCut),
-    revoke: ({ signal }: Caller, name: string) => peer.revoke(name, { signal }),
+    revoke: ({ signal }: Caller, name: string, options: RevokeOptions) => peer.revoke(name, { ...options, signal }),
     renewTicket: (_caller: Caller) => peer.renewTicket(),
     evict: ({ signal }: Caller, member: string, options: EvictOptions) => peer.evict(member, { ...options, signal }),
     leave: ({ signal }: Caller) => peer.leave({ signal })

@@ -6,7 +6,7 @@ import { toHex, wordAsHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { joinAddressesMax } from '../../core/limits.ts'
 import { createRing, type Ring } from '../../core/ring/ring.ts'
-import type { RevokeResult } from '../access/access-api.ts'
+import { type RevokeOptions, type RevokeResult } from '../access/access-api.ts'
 import type * as Api from '../api.ts'
 import { planChange } from '../change-plan.ts'
 import { Collections } from '../collections/collection.ts'
@@ -214,8 +214,9 @@ export class TabPeer extends EventTarget implements Api.Peer {
     return planChange({ ringPeer, cluster: this.cluster, bytes: status.storage.bytes }, change)
   }
 
-  async revoke(peer: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<RevokeResult> {
-    return this.#tab.calls.run('revoke', [peer], split('revoke', options, ['signal']).wait)
+  async revoke(peer: string, options?: RevokeOptions): Promise<RevokeResult> {
+    const { plain, wait } = split('revoke', options, ['signal', 'onlyClient'])
+    return this.#tab.calls.run('revoke', [peer, plain], wait)
   }
 
   async renewTicket(): Promise<void> {

@@ -1,7 +1,7 @@
 /** The put of a client that reaches no coordinator. It mints a dot of its own, and keeps the write with a hint for every owner. */
 import type { PeerId } from '../../core/identifiers.ts'
 import { ownersOf } from '../partition/routing.ts'
-import { acknowledgement, type PutAnswer, type PutCoordinatorParts } from '../requests/put-coordinator.ts'
+import { acknowledgement, type PutAnswer, type PutCoordinatorParts } from './put-coordinator.ts'
 import type { PutCall, PutStatus } from '../wire/messages.ts'
 import { nothingWritten } from '../wire/refusals.ts'
 
