@@ -8,16 +8,12 @@ const ids = Array.from({ length: 118 }, (_, index) => index + 1)
   .filter(number => number % 3 > 0)
   .map(number => `B${String(number).padStart(3, '0')}`)
 
-const notBuilt = {
-  B062: 'a replica write with a wrong signature: writes are not signed, see "Members that lie" in src/protocol/README.md'
-}
-
-test('every entry of the catalogue of bad inputs is named by a test, or listed as not built', () => {
+test('every entry of the catalogue of bad inputs is named by a test', () => {
   const folder = join(import.meta.dirname, '..')
   const code = readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter(file => file.endsWith('.test.ts') && basename(file) !== basename(import.meta.filename))
     .flatMap(file => readFileSync(join(folder, file), 'utf8').split('\n'))
     .filter(line => !/^\s*(\/\/|\/?\*)/.test(line))
   const named = new Set(code.join('\n').match(/\bB\d{3}\b/g))
-  expect(ids.filter(id => !named.has(id))).toEqual(Object.keys(notBuilt))
+  expect(ids.filter(id => !named.has(id))).toEqual([])
 })

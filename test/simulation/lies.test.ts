@@ -7,6 +7,7 @@ import { siblingsAlone } from '../../src/core/versions/record-values.ts'
 import { lieKinds, simulate, simulateCluster } from '../../src/entry/simulation.ts'
 import { Io } from '../../src/protocol/machine/io.ts'
 import { Witness } from '../../src/protocol/machine/witness.ts'
+import { nothingWritten } from '../../src/protocol/wire/refusals.ts'
 import { peerName } from '../../src/simulation/cluster/simulated-identity.ts'
 import { LieScene, repairMs } from '../../src/simulation/lies/lie-scene.ts'
 
@@ -58,3 +59,19 @@ test('a flood of reports is bounded, is logged sparingly, and pushes out no accu
   expect(witness.reports).toHaveLength(misconductReportsMax)
   expect(witness.reports[0]).toMatchObject({ culprit: peerName(0), count: 1000 })
 })
+
+test.each(['quorum', 'too-many-siblings', 'full', 'overloaded', 'forbidden'] as const)(
+  'a coordinator that falsely answers %s blocks no write',
+  async status => {
+    const { cluster, liar } = await sceneOfFour()
+    const key = cluster.keyWhere(([first]) => first === liar.peer)
+    const [, owner = liar.peer, , outsider = liar.peer] = cluster.preferenceList(key)
+    cluster.withholds = ({ to, message }, from) => {
+      if (to !== liar.peer || message.type !== 'forward-put') return false
+      liar.send(from, { type: 'put-result', id: message.id, status, ...nothingWritten })
+      return true
+    }
+    expect((await cluster.put(outsider, key, 'honest')).status).toBe('ok')
+    expect(cluster.copyValues(owner, key)).toEqual(['honest'])
+  }
+)

@@ -39,6 +39,8 @@ export class PutRequest extends Machine<PutRequestParts> {
   #refusal: PutStatus = 'quorum'
   /** A coordinator vanished without an answer, or replicated before its own disk failed. */
   #isLost = false
+  /** A refusal that would end the put. A second owner is asked first, so that one liar cannot block it. */
+  #doubted: { readonly from: PeerId; readonly answer: PutAnswer } | undefined
   #state: 'waiting' | 'coordinating' | 'ended' = 'waiting'
 
   constructor(parts: PutRequestParts, call: number, put: PutCall) {
@@ -124,7 +126,7 @@ export class PutRequest extends Machine<PutRequestParts> {
   #exhausted(): void {
     if (this.#forwards.length > 0) return this.#timer.at(this.#deadlineMs)
     const waitUntilMs = Math.min(this.#deadlineMs, this.#startedMs + waits.replyMs)
-    if (this.nowMs >= waitUntilMs || this.#refusal !== 'quorum') return this.#fail()
+    if (this.nowMs >= waitUntilMs || this.#refusal !== 'quorum' || this.#doubted !== undefined) return this.#fail()
     this.#tried.clear()
     this.#timer.at(waitUntilMs)
   }
@@ -161,14 +163,25 @@ export class PutRequest extends Machine<PutRequestParts> {
 
   #answered(from: PeerId, answer: PutAnswer): void {
     const { status } = answer
-    if (status === 'ok' || status === 'quorum') return this.#settle(from, answer, true)
-    if (status === 'too-many-siblings') return this.#settle(from, answer, this.#isUncertain)
+    if (status === 'ok') return this.#settle(from, answer, true)
+    this.#isLost ||= status === 'quorum' || answer.dot !== undefined
+    if (this.#doubted !== undefined) return this.#fail()
+    if (status === 'quorum' || status === 'too-many-siblings') return this.#doubt(from, answer)
     const isOverloadedAgain = status === 'overloaded' && this.#refusal === 'overloaded'
     this.#refusal = status
-    this.#isLost ||= answer.dot !== undefined
     // Asking every peer of an overloaded cluster would keep it overloaded.
     if (isOverloadedAgain && this.#state === 'waiting') this.#exhausted()
     else this.#next()
+  }
+
+  #doubt(from: PeerId, answer: PutAnswer): void {
+    const { routing } = this.parts
+    this.#doubted = { from, answer }
+    if (from === routing.self) return this.#fail()
+    if (this.#forwards.length > 0) return
+    const next = this.#state === 'waiting' ? this.#chooseCoordinator() : undefined
+    if (next !== undefined && ownersOf(routing, this.put.key).includes(next)) this.#next()
+    else this.#fail()
   }
 
   get #isUncertain(): boolean {
@@ -176,7 +189,7 @@ export class PutRequest extends Machine<PutRequestParts> {
   }
 
   #fail(): void {
-    this.#settle(undefined, { ...nothingWritten, status: this.#refusal }, this.#isUncertain)
+    this.#settle(this.#doubted?.from, this.#doubted?.answer ?? { ...nothingWritten, status: this.#refusal }, this.#isUncertain)
   }
 
   #settle(coordinator: PeerId | undefined, answer: PutAnswer, mayHaveHappened: boolean): void {
