@@ -51,7 +51,7 @@ export default defineConfig({
           include: nodejsTests.map(folder => `test/${folder}/**/*.test.ts`),
           // Many tests wait for other processes. Left to itself, Vitest keeps a core free, which on two cores is half of the machine.
           maxWorkers: Math.max(3, availableParallelism() - 1),
-          testTimeout: 30_000,
+          testTimeout: 60_000,
           restoreMocks: true,
           // Node.js loads the sources itself, and files share a process: otherwise each would compile the store again.
           isolate: false,

@@ -140,7 +140,10 @@ describe('two tabs of one browser', () => {
     const before = await tabPeers()
     const devtools = await context.newCDPSession(left)
     await devtools.send('Storage.clearDataForOrigin', { origin: new URL(left.url()).origin, storageTypes: 'all' })
-    await expect.poll(() => databases(left), patient).toEqual(['dynamesh:shop-data', 'dynamesh:shop-data~2', 'dynamesh:shop-data~3'])
+    // A tab at rest notices at its next read, which its watch makes once a minute.
+    await expect
+      .poll(() => databases(left), { timeout: 120_000 })
+      .toEqual(['dynamesh:shop-data', 'dynamesh:shop-data~2', 'dynamesh:shop-data~3'])
     for (const page of [left, right]) await showsCart(page, 'bread', 'eggs', 'milk', 'tea')
     await addItem(right, 'salt')
     for (const page of [left, right]) await showsCart(page, 'bread', 'eggs', 'milk', 'salt', 'tea')
