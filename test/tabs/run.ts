@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { deaths, Site } from './site.ts'
+import { deaths, eventually, Site } from './site.ts'
 
 const { values } = parseArgs({ options: { 'stop-seconds': { type: 'string', default: '300' } } })
 const site = new Site()
@@ -48,6 +48,10 @@ try {
       return `leader ${way}: another leads after ${leadsMs} ms, all have written after ${writesMs} ms`
     })
   await underLoad(stopBrowser)
+  // Until the browser is an owner, the edge peer has the only replica.
+  await eventually(async () =>
+    site.edge.members().some(({ self, status }) => !self && status === 'up') ? undefined : 'the browser does not settle'
+  )
   await underLoad(async () => {
     const lost = site.edge
     await lost.stop()
