@@ -265,6 +265,8 @@ export const strangersOfHostMax = 128
 export const strangerBytesMax: number = 256 * 1024
 /** Muxer frames that a connection may send before admission; an honest peer needs about twenty. */
 export const strangerFramesMax = 128
+/** Control frames of the muxer that may wait while a connection is full; past it the connection is ended. */
+export const unreadFramesMax = 4096
 /** Handshakes that a peer makes in a second with connections that are not admitted yet; the others wait for their turn. */
 export const handshakesPerSecondMax = 25
 /** Burst size of that rate limit. */

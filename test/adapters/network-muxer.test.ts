@@ -1,8 +1,9 @@
 /** A connection that closes under its muxer must cause no uncaught exception, which would end a Node.js process. */
-import { StreamStateError, type Logger, type MessageStream } from '@libp2p/interface'
+import { StreamStateError, type Connection, type Logger, type MessageStream } from '@libp2p/interface'
 import { yamux } from '@libp2p/yamux'
 import { describe, expect, test } from 'vitest'
-import { sturdyYamux } from '../../src/adapters/libp2p/muxer.ts'
+import { sturdyYamux, trustMuxer } from '../../src/adapters/libp2p/muxer.ts'
+import { unreadFramesMax } from '../../src/core/limits.ts'
 
 function silent(): void {}
 const log: Logger = Object.assign(silent, { trace: silent, error: silent, enabled: false, newScope: () => log })
@@ -13,6 +14,8 @@ class DyingConnection {
   readonly direction = 'inbound'
   readonly listeners = new Map<string, (event: { readonly data?: Uint8Array }) => void>()
   isClosed = false
+  isFull = false
+  isAborted = false
   sent = 0
 
   addEventListener(name: string, listener: (event: { readonly data?: Uint8Array }) => void): void {
@@ -25,10 +28,12 @@ class DyingConnection {
     this.frames.push([...data.subarray()])
     if (this.isClosed) throw new StreamStateError('Cannot write to a stream that is closed')
     this.sent++
-    return true
+    return !this.isFull
   }
 
-  abort(): void {}
+  abort(): void {
+    this.isAborted = true
+  }
 
   receive(data: Uint8Array): void {
     this.listeners.get('message')?.({ data })
@@ -40,7 +45,8 @@ const ping = new Uint8Array([0, 2, 0, 1, 0, 0, 0, 0, 0, 0, 0, 7])
 
 function muxed(create: typeof sturdyYamux): DyingConnection {
   const connection = new DyingConnection()
-  create({ enableKeepAlive: false })().createStreamMuxer(connection as unknown as MessageStream)
+  const muxer = create({ enableKeepAlive: false })().createStreamMuxer(connection as unknown as MessageStream)
+  trustMuxer({ muxer } as unknown as Connection)
   return connection
 }
 
@@ -49,6 +55,15 @@ describe('the muxer', () => {
     const connection = muxed(sturdyYamux)
     connection.receive(ping)
     expect(connection.sent).toBe(1)
+  })
+
+  test('ends a connection whose other end keeps pinging and reads nothing', () => {
+    const connection = muxed(sturdyYamux)
+    for (const isFull of [false, true]) {
+      connection.isFull = isFull
+      for (let count = 0; count <= unreadFramesMax; count++) connection.receive(ping)
+      expect(connection.isAborted).toBe(isFull)
+    }
   })
 
   test('refills the window of a stream once a quarter of it is used', () => {

@@ -1,5 +1,5 @@
 /**
- * libp2p's yamux with three fixes.
+ * libp2p's yamux with four fixes.
  *
  * After the other end disconnects, buffered bytes may still be read. Yamux answers them (pings, windows, resets), and the failed writes
  * throw in event listeners and microtasks. Under Node.js that ends the process. Here such writes are dropped: they would have been lost
@@ -10,11 +10,13 @@
  *
  * Yamux answers every ping and opens every stream, which costs more than sending them: 240 kB of such frames kept a peer busy for 1.5 s. So
  * only a few frames are accepted before admission.
+ *
+ * Yamux queues those answers without a bound: 24 MB of pings from a peer that did not read took 450 MB. Here that ends the connection.
  */
 import type { Connection, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
 import { StoreError } from '../../core/errors.ts'
-import { strangerFramesMax } from '../../core/limits.ts'
+import { strangerFramesMax, unreadFramesMax } from '../../core/limits.ts'
 
 /** The part of yamux that takes a frame. */
 interface FrameTaker {
@@ -28,7 +30,8 @@ export function sturdyYamux(init: YamuxMuxerInit = {}): () => StreamMuxerFactory
     const factory = create()
     return {
       protocol: factory.protocol,
-      createStreamMuxer: connection => withFrameLimit(factory.createStreamMuxer(withFewerUpdates(withoutLateWrites(connection))))
+      createStreamMuxer: connection =>
+        withFrameLimit(factory.createStreamMuxer(withFewerUpdates(withBoundedAnswers(withoutLateWrites(connection)))))
     }
   }
 }
@@ -56,6 +59,21 @@ function withFewerUpdates(connection: MessageStream): MessageStream {
     waiting.delete(stream)
     header.setUint32(8, bytes)
     return send(data)
+  }
+  return connection
+}
+
+/** The same connection; it is aborted when too many pings, openings and resets wait for the other end to read them. */
+function withBoundedAnswers(connection: MessageStream): MessageStream {
+  const send = connection.send.bind(connection)
+  let unread = 0
+  connection.send = data => {
+    const hasRoom = send(data)
+    const isControl = data instanceof Uint8Array && data.length === headerBytes && data[3] !== 0
+    if (hasRoom) unread = 0
+    else if (isControl && ++unread > unreadFramesMax)
+      connection.abort(new StoreError('ERR_WIRE_UNEXPECTED', 'The other end keeps asking, and reads no answers.'))
+    return hasRoom
   }
   return connection
 }
