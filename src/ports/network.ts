@@ -85,7 +85,7 @@ export interface NetworkHandlers {
   /** Addresses of a peer that is dialled only when something is sent to it; `undefined` for all others, wanted ones included. */
   distant(peer: PeerId): readonly string[] | undefined
   /** The admitted peers that are clients. They have their own limit, and cannot be reached through this peer's relay. @default none */
-  readonly clients?: { readonly size: number; has(peer: PeerId): boolean }
+  readonly clients?: { has(peer: PeerId): boolean }
   /** A distant peer could not be dialled. Messages queued for it are lost. */
   unreachable(peer: PeerId): void
   /** This peer's own addresses changed. */

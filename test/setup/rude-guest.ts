@@ -69,8 +69,7 @@ export interface RudeGuest {
 }
 
 /** Connects to a peer, and says nothing yet. */
-export async function rudeGuest(address: string): Promise<RudeGuest> {
-  const seed = crypto.getRandomValues(new Uint8Array(32))
+export async function rudeGuest(address: string, seed: Uint8Array = crypto.getRandomValues(new Uint8Array(32))): Promise<RudeGuest> {
   const host = await createLibp2p({
     privateKey: await generateKeyPairFromSeed('Ed25519', seed),
     transports: [tcp()],

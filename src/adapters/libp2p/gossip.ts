@@ -29,10 +29,17 @@ export function gossipTopic(cluster: string): string {
 
 /** Below gossipsub's threshold for sending to a peer (-50), above its threshold for ignoring the peer's subscriptions (-80). */
 const strangerScore = -60
+/** Keeps a client out of the mesh, where it would take the place of a peer that forwards. It still gets what this peer publishes. */
+const clientScore = -1
+
+/** The part of gossipsub that takes a peer's messages. */
+interface RpcTaker {
+  handleReceivedRpc(from: { toString(): string }, rpc: Record<'subscriptions' | 'messages', readonly unknown[]>): Promise<void>
+}
 
 /** The gossipsub service of a host that takes part in `topic` only, and tells nothing to peers that are not admitted. */
-export function gossipService(topic: string, isAdmitted: (peer: PeerId) => boolean): GossipFactory {
-  return gossipsub({
+export function gossipService(topic: string, isAdmitted: (peer: PeerId) => boolean, isClient: (peer: PeerId) => boolean): GossipFactory {
+  const create = gossipsub({
     allowPublishToZeroTopicPeers: true,
     ignoreDuplicatePublishError: true,
     globalSignaturePolicy: StrictNoSign,
@@ -49,9 +56,22 @@ export function gossipService(topic: string, isAdmitted: (peer: PeerId) => boole
     scoreParams: {
       IPColocationFactorWeight: 0,
       appSpecificWeight: 1,
-      appSpecificScore: peer => (isAdmitted(peer as PeerId) ? 0 : strangerScore)
+      appSpecificScore: peer => (isClient(peer as PeerId) ? clientScore : isAdmitted(peer as PeerId) ? 0 : strangerScore)
     }
   })
+  return components => withMuteClients(create(components), isClient)
+}
+
+/**
+ * A client may only subscribe. Gossipsub remembers each message for minutes, even one that is ignored. So a client could fill the memory,
+ * and a member's copy of a message that a client sent first would be dropped as a duplicate.
+ */
+function withMuteClients(service: GossipSub, isClient: (peer: PeerId) => boolean): GossipSub {
+  const taker = service as unknown as RpcTaker
+  const take = taker.handleReceivedRpc.bind(taker)
+  taker.handleReceivedRpc = (from, rpc) =>
+    take(from, isClient(from.toString() as PeerId) ? { subscriptions: rpc.subscriptions, messages: [] } : rpc)
+  return service
 }
 
 /** Subscribes to the topic, with `judge` deciding what is passed on. */

@@ -14,7 +14,7 @@ import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
 import { shownAddress, StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { relayGrantsMax, strangersMax, clientsMax } from '../../core/limits.ts'
+import { relayGrantsMax, strangersMax, clientsMax, connectionsOfPeerMax } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { IceServer } from '../../ports/network.ts'
 import { patientDialMs } from './dial-plan.ts'
@@ -86,7 +86,7 @@ const relayedStreamsMax = 256
 
 export async function startHost(options: HostOptions): Promise<Host> {
   let manager: TransportManager | undefined
-  const gossip = gossipService(options.topic, options.isAdmitted)
+  const gossip = gossipService(options.topic, options.isAdmitted, options.isClient)
   const libp2p = await createLibp2p({
     ...(await settings(options)),
     services: {
@@ -151,7 +151,7 @@ async function settings(options: HostOptions): Promise<Libp2pOptions> {
     streamMuxers: [sturdyYamux()],
     // The network enforces its own limits: libp2p's would refuse members while strangers hold the slots.
     connectionManager: {
-      maxConnections: connectionsMax + clientsMax + 2 * strangersMax,
+      maxConnections: connectionsMax + clientsMax * connectionsOfPeerMax + 2 * strangersMax,
       maxIncomingPendingConnections: Number.MAX_SAFE_INTEGER,
       inboundConnectionThreshold: Number.MAX_SAFE_INTEGER,
       maxDialQueueLength: dialsWaitingMax,

@@ -434,7 +434,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   get #connections(): number {
-    return this.#table.all().length - (this.#handlers?.clients?.size ?? 0)
+    return this.#table.all().filter(({ peer }) => this.#handlers?.clients?.has(peer) !== true).length
   }
 
   #createSupervisor(): ConnectionSupervisor {
