@@ -115,3 +115,15 @@ test('onlyClient revokes no member', async () => {
   await expect(cluster.ask(ada, peer => peer.revoke(ben, { onlyClient: true }))).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
   expect(cluster.inside(ada).revocations.has(ben)).toBe(false)
 })
+
+test('clients drop a device that was revoked while it settled, and became an owner behind a partition', async () => {
+  const cluster = await guardedCluster()
+  const device = cluster.admit(() => ({ role: 'replica' }), { durable: false, settleMs: 10_000 }, idOf('device'))
+  const client = await cluster.client(own('k'))
+  cluster.partition([ada, ben], [cyd])
+  await cluster.ask(ada, peer => peer.revoke(device))
+  expect(await cluster.runUntil(() => cluster.network.isConnected(client, device))).toBe(true)
+  cluster.heal()
+  await cluster.run(20_000)
+  expect(cluster.network.connectionsOf(device)).toEqual([])
+})

@@ -177,7 +177,7 @@ export class Revocations extends Machine<RevocationsParts> {
 
   /** They take effect at once, and are passed on when their write has ended. */
   #take(revocations: readonly Revocation[], told?: () => void): void {
-    const { gate } = this.parts
+    const { gate, membership } = this.parts
     const rows: MemberRows[] = []
     const news: Revocation[] = []
     for (const revocation of revocations) {
@@ -194,7 +194,8 @@ export class Revocations extends Machine<RevocationsParts> {
     }
     this.#keeper.keep(rows, () => {
       if (gate.isClient) return
-      const ofMembers = news.filter(({ wasMember }) => wasMember)
+      // The issuer may not have known that the peer had become a member.
+      const ofMembers = news.filter(({ peer, wasMember }) => wasMember || membership.view.get(peer) !== undefined)
       for (const member of gate.members.keys()) this.#send(member, news)
       // Clients compare no digests, so they are told more than once.
       const tellClients = (): void => gate.clients.forEach((_pass, client) => this.#send(client, ofMembers))
