@@ -170,3 +170,17 @@ test('replicas take the contexts of each other, and none that a client could hav
   expect(await cluster.code(ben, peer => peer.put('k', ofReplica.context, 'b'))).toBe('ok')
   expect(await cluster.code(ben, peer => peer.put('k', ofClient.context, 'c'))).toBe('ERR_CONTEXT_FOREIGN')
 })
+
+test('offline writes that the owners refuse do not hold back a later one', async () => {
+  const cluster = await guardedCluster(1)
+  let terms = own('old')
+  const client = await cluster.client(() => terms)
+  await cutOff(cluster, client)
+  for (let index = 0; index < 100; index++) await cluster.ask(client, peer => peer.put(`old:${index}`, null, 'refused'))
+  terms = own('new')
+  await cluster.code(client, peer => peer.renewTicket())
+  await cluster.ask(client, peer => peer.put('new', null, 'granted'))
+  cluster.heal()
+  await cluster.run(30_000)
+  expect(cluster.keys(ada)).toEqual(['new'])
+})

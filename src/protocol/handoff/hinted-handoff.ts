@@ -48,6 +48,8 @@ interface Parcel extends KeyCopy {
 export class HintedHandoff extends HintBook<HintedHandoffParts> {
   /** Hints that were delivered and are being dropped. The next batch does not wait for that, unless they are too many. */
   readonly #dropping = new Set<Hint>()
+  /** Hints that their target did not take. While it takes nothing they are retried singly, and the others may pass them. */
+  readonly #refused = new WeakSet<Hint>()
   readonly #delivering = new Set<PeerId>();
 
   /** Adds hints for a copy that is stored already. False when they could not be written. */
@@ -83,7 +85,7 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
     try {
       for (let refusals = 0; ;) {
         yield* this.parts.admission.turn()
-        const { owed, strays } = this.#nextBatch(target, refusals > 0 ? 1 : hintBatchMax)
+        const { owed, strays } = this.#nextBatch(target, refusals > 0)
         if (owed.length + strays.length === 0) return
         const isReaddressed = (yield* all(strays, ({ key }) => this.#readdress(target, key))).every(Boolean)
         const result = yield* this.#deliver(target, owed)
@@ -99,14 +101,15 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
   }
 
   /** The next hints to deliver, and strays: hints for keys that the target is no longer owed. */
-  #nextBatch(target: PeerId, owedMax: number): Record<'owed' | 'strays', readonly Hint[]> {
+  #nextBatch(target: PeerId, isRefusing: boolean): Record<'owed' | 'strays', readonly Hint[]> {
     const { routing, replica } = this.parts
     const [owed, strays]: [Hint[], Hint[]] = [[], []]
     let bytes = 0
     for (const hint of this.targets.get(target)?.hints.values() ?? []) {
-      if (this.#dropping.has(hint)) continue
+      if (this.#dropping.has(hint) || (isRefusing && owed.length > 0 && this.#refused.has(hint))) continue
       bytes += Math.min(hint.bytes, replica.partBytesMax)
-      if (owed.length >= owedMax || strays.length >= hintBatchMax || (owed.length + strays.length > 0 && bytes > handoffBytesMax)) break
+      if (owed.length >= hintBatchMax || strays.length >= hintBatchMax || (owed.length + strays.length > 0 && bytes > handoffBytesMax))
+        break
       const owners = this.#ownersOwed(hint.key)
       // A peer that doubts its copies keeps its hints as they are: it may be the only owner now, and would discard an unhinted copy.
       if (owners.length > 0 && !owners.includes(target) && !routing.isClosed()) strays.push(hint)
@@ -132,8 +135,10 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
       const hint = this.find(target, parcel.key)
       if (hint === undefined) continue
       if (theirs.has(toMapKey(hint.key))) hint.held = theirs.get(toMapKey(hint.key))
-      else if (!stored.has(index)) this.defer(target, hint.key)
-      else if (recordHash(parcel.record) === recordHash(parcel.copy)) settled.set(hint, parcel.copy)
+      else if (!stored.has(index)) {
+        this.#refused.add(hint)
+        this.defer(target, hint.key)
+      } else if (recordHash(parcel.record) === recordHash(parcel.copy)) settled.set(hint, parcel.copy)
       else hint.held = mergeRecords(typeof hint.held === 'object' ? hint.held : emptyRecord, sizesOnly(parcel.record))
     }
     if (stored.size + theirs.size === 0) return 'refused'
