@@ -24,3 +24,16 @@ test('B073: a hint beyond the byte limit is refused and does not count, and earl
   expect(await cluster.settle()).toBe(true)
   expect(cluster.copyValues(cyd, first)).toEqual([value])
 })
+
+test('a join that reaches the reserve of keys waits, is reported, and ends once keysMax is raised', async () => {
+  const profile = { keysMax: 32 }
+  const cluster = await clusterOf(1, { profile: () => profile })
+  for (let index = 0; index < 31; index++) await cluster.put(ada, `key${index}`, 'value')
+  cluster.add()
+  expect(await cluster.settle(30_000)).toBe(false)
+  expect(cluster.peer(ben).ringPeer?.witness.reports).toMatchObject([{ kind: 'key-flood' }])
+  profile.keysMax = 64
+  await cluster.restart(ben)
+  expect(await cluster.settle()).toBe(true)
+  expect(cluster.keys(ben)).toHaveLength(31)
+})
