@@ -74,14 +74,23 @@ describe('what happens to a database in a browser', () => {
     expect(await Promise.all([readOne(storage, 'a'), readOne(storage, 'b'), readOne(storage, 'a')])).toEqual(['1', undefined, '1'])
   })
 
-  test('an opener whose lock was stolen cannot write any more', async () => {
+  test('an opener whose lock was stolen cannot write or erase any more', async () => {
     await storage.write([put('a', '1')])
     await navigator.locks.request(`dynamesh:${name}`, { steal: true }, async () => undefined)
     const thief = indexedDbStorage(name)
     await thief.open()
     await expect(storage.write([put('a', 'stale')])).rejects.toMatchObject({ code: 'ERR_STORE_LOCKED' })
+    await expect(storage.erase?.()).rejects.toMatchObject({ code: 'ERR_STORE_LOCKED' })
     expect(await readOne(thief, 'a')).toBe('1')
     await thief.close()
+  })
+
+  test('erasing deletes the rows and ends, although a hanging tab keeps the database open', async () => {
+    await storage.write([put('a', '1')])
+    const hanging = await openDB(`dynamesh:${name}`)
+    await storage.erase?.()
+    expect(await hanging.count('rows')).toBe(0)
+    hanging.close()
   })
 
   test('an opener waits for a page that is about to release the lock', async () => {

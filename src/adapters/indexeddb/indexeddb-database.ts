@@ -7,7 +7,7 @@
  *
  * In Chromium a write is committed in the task that begins it. One that waits for its tab locks out the next opener if that tab hangs.
  */
-import { openDB, unwrap, type DBSchema, type IDBPDatabase, type IDBPObjectStore, type OpenDBCallbacks } from 'idb'
+import { deleteDB, openDB, unwrap, type DBSchema, type IDBPDatabase, type IDBPObjectStore, type OpenDBCallbacks } from 'idb'
 import { StoreError } from '../../core/errors.ts'
 import { scanPageRows } from '../../core/limits.ts'
 import { lockedError } from '../rows/lifecycle.ts'
@@ -21,6 +21,8 @@ const FORMAT_VERSION = 1
 const READABLE_SINCE = '0.1.0'
 /** Browsers have been seen to leave an open request unanswered for ever. */
 const OPEN_TIMEOUT_MS = 10_000
+/** How long `erase` waits for other tabs to close the emptied database. */
+const DELETE_WAIT_MS = 2000
 
 /** Earlier openers whose fence is kept. An older one is still refused its acknowledgement. */
 const FENCES_MAX = 1024
@@ -88,6 +90,24 @@ export class IndexedDbDatabase {
     unwatched(transaction.done)
     if ((await transaction.store.get('open')) === this.epoch) await transaction.store.delete('open')
     await transaction.done
+  }
+
+  /**
+   * Deletes the database, unless a later opener has taken over. A tab that hangs with an open connection delays the deletion for as long
+   * as it hangs, so the contents go first.
+   */
+  async erase(): Promise<void> {
+    const transaction = this.#connection.transaction(['rows', 'meta'], 'readwrite', { durability: 'strict' })
+    unwatched(transaction.done)
+    const epoch = await transaction.objectStore('meta').get('epoch')
+    if (epoch !== this.epoch) throw this.#fenced(epoch === undefined)
+    for (const store of transaction.objectStoreNames) unwatched(transaction.objectStore(store).clear())
+    // Asked for in the task of the check, so that a later opener queues behind it.
+    const deleted = deleteDB(this.#location)
+    unwatched(deleted)
+    this.close()
+    await transaction.done
+    await Promise.race([deleted, new Promise(resolve => setTimeout(resolve, DELETE_WAIT_MS))])
   }
 
   close(): void {

@@ -11,8 +11,7 @@
  * A browser may remove the whole database at any time unless it granted persistence (`status().persistent`); then the storage says
  * `ERR_STORE_EVICTED` once and starts empty at the next opening.
  */
-import { deleteDB } from 'idb'
-import { StoreError } from '../../core/errors.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
 import { browserStorageBytesMaxDefault, damagedRowsMax, scanPageBytes, scanPageRows } from '../../core/limits.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
 import { afterTurn } from '../platform/after-turn.ts'
@@ -90,6 +89,8 @@ class IndexedDbStorage implements Storage {
     this.#bytesMax = bytesMax
     this.#lockWaitMs = lockWaitMs
     this.#lifecycle = new Lifecycle(location)
+    // The page may be frozen before it gets to `close`, and an open connection would block the next leader's `erase`.
+    holder?.lease.addEventListener('abort', () => this.#disconnect())
   }
 
   async open(): Promise<void> {
@@ -113,12 +114,13 @@ class IndexedDbStorage implements Storage {
     return this.#notePersistence('persist')
   }
 
-  /** The lock is still held, so no other opener comes in between. */
   async erase(): Promise<void> {
     this.#lifecycle.assertOpen()
     await this.#commits.drained()
+    await this.#whileOpen('write', database => database.erase()).catch((error: unknown) => {
+      if (!isStoreError(error) || error.code !== 'ERR_STORE_EVICTED') throw error
+    })
     this.#disconnect()
-    await deleteDB(this.#location).catch((error: unknown) => Promise.reject(indexedDbError(error, 'write', this.#location)))
     this.#bytes = 0
   }
 

@@ -207,7 +207,8 @@ export class Tab {
   }
 
   async #failed(error: StoreError): Promise<void> {
-    await this.#early
+    // A database that does not open never answers the early read either.
+    if (error.code !== 'ERR_IDB_CONNECTION_LOST') await this.#early
     if (this.#source !== undefined && error.retryable) this.report(error)
     else this.#refused(error)
   }
