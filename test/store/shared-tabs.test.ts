@@ -14,19 +14,29 @@ afterEach(async () => {
   for (const peer of peers.splice(0).toReversed()) await peer.stop()
 })
 
+/** Each freezes a tab, and returns a function that wakes it so many milliseconds later by its wall clock. */
+const freezers = new WeakMap<Peer, () => (afterMs: number) => void>()
+
 /** Returns a function that opens a tab of a new origin. */
 function origin(): (more?: Partial<PeerOptions>, version?: string) => Promise<Peer> {
   const [name, storage, platform] = [crypto.randomUUID(), memoryStorage(), nodejsPlatform()]
   return async (more, version = libraryVersion) => {
     const options = { cluster: 'tabs', storage: 'tabs', durable: false, listen: [], partitions: 64, ...more }
     const load = async () => (term: Term) => lead({ ...platform, storage: () => storage }, options, term)
-    const tab = new Tab(
-      { ...platform, name, version, rows: storage, load, onLifecycle: () => () => undefined },
-      checkPeerOptions(platform, options)
-    )
+    const page = { sleptMs: 0, away: (): void => undefined, back: (): void => undefined }
+    const clock = { ...platform.clock, wallMs: () => platform.clock.wallMs() + page.sleptMs }
+    const onLifecycle = (away: () => void, back: () => void): (() => void) => {
+      Object.assign(page, { away, back })
+      return () => undefined
+    }
+    const tab = new Tab({ ...platform, clock, name, version, rows: storage, load, onLifecycle }, checkPeerOptions(platform, options))
     await tab.start()
     const peer = new TabPeer(tab)
     peers.push(peer)
+    freezers.set(peer, () => {
+      page.away()
+      return sleptMs => Object.assign(page, { sleptMs }).back()
+    })
     return peer
   }
 }
@@ -103,6 +113,27 @@ test('a put without an answer is repeated under its request id, or ends as indet
   void loseResult('acknowledged').then(() => leader.stop())
   await follower.put('a', null, '2')
   expect((await follower.get('a')).texts.toSorted()).toEqual(['1', '2'])
+})
+
+test('a tab that wakes after an hour does not repeat a delete over what was written since', async () => {
+  const [leader, follower] = await twoTabs()
+  const lost = loseResult('existed')
+  const deleted = follower.delete('a', null, { force: true }).catch((error: unknown) => error)
+  await lost
+  const wake = freezers.get(follower)?.()
+  await leader.put('a', null, 'new')
+  wake?.(3_600_000)
+  expect([await deleted, (await leader.get('a')).texts]).toMatchObject([{ outcome: 'indeterminate' }, ['new']])
+})
+
+test('the next user starts right after a sign-out, while the leader still waits for a slow tab', async () => {
+  const [open, secret] = [origin(), createSecret()]
+  const [, follower, slow] = [await open({ secret }), await open({ secret }), await open({ secret })]
+  const lost = loseResult('values')
+  slow.get('a').catch(() => undefined)
+  await lost
+  await follower.forget({ force: true, timeoutMs: 0 })
+  expect((await open({ secret: createSecret() })).peerId).not.toBe(follower.peerId)
 })
 
 test('a watch and a listing go on at the next leader', async () => {

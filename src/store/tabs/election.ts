@@ -90,7 +90,8 @@ export class Election {
   }
 
   #announceTerm(): void {
-    if (this.#term !== undefined)
+    // A leader that is stopping must not turn away the next user, who may have another secret.
+    if (this.#term !== undefined && !this.#isStopping)
       this.#announce({ type: 'leader', term: this.#term, fingerprints: this.#tab.fingerprints, isReady: this.leader !== undefined })
   }
 

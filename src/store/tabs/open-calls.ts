@@ -1,6 +1,6 @@
 /** A tab's calls that have no answer yet. Each new leader gets all of them again, in the order in which they were made. */
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { requestBytesInFlightMax, requestsInFlightMax } from '../../core/limits.ts'
+import { requestBytesInFlightMax, requestsInFlightMax, tombstoneGraceMsMin } from '../../core/limits.ts'
 import { tickMs, type Caller, type Link } from './link.ts'
 import type { Service } from './service.ts'
 
@@ -25,6 +25,8 @@ interface OpenCall extends PromiseWithResolvers<unknown> {
   readonly input: readonly unknown[]
   readonly options: CallOptions<Caller['back']>
   attempts: number
+  /** Wall time of the first attempt. */
+  sentMs?: number
   waitedMs: number
 }
 
@@ -34,6 +36,11 @@ export class OpenCalls {
   #refusal: StoreError | undefined
   #requests = 0
   #bytes = 0
+  readonly #wallMs: () => number
+
+  constructor(wallMs: () => number) {
+    this.#wallMs = wallMs
+  }
 
   mustBeOpen(): void {
     if (this.#refusal !== undefined) throw this.#refusal
@@ -95,6 +102,10 @@ export class OpenCalls {
     const link = this.#link
     if (link === undefined) return
     const earlier = call.attempts++
+    call.sentMs ??= this.#wallMs()
+    // A frozen tab may wake after hours. By then its request id may be forgotten, and a repeated write would undo later ones.
+    if (this.#wallMs() - call.sentMs > tombstoneGraceMsMin && call.options.requestId?.() !== undefined)
+      return this.#fail(call, aborted(undefined), earlier)
     const isCurrent = (): boolean => this.#link === link && this.#calls.has(call)
     const answer = call.options.attempt?.()
     const back: Caller['back'] = async question => {

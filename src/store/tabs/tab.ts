@@ -36,7 +36,7 @@ export interface TabPlatform {
 }
 
 export class Tab {
-  readonly calls = new OpenCalls()
+  readonly calls = new OpenCalls(() => this.platform.clock.wallMs())
   readonly events = new PeerEventEmitter()
   readonly platform: TabPlatform
   readonly options: CheckedPeerOptions
