@@ -113,6 +113,16 @@ describe('two tabs of one browser', () => {
     expect(await tabPeers()).toEqual(before)
   })
 
+  test('wait after a reload for their own database, which the page before may be slow to release', async () => {
+    await left.evaluate(() => void navigator.locks.request('dynamesh:shop-data~2', () => new Promise(resolve => (onmessage = resolve))))
+    await right.reload()
+    await expect.poll(() => left.evaluate(async () => (await navigator.locks.query()).pending), patient).toHaveLength(1)
+    // Longer than a duplicated tab waits.
+    await left.evaluate(() => void setTimeout(() => postMessage('release'), 1200))
+    await started(right)
+    expect(await numberOf(right)).toBe('2')
+  })
+
   test('leave their databases to later tabs: a closed tab and a new one are the same peer', async () => {
     const before = await tabPeers()
     await left.close()

@@ -18,6 +18,10 @@ export class TabMemory {
     this.#session = session
   }
 
+  get holdsAny(): boolean {
+    return this.#held.size > 0
+  }
+
   /** The number that this tab had for `name`, between 1 and `numberMax`. */
   recall(name: string, numberMax: number): number | undefined {
     try {

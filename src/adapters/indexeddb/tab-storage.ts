@@ -16,8 +16,11 @@ import { indexedDbStorage } from './indexeddb-storage.ts'
 import { Lifecycle } from '../rows/lifecycle.ts'
 import { TabMemory } from './tab-memory.ts'
 
-/** How long a tab waits for the number that it had: the page before a reload may hold it a little longer. */
-const OWN_NUMBER_WAIT_MS = 1000
+/**
+ * How long a tab waits for the number that it had. After a reload the holder will let go, though slowly on a busy machine. Otherwise this
+ * tab may be a duplicate of the holder.
+ */
+const OWN_NUMBER_WAIT_MS = { reloaded: 10_000, otherwise: 1000 } as const
 
 const thisTab = new TabMemory(() => sessionStorage)
 
@@ -36,7 +39,9 @@ export interface TabStorageOptions {
  * @example await createPeer({ cluster: 'shop', storage: tabStorage('shop-data') })
  */
 export function tabStorage(name: string, options: TabStorageOptions = {}): Storage {
-  return new TabStorage(name, options, { memory: thisTab, tabsMax: browserTabsMax, ownWaitMs: OWN_NUMBER_WAIT_MS })
+  const isReloaded = performance.getEntriesByType('navigation').some(entry => 'type' in entry && entry.type === 'reload')
+  const ownWaitMs = OWN_NUMBER_WAIT_MS[isReloaded && !thisTab.holdsAny ? 'reloaded' : 'otherwise']
+  return new TabStorage(name, options, { memory: thisTab, tabsMax: browserTabsMax, ownWaitMs })
 }
 
 /** The storages of all tabs that ever had one of this name. Those of tabs that are open are refused with `ERR_STORE_LOCKED`. */
