@@ -41,6 +41,23 @@ test('a client reads and writes under its grants, and every other call is refuse
   for (const call of refused) expect(await cluster.code(client, call), String(call)).toBe('ERR_FORBIDDEN')
 })
 
+test('a live list shows the refusal once while the login has expired, and goes on after the next login', async () => {
+  const cluster = await guardedCluster()
+  let terms = own('notes')
+  const client = await cluster.client(() => terms)
+  const shown: unknown[] = []
+  const notes = await cluster.ask(client, async peer => peer.collection('notes', { of: text() }))
+  notes.live().subscribe(({ entries, error }) => shown.push(error?.code ?? entries.length))
+  for (const prefix of ['news', 'notes']) {
+    terms = own(prefix)
+    await cluster.code(client, peer => peer.renewTicket())
+    await cluster.run(5000)
+  }
+  await cluster.ask(client, () => notes.put('a', 'back'))
+  await cluster.run(1000)
+  expect(shown.filter(each => each !== 0)).toEqual(['ERR_FORBIDDEN', 1])
+})
+
 test('clients with a grant for a room see each other there', async () => {
   const cluster = await guardedCluster()
   const clients = [await cluster.client(own(':presence:hall')), await cluster.client(own(':presence:hall'))]

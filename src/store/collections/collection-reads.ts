@@ -37,7 +37,7 @@ export function usableContext(context: ContextInput): ContextInput {
   )
 }
 
-export function collectionReads<Value>({ peer }: Host, list: string, formats: Formats<Value>): CollectionReads<Value> {
+export function collectionReads<Value>({ peer, clock }: Host, list: string, formats: Formats<Value>): CollectionReads<Value> {
   const itemOf = (id: string, { siblings, context, from }: Pick<GetResult, 'siblings' | 'context' | 'from'>): Item<Value> => {
     const read = formats(id).read(siblings)
     return { ...read, context: read.error?.code === 'ERR_DECRYPTION' ? withheldContext : context, from }
@@ -71,8 +71,8 @@ export function collectionReads<Value>({ peer }: Host, list: string, formats: Fo
     keys: async options => (await entries(options)).entries.map(({ id }) => id),
     watch: ((id?: string | WatchRangeOptions, options?: WatchOptions) =>
       typeof id === 'object' || id === undefined ? watchAll(id) : watchOne(id, options)) as CollectionReads<Value>['watch'],
-    live: options => following<Entries<Value>>(unknownEntries, signal => watchAll({ ...options, signal })),
-    liveEntry: id => following<Pick<Item<Value>, 'value' | 'from'>>(unknownEntry, signal => watchOne(id, { signal })),
+    live: options => following<Entries<Value>>(clock, unknownEntries, signal => watchAll({ ...options, signal })),
+    liveEntry: id => following<Pick<Item<Value>, 'value' | 'from'>>(clock, unknownEntry, signal => watchOne(id, { signal })),
     sync: id => peer.sync(id === undefined ? { list } : { key: entryKey(list, id) })
   }
 }
@@ -106,12 +106,25 @@ function rangeDecoder<Value>(formats: Formats<Value>): (range: RangeChange) => E
   }
 }
 
-function following<State>(unknown: State & Known, watch: (signal: AbortSignal) => AsyncIterable<State>): Live<State & Known> {
-  const follow = async (set: (state: State & Known) => void, signal: AbortSignal): Promise<void> => {
+/** How often a refused live value asks again: the next ticket may have the grant. */
+const refusedRetryMs = 1000
+
+function following<State>(
+  clock: Host['clock'],
+  unknown: State & Known,
+  watch: (signal: AbortSignal) => AsyncIterable<State>
+): Live<State & Known> {
+  const follow = async (set: (state: State & Known) => void, signal: AbortSignal, wasRefused?: boolean): Promise<void> => {
+    let showsRefusal = wasRefused
     try {
-      for await (const state of watch(signal)) set({ error: undefined, ...state, isKnown: true })
+      for await (const state of watch(signal)) {
+        showsRefusal = false
+        set({ error: undefined, ...state, isKnown: true })
+      }
     } catch (error) {
-      set({ ...unknown, error: error as StoreError })
+      const isRefused = (error as StoreError).code === 'ERR_FORBIDDEN'
+      if (!isRefused || showsRefusal !== true) set({ ...unknown, error: error as StoreError })
+      if (isRefused && !signal.aborted) clock.schedule(refusedRetryMs, () => void follow(set, signal, true))
     }
   }
   return live(unknown, (set, signal) => void follow(set, signal))
