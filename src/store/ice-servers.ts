@@ -22,9 +22,15 @@ function iceServer(given: unknown): IceServer | undefined {
   const urls: readonly unknown[] = [named].flat()
   if (urls.length === 0 || !urls.every(isIceUrl)) return undefined
   if (urls.every(url => url.startsWith('stun'))) return { urls }
-  return typeof username === 'string' && typeof credential === 'string' ? { urls, username, credential } : undefined
+  return typeof username === 'string' && typeof credential === 'string' && username !== '' && credential !== ''
+    ? { urls, username, credential }
+    : undefined
 }
 
 function isIceUrl(url: unknown): url is string {
-  return typeof url === 'string' && /^(stuns?:[^\s/?@]+|turns?:[^\s/?@]+(\?transport=(udp|tcp))?)$/.test(url)
+  return (
+    typeof url === 'string' &&
+    /^(stuns?:[^\s/?@]+|turns?:[^\s/?@]+(\?transport=(udp|tcp))?)$/.test(url) &&
+    URL.canParse(url.replace(':', '://'))
+  )
 }

@@ -49,6 +49,12 @@ describe('options of createPeer', () => {
     ['durable that is no boolean', { ...good, durable: 'yes' }, /durable must be true or false, got a string/],
     ['an empty zone', { ...good, zone: '' }, /zone must be a text/],
     ['a TURN server without credentials', { ...good, iceServers: [{ urls: 'turn:edge.example' }] }, /iceServers must be/],
+    [
+      'empty TURN credentials',
+      { ...good, iceServers: [{ urls: 'turn:edge.example', username: '', credential: '' }] },
+      /iceServers must be/
+    ],
+    ['a STUN port that is no number', { ...good, iceServers: [{ urls: 'stun:edge.example:undefined' }] }, /iceServers must be/],
     ['a STUN server without its scheme', { ...good, iceServers: [{ urls: 'edge.example:3478' }] }, /iceServers must be/],
     ['join that is a number', { ...good, join: 4302 }, /join must be an array/],
     ['join with holes', { ...good, join: new Array<string>(2) }, /join must be an array/],
