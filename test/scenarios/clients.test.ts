@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { prefixes } from '../../src/protocol/machine/storage-layout.ts'
 import type { Peer } from '../../src/store/api.ts'
 import { record, text } from '../../src/store/data-types/data-types.ts'
+import { partsOf } from '../../src/store/operations/inspect.ts'
 import { guardedCluster, own, type Terms } from './authority.ts'
 import { ada, ben, cutOff, cyd, hintsLeft } from './cast.ts'
 
@@ -159,6 +160,33 @@ test.each([0, -86_400_000, 86_400_000])(
     expect(logins).toBeLessThan(20)
   }
 )
+
+test("a clock that is ahead by almost a ticket's lifetime does not flood the login route", async () => {
+  const cluster = await guardedCluster(1)
+  let logins = 0
+  await cluster.client(() => ({ ...own('k'), lifetimeMs: 3_600_000 + logins++ }), { wallSkewMs: 3_599_000 })
+  await cluster.run(60_000)
+  expect(logins).toBeLessThan(10)
+})
+
+test('a device that is back online asks for a ticket as soon as a peer refuses its expired one', async () => {
+  const cluster = await guardedCluster(1)
+  let [isOnline, failures] = [true, 0]
+  const client = await cluster.client(() => {
+    if (isOnline) return { ...own('k'), lifetimeMs: 10_000 }
+    failures += 1
+    return unreachable()
+  })
+  isOnline = false
+  await cutOff(cluster, client)
+  // The next retry is 30 seconds away.
+  await cluster.runUntil(() => failures === 7)
+  isOnline = true
+  cluster.heal()
+  // The simulated network does not report refusals.
+  await cluster.code(client, async peer => partsOf(peer).tickets?.doubt())
+  expect(await cluster.runUntil(() => cluster.network.isConnected(ada, client), 25_000)).toBe(true)
+})
 
 test('an expired ticket ends connections and requests, not membership', async () => {
   const cluster = await guardedCluster()

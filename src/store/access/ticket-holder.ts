@@ -39,7 +39,7 @@ export class TicketHolder {
   #hasStarted = false
   #listener: Listener | undefined
   #fetching: Promise<StoreError | undefined> | undefined
-  #fetchedAtMs = 0
+  #doubtedAtMs = Number.NEGATIVE_INFINITY
   #pauseMs: number = ticketMs.retry
   #cancel: () => void = () => undefined
 
@@ -94,9 +94,12 @@ export class TicketHolder {
     if (failure !== undefined) throw failure
   }
 
-  /** A peer refused this one. The ticket may have expired while this device slept. */
+  /** A peer refused this one. The ticket may have expired while this device slept or was offline. */
   doubt(): void {
-    if (this.#platform.clock.monotonicMs() - this.#fetchedAtMs > ticketMs.retryMax) void this.#fetch()
+    const nowMs = this.#platform.clock.monotonicMs()
+    if (nowMs - this.#doubtedAtMs < ticketMs.retryMax) return
+    this.#doubtedAtMs = nowMs
+    void this.#fetch()
   }
 
   stop(): void {
@@ -116,8 +119,9 @@ export class TicketHolder {
   }
 
   #fetch(): Promise<StoreError | undefined> {
+    const before = this.held
     this.#fetching ??= this.#take().then(
-      () => this.#fetched(undefined),
+      () => this.#fetched(undefined, this.held !== before),
       (error: unknown) => this.#fetched(this.#failure(reasonOf(error), error))
     )
     return this.#fetching
@@ -153,13 +157,12 @@ export class TicketHolder {
     }
   }
 
-  #fetched(failure: StoreError | undefined): StoreError | undefined {
+  #fetched(failure: StoreError | undefined, isFresh = false): StoreError | undefined {
     this.#fetching = undefined
-    this.#fetchedAtMs = this.#platform.clock.monotonicMs()
     if (this.#stopped.signal.aborted) return failure
-    // If this clock is ahead, fresh tickets look expired.
+    // If this clock is ahead, fresh tickets look expired, or nearly so.
     const pauseMsMax = failure === undefined ? Math.min(this.#leftMsAt(0) / 2, ticketMs.retryMax) : ticketMs.retryMax
-    if (failure === undefined && this.#leftMs > 0) this.#pauseMs = 0
+    if (failure === undefined && this.#leftMs > (isFresh ? pauseMsMax : 0)) this.#pauseMs = 0
     else this.#pauseMs = Math.min(Math.max(2 * this.#pauseMs, ticketMs.retry), pauseMsMax)
     if (failure !== undefined) this.#listener?.failed(failure)
     if (this.#listener !== undefined) this.#schedule()
