@@ -207,6 +207,7 @@ async function startOn(
   const reads = new Reads({ ringPeer, driver, calls, metrics, clock, storage, kept, isolation, options, tickets })
   const expiry = new Expiry({ ringPeer, driver, calls, clock, storage, options, random })
   const tell = reporter({ ringPeer, network, events, metrics, watchers, options, reclaimer, reads, expiry })
+  kept.onFailure = error => driver.checkGone(error)
   void kept.load()
   driver.step(() => ringPeer.start())
   tickets?.keep({

@@ -45,6 +45,8 @@ const goneCodes: ReadonlySet<string> = new Set(['ERR_STORE_EVICTED', 'ERR_STORE_
 export type Step<Answer> = () => Answer
 
 export class Driver {
+  /** Counts of storage writes, by which a monitor finds a disk that hangs. */
+  readonly writes = { begun: 0, ended: 0 }
   readonly #parts: DriverParts
   /** Steps that follow from the last one, in order. */
   #queued: Step<unknown>[] = []
@@ -96,6 +98,11 @@ export class Driver {
     const read = this.#parts.inspection?.readMessage ?? readMessage
     const message = read(pooledCopy(frame))
     this.step(() => this.#parts.peer.receive(from, message))
+  }
+
+  /** Takes an error of a storage call that was made outside the protocol. */
+  checkGone(error: unknown): void {
+    if (!this.#stopped && isStoreError(error) && goneCodes.has(error.code)) this.#parts.storageGone(error)
   }
 
   /** Stops stepping; resolves when pending storage operations have finished. */
@@ -215,11 +222,17 @@ export class Driver {
       done?.()
       this.#parts.peer.written()
     }
+    this.writes.begun += 1
     this.#callStorage(
       storage => storage.write(batch),
-      () => this.#answered(none, written),
-      error => this.#answered(none, this.#failure(error, fail))
+      () => this.#writeEnded(written),
+      error => this.#writeEnded(this.#failure(error, fail))
     )
+  }
+
+  #writeEnded(step: Step<void>): void {
+    this.writes.ended += 1
+    this.#answered(none, step)
   }
 
   /** Not async, which would allocate further promises for each row. */

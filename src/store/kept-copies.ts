@@ -35,6 +35,8 @@ interface Unwritten {
 }
 
 export class KeptCopies {
+  /** Told of a failed write. A device that owns nothing writes little else, so this is how it learns that its storage is gone. */
+  onFailure: ((error: unknown) => void) | undefined
   readonly #storage: Storage
   readonly #clock: Clock
   readonly #bytesMax: number
@@ -276,6 +278,7 @@ export class KeptCopies {
       try {
         await this.#storage.write(batch.map(([, unwritten]) => operationOf(unwritten)))
       } catch (error) {
+        this.onFailure?.(error)
         // Forget the copies that were not written. If the storage is full, evict older ones to make room for the next write.
         for (const [mapKey] of batch.filter(isCurrent)) {
           this.#lost(this.#entries.get(mapKey))

@@ -153,3 +153,21 @@ test("metrics and health follow another peer's requests, an outage and a lost di
   expect(monitor.health()).toEqual({ state: 'storage-lost', healthy: false, ready: false })
   expect(samplesOf(monitor.text())['ready']).toBe(0)
 })
+
+test('a peer whose disk hangs is unhealthy until the disk answers', async () => {
+  const cluster = await clusterOf(3)
+  const monitor = await cluster.ask(ada, async peer => new Monitor(peer))
+  const { storage } = cluster.peer(ada)
+  const [write, answers] = [storage.write.bind(storage), Promise.withResolvers<void>()]
+  storage.write = batch => answers.promise.then(() => write(batch))
+  await cluster.put(ben, 'key', 'value')
+  const seen: boolean[] = []
+  for (const ms of [1000, 30_000, 40_000]) {
+    await cluster.run(ms)
+    seen.push(monitor.health().healthy)
+  }
+  expect(seen).toEqual([true, true, false])
+  answers.resolve()
+  await cluster.run(1000)
+  expect(monitor.health()).toMatchObject({ healthy: true, ready: true })
+})

@@ -115,3 +115,13 @@ test('a device that returns after its eviction settles again', async () => {
   await cluster.settle()
   expect(cluster.keys(tab)).toHaveLength(keys.length)
 })
+
+test('a device that writes only kept copies notices that its storage is gone', async () => {
+  const cluster = await clusterOf(1)
+  const tab = cluster.add({ durable: false, settleMs: 60_000 })
+  await cluster.run(2000)
+  cluster.peer(tab).storage.unplug(false)
+  await cluster.ask(tab, peer => peer.put('key', null, 'value'))
+  await cluster.run(1000)
+  expect(await cluster.ask(tab, async peer => peer.status().state)).toBe('storage-lost')
+})

@@ -12,6 +12,8 @@ import { RequestTimes } from './request-times.ts'
 const hintAges = Object.entries({ under_1m: 60, '1m_to_10m': 600, '10m_to_1h': 3600, '1h_to_1d': 86_400, over_1d: Infinity })
 /** Counters that alerts use. They start at 0, because Prometheus sees no increase in the first sample of a series. */
 const alerting = { 'storage.damaged-rows': 0, 'storage.failed.ERR_IO': 0, 'storage.failed.ERR_QUOTA': 0, 'internal.errors': 0 }
+/** A disk that ends no write for so long hangs. */
+const stallMs = 60_000
 const GAUGES = /^(moves|background)\./
 
 export interface Health {
@@ -25,11 +27,14 @@ export interface Health {
 export class Monitor {
   readonly requests: RequestTimes
   readonly #peer: Peer
+  /** The count of ended writes, and since when checks have found it unchanged while writes were waiting. */
+  #waiting: { readonly ended: number; readonly sinceMs: number } | undefined
 
   constructor(peer: Peer) {
     this.#peer = peer
     this.requests = new RequestTimes(partsOf(peer).clock)
     const attach = (): void => {
+      this.#waiting = undefined
       const { inspector } = partsOf(peer).ringPeer
       if (inspector !== undefined) inspector.traffic = this.requests
     }
@@ -40,10 +45,18 @@ export class Monitor {
   health(): Health {
     const { ringPeer } = partsOf(this.#peer)
     const { state } = this.#peer.status()
-    const healthy = state !== 'storage-lost' && state !== 'stopped'
+    const healthy = state !== 'storage-lost' && state !== 'stopped' && !this.#isStalled()
     const others = serversOf(ringPeer).filter(server => server !== ringPeer.self)
     const isCutOff = others.length > 0 && !others.some(server => ringPeer.isReachable(server))
     return { state, healthy, ready: healthy && ringPeer.status === 'up' && !ringPeer.isClosed() && !isCutOff }
+  }
+
+  #isStalled(): boolean {
+    const { driver, clock } = partsOf(this.#peer)
+    const { begun, ended } = driver.writes
+    if (begun === ended) return false
+    if (this.#waiting?.ended !== ended) this.#waiting = { ended, sinceMs: clock.monotonicMs() }
+    return clock.monotonicMs() - this.#waiting.sinceMs > stallMs
   }
 
   /** All metrics as Prometheus text. */
