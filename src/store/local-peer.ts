@@ -9,7 +9,7 @@ import { partitionOfKey } from '../protocol/partition/routing.ts'
 import { decodeRow, keyOfRow, rowKey } from '../protocol/machine/storage-layout.ts'
 import type { PeerId } from '../core/identifiers.ts'
 import { watchName, type Watched } from '../protocol/requests/watch-server.ts'
-import { type RevokeOptions, type RevokeResult } from './access/access-api.ts'
+import type { RevokeOptions, RevokeResult } from './access/access-api.ts'
 import { mustBeOperator, revoke } from './access/revoking.ts'
 import type {
   CodecCollection,

@@ -8,10 +8,10 @@ import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
 import { concatBytes, fromBase64Url } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { hmacSha256 } from '../../core/hash.ts'
-import { type Codec, type Encrypted, type SiblingInfo } from '../api.ts'
+import type { Codec, Encrypted, SiblingInfo } from '../api.ts'
 import type { DataType } from '../data-types/data-types.ts'
 import { textOf, utf8 } from '../text.ts'
-import { type Format, type Wrapper } from './formats.ts'
+import type { Format, Wrapper } from './formats.ts'
 import type { Host } from './host.ts'
 
 export interface EncryptionKey {

@@ -2,7 +2,7 @@
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { sha256 } from '../../core/hash.ts'
-import { type CodecCollectionOptions, type CollectionOptions, type Encrypted, type Item, type SiblingInfo } from '../api.ts'
+import type { CodecCollectionOptions, CollectionOptions, Encrypted, Item, SiblingInfo } from '../api.ts'
 import type { DataType } from '../data-types/data-types.ts'
 import { decodeStore, emptyNode, encodeStore, mergeStores, sortedJson, type DotNode, type DotStore } from '../data-types/dot-store.ts'
 import { validated } from '../data-types/schema.ts'
