@@ -11,6 +11,8 @@ import { bytesOf, textOf } from '../../src/conformance/storage-tools.ts'
 export interface CrashPage {
   /** Writes for as long as the page lives, eight at a time, and calls `acknowledged` with each number that is durable. */
   writeForever(first: number): Promise<void>
+  /** Returns the code of the write's error. */
+  writeOnce(): Promise<unknown>
   /** The numbers whose two rows are intact. Throws if it finds any other row. */
   writtenNumbers(): Promise<{ readonly numbers: readonly number[]; readonly isAccounted: boolean }>
   /** Writes large rows until one is refused. Returns the error and the number of acknowledged rows. */
@@ -36,6 +38,12 @@ async function writeForever(first: number): Promise<void> {
     }
   }
   for (let index = 0; index < 8; index++) void writer()
+}
+
+async function writeOnce(): Promise<unknown> {
+  await storage.open()
+
+  return storage.write([{ type: 'put', key: bytesOf('a'), value: valueOf(1) }]).catch((error: unknown) => isStoreError(error) && error.code)
 }
 
 async function writtenNumbers(): Promise<{ readonly numbers: readonly number[]; readonly isAccounted: boolean }> {
@@ -91,4 +99,6 @@ async function deleteAndGoOn(rows: number, mayWrite: boolean): Promise<number> {
   return found
 }
 
-Object.assign(globalThis, { crashPage: { writeForever, writtenNumbers, writeUntilRefused, deleteAndGoOn } satisfies CrashPage })
+Object.assign(globalThis, {
+  crashPage: { writeForever, writeOnce, writtenNumbers, writeUntilRefused, deleteAndGoOn } satisfies CrashPage
+})

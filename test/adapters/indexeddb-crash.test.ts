@@ -210,3 +210,19 @@ test('B085: an exhausted quota refuses a write entirely; reads and deletes conti
   expect(await page.evaluate(async rows => crashPage.deleteAndGoOn(rows, true), refused.rows)).toBe(refused.rows - 1)
   await kill(started)
 }, 60_000)
+
+test('a write ends with an error when the data of the site is cleared while it commits', async () => {
+  const started = await start(join(place, 'cleared'))
+  const { page } = started
+  const session = await page.context().newCDPSession(page)
+  // The dialog stops the page, so it begins its transaction on a connection that the browser has closed.
+  await page.evaluate(`{ const { transaction } = IDBDatabase.prototype
+    IDBDatabase.prototype.transaction = function (...input) { if (Array.isArray(input[0])) alert(); return transaction.apply(this, input) }; 0 }`)
+  const [shown, written] = [page.waitForEvent('dialog'), page.evaluate(async () => crashPage.writeOnce())]
+  const dialog = await shown
+  await session.send('Storage.clearDataForOrigin', { origin: new URL(address).origin, storageTypes: 'indexeddb' })
+  await session.send('Storage.getUsageAndQuota', { origin: new URL(address).origin })
+  await dialog.dismiss()
+  expect(await written).toMatch(/^ERR_(STORE_EVICTED|IDB_CONNECTION_LOST)$/)
+  await kill(started)
+})

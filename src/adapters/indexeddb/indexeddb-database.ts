@@ -11,7 +11,7 @@ import { deleteDB, openDB, unwrap, type DBSchema, type IDBPDatabase, type IDBPOb
 import { StoreError } from '../../core/errors.ts'
 import { scanPageRows } from '../../core/limits.ts'
 import { lockedError } from '../rows/lifecycle.ts'
-import { isQuotaExceeded, isUnreadable, damagedError, unavailableError } from './indexeddb-error.ts'
+import { damagedError, isConnectionLost, isQuotaExceeded, isUnreadable, unavailableError } from './indexeddb-error.ts'
 import type { CommitPlan } from '../rows/commit-plan.ts'
 import { encodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 
@@ -52,6 +52,7 @@ export interface DatabaseOptions {
 export class IndexedDbDatabase {
   readonly #connection: Connection
   readonly #location: string
+  readonly #waiting = new Set<(error: DOMException) => void>()
   /** Number of this opener: each commit checks that no later one has taken over. */
   readonly epoch: number
   /** Accounted bytes when the connection was made. */
@@ -66,6 +67,17 @@ export class IndexedDbDatabase {
     this.epoch = epoch
     this.total = total
     this.wasLeftOpen = wasLeftOpen
+    connection.addEventListener('close', () => {
+      for (const reject of this.#waiting) reject(new DOMException('The browser closed the connection.', 'AbortError'))
+    })
+  }
+
+  /** Runs `work`, and rejects if the browser closes the connection. Chromium then never ends a transaction that was told to commit. */
+  run<Result>(work: (database: IndexedDbDatabase) => Promise<Result>): Promise<Result> {
+    const { promise, resolve, reject } = Promise.withResolvers<Result>()
+    this.#waiting.add(reject)
+    work(this).then(resolve, reject)
+    return promise.finally(() => this.#waiting.delete(reject))
   }
 
   /** Opens the database, or creates it for a new opener. */
@@ -264,7 +276,8 @@ async function connect({ name, epoch }: DatabaseOptions, onLost: () => void): Pr
   } catch (error) {
     if (isGone) throw evictedError(name)
     if (error instanceof DOMException && error.name === 'VersionError') throw await versionError(name)
-    throw unavailableError(name, error)
+    // The browser aborts a reconnection while it clears the site's data.
+    throw epoch !== undefined && isConnectionLost(error) ? error : unavailableError(name, error)
   }
 }
 

@@ -9,7 +9,7 @@
  * - When the browser closes the connection, the storage opens a new one and retries pending operations once.
  *
  * A browser may remove the whole database at any time unless it granted persistence (`status().persistent`); then the storage says
- * `ERR_STORE_EVICTED` once and starts empty at the next opening.
+ * `ERR_STORE_EVICTED`, and starts empty at the next opening.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { browserStorageBytesMaxDefault, damagedRowsMax, scanPageBytes, scanPageRows } from '../../core/limits.ts'
@@ -79,6 +79,8 @@ class IndexedDbStorage implements Storage {
   #releaseLock: (() => void) | undefined
   #database: IndexedDbDatabase | undefined
   #connecting: Promise<IndexedDbDatabase> | undefined
+  /** Kept until the next `open`. Otherwise each queued call would create the database and abort that again, which is slow. */
+  #eviction: StoreError | undefined
   #epoch: number | undefined
   #bytes = 0
   #isPersistent = false
@@ -99,6 +101,7 @@ class IndexedDbStorage implements Storage {
       if (this.#holder === undefined) this.#releaseLock = await holdWebLock(this.#location, this.#location, this.#lockWaitMs)
       try {
         this.#epoch = undefined
+        this.#eviction = undefined
         const { wasLeftOpen } = await this.#connected()
         // Only a precaution: the storage still works if it fails, for example at the quota.
         if (wasLeftOpen && this.#holder?.isTakeover !== true) void beginNewLog().catch(() => undefined)
@@ -250,19 +253,21 @@ class IndexedDbStorage implements Storage {
   /** Runs `work`, and retries once on a new connection if the browser closed the old one. */
   async #whileOpen<Result>(action: 'read' | 'write', work: (database: IndexedDbDatabase) => Promise<Result>): Promise<Result> {
     try {
-      return await work(await this.#connected()).catch(async (error: unknown) => {
+      return await (await this.#connected()).run(work).catch(async (error: unknown) => {
         if (!isConnectionLost(error)) throw error
         this.#disconnect()
-        return work(await this.#connected())
+        return (await this.#connected()).run(work)
       })
     } catch (error) {
       if (isConnectionLost(error)) this.#disconnect()
+      if (error instanceof StoreError && error.code === 'ERR_STORE_EVICTED') this.#eviction = error
       throw indexedDbError(error, action, this.#location, action === 'write' ? 'indeterminate' : 'none')
     }
   }
 
   async #connected(): Promise<IndexedDbDatabase> {
     if (this.#holder?.lease.aborted === true) throw lockedError(this.#location, 'another tab has taken it over')
+    if (this.#eviction !== undefined) throw this.#eviction
     if (this.#database !== undefined) return this.#database
     this.#connecting ??= this.#connect().finally(() => {
       this.#connecting = undefined
