@@ -8,7 +8,9 @@ import { concatBytes, toHex } from '../core/bytes.ts'
 import type { Random } from '../ports/random.ts'
 import type { Storage } from '../ports/storage.ts'
 import { prefixes } from '../protocol/machine/storage-layout.ts'
-import { textOf, utf8 } from './text.ts'
+import { rowCodec, text, uint } from '../protocol/wire/fields.ts'
+
+export const editRow = rowCodec('an edit dot', { replicaId: text(1, 16), actor: text(2, 16), counter: uint(3) })
 
 export interface EditDot {
   readonly actor: string
@@ -26,9 +28,10 @@ export async function nextEditDot(
   const fresh = { actor: toHex(random.bytes(8)), counter: 1 }
   try {
     const [stored] = await storage.read([row])
-    const [replica, actor = '', last] = (stored && textOf(stored))?.split(' ') ?? []
-    const dot = replica === replicaId && seen.get(actor) === Number(last) ? { actor, counter: Number(last) + 1 } : fresh
-    await storage.write([{ type: 'put', key: row, value: utf8(`${replicaId} ${dot.actor} ${dot.counter}`) }])
+    const last = stored && editRow.decode(stored)
+    const dot =
+      last?.replicaId === replicaId && seen.get(last.actor) === last.counter ? { actor: last.actor, counter: last.counter + 1 } : fresh
+    await storage.write([{ type: 'put', key: row, value: editRow.encode({ replicaId, ...dot }) }])
     return dot
   } catch {
     // A new actor is always safe, and other peers can still take the write.

@@ -290,7 +290,7 @@ function checkCluster(stored: Uint8Array, configuration: ClusterConfiguration): 
   )
 }
 
-function parseDescription(stored: Uint8Array): readonly unknown[] {
+export function parseDescription(stored: Uint8Array): readonly unknown[] {
   try {
     const parsed: unknown = JSON.parse(textOf(stored))
     return Array.isArray(parsed) ? parsed : []

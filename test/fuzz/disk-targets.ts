@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
+import { decodeClosingNote, encodeClosingNote } from '../../src/adapters/filesystem/closing-note.ts'
 import { readLog, readRun, writeLog } from '../../src/adapters/filesystem/level-log.ts'
 import { readManifest } from '../../src/adapters/filesystem/level-manifest.ts'
 import { isTableSound, rescueTable } from '../../src/adapters/filesystem/level-table.ts'
@@ -12,10 +13,14 @@ import { extentRow } from '../../src/protocol/absence/discard.ts'
 import { decodeNumber, decodeRow, encodeNumber, encodeRow, hintKey, parseHintKey } from '../../src/protocol/machine/storage-layout.ts'
 import { noteRow } from '../../src/protocol/membership/contact-note.ts'
 import { leftRow } from '../../src/protocol/membership/minting-id.ts'
+import { encodeSum, sumOfRow } from '../../src/protocol/partition/partition-sums.ts'
 import { parseTombstoneKey, tombstoneKey } from '../../src/protocol/replica/tombstone-index.ts'
 import { rowCodec } from '../../src/protocol/wire/fields.ts'
 import { parts } from '../../src/protocol/wire/messages.ts'
+import { heartbeatsOf } from '../../src/store/collections/presence.ts'
+import { editRow } from '../../src/store/edit-dots.ts'
 import { decodeKept, encodeKept } from '../../src/store/kept-rows.ts'
+import { parseDescription } from '../../src/store/storage-state.ts'
 import type { Target } from './fuzz.ts'
 import { key, records, replicaTicket, signer } from './samples.ts'
 
@@ -29,6 +34,12 @@ function rows<Row>(
     return row === undefined ? undefined : codec.encode(row)
   }
   return { name: `disk: ${name}`, seeds: samples.map(row => codec.encode(row)), read }
+}
+
+/** Lenient readers of JSON. */
+function jsonRows(name: string, decode: (bytes: Uint8Array) => readonly unknown[], sample: readonly unknown[]): Target {
+  const encode = (row: readonly unknown[]): Uint8Array => Buffer.from(JSON.stringify(row))
+  return { ...rows(name, { encode, decode }, [sample]), form: 'stable' }
 }
 
 /** The files of a small real database. */
@@ -65,6 +76,11 @@ export const targets: readonly Target[] = [
   rows('contact note', noteRow, [
     { timeMs: 9, countedMs: 8, knownMs: 7, confirmedMs: 6, isInDoubt: true, vouchers: [{ owner: peerId, partitions }] }
   ]),
+  rows('sum', { encode: encodeSum, decode: sumOfRow }, [{ high: 1, low: 2, count: 3 }]),
+  rows('edit dot', editRow, [{ replicaId: 'ab'.repeat(8), actor: 'cd'.repeat(8), counter: 7 }]),
+  rows('closing note', { encode: encodeClosingNote, decode: decodeClosingNote }, [new Map([['000003.log', 77]])]),
+  jsonRows('cluster description', parseDescription, ['shop', 1024, 3]),
+  jsonRows('presence', bytes => heartbeatsOf(Buffer.from(bytes).toString()), [{ id: 'a', peerId, count: 1, name: 'Ada', state: { x: 1 } }]),
   rows('extent of a discard', extentRow, [{ keptFrom: 7, partitions }]),
   rows('minting id', leftRow, [{ id: 'ab'.repeat(8) as ReplicaId, run: '1.2', wallMs: 1e12 }]),
   rows('revocation', rowCodec('a revocation', parts.Revocation), [

@@ -19,10 +19,18 @@ export type LogLengths = ReadonlyMap<string, number>
 export async function writeClosingNote(path: string, lengths: LogLengths): Promise<void> {
   // A new file: a snapshot of hard links shares the old one.
   await rm(join(path, closingFile), { force: true })
-  await writeFile(join(path, closingFile), encodeRow(KEY, Buffer.from(JSON.stringify([...lengths]))))
+  await writeFile(join(path, closingFile), encodeClosingNote(lengths))
 }
 
 export async function readClosingNote(path: string): Promise<LogLengths> {
-  const note = decodeRow(KEY, (await unlessMissing(readFile(join(path, closingFile)))) ?? Buffer.alloc(0))
-  return new Map(note === undefined ? [] : (JSON.parse(Buffer.from(note).toString()) as [string, number][]))
+  return decodeClosingNote((await unlessMissing(readFile(join(path, closingFile)))) ?? Buffer.alloc(0)) ?? new Map()
+}
+
+export function encodeClosingNote(lengths: LogLengths): Uint8Array {
+  return encodeRow(KEY, Buffer.from(JSON.stringify([...lengths])))
+}
+
+export function decodeClosingNote(bytes: Uint8Array): LogLengths | undefined {
+  const note = decodeRow(KEY, bytes)
+  return note && new Map(JSON.parse(Buffer.from(note).toString()) as [string, number][])
 }

@@ -239,14 +239,18 @@ function markOperation(partition: number, count: number): BatchOperation {
   return { type: 'put', key: sumKey(partition), value }
 }
 
-function sumOperation(partition: number, { high, low, count }: TrieSum): BatchOperation {
-  if (count <= 0) return { type: 'delete', key: sumKey(partition) }
+function sumOperation(partition: number, sum: TrieSum): BatchOperation {
+  if (sum.count <= 0) return { type: 'delete', key: sumKey(partition) }
+  return { type: 'put', key: sumKey(partition), value: encodeSum(sum) }
+}
+
+export function encodeSum({ high, low, count }: TrieSum): Uint8Array {
   const value = new Uint8Array(SUM_BYTES)
   const view = new DataView(value.buffer)
   view.setUint32(0, high)
   view.setUint32(4, low)
   view.setUint32(8, count)
-  return { type: 'put', key: sumKey(partition), value }
+  return value
 }
 
 function readSum(value: Uint8Array): TrieSum {

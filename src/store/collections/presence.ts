@@ -164,7 +164,7 @@ class Visit {
 }
 
 /** Anything else in the key is ignored, and gone with the next heartbeat. */
-function heartbeatsOf(text: string | undefined): readonly Heartbeat[] {
+export function heartbeatsOf(text: string | undefined): readonly Heartbeat[] {
   try {
     return (JSON.parse(text ?? '') as readonly Heartbeat[]).filter(
       beat =>
