@@ -52,6 +52,14 @@ describe('a put', () => {
     expect((await cluster.get(ada, 'k')).values).toEqual(['v'])
   })
 
+  test('is coordinated by the tab that issued it, if that is an owner and no durable peer is reachable', async () => {
+    const cluster = await clusterOf(5, { profile: () => ({ durable: false }) })
+    const owners = cluster.owners('k')
+    const coordinators: (PeerId | undefined)[] = []
+    for (const peer of cluster.peers) coordinators.push((await cluster.put(peer, 'k', 'v')).coordinator)
+    expect(coordinators).toEqual(cluster.peers.map(peer => (owners.includes(peer) ? peer : owners[0])))
+  })
+
   test('that a tab took over from a slow server is acknowledged when a durable disk has it', async () => {
     const cluster = await serversAndTabs()
     const key = cluster.keyWhere(owners => owners.includes(ada) && owners.includes(ben))

@@ -101,21 +101,22 @@ export function firstReachable(
 }
 
 /**
- * The coordinator of a put: this peer if it is a durable owner, else the first reachable durable peer of the preference list, else the
- * first reachable peer. So few peers mint dots for a key, and an acknowledged write is on a durable disk. `strict` allows only owners.
+ * The coordinator of a put: the first reachable durable peer of the preference list, else the first reachable peer. So few peers mint dots
+ * for a key, and an acknowledged write is on a durable disk. Among its equals an owner picks itself, which saves a round trip. `strict`
+ * allows only owners.
  */
 export function nextCoordinator(routing: Routing, partition: number, strict: boolean, except: ReadonlySet<PeerId>): PeerId | undefined {
   const ring = routing.ring()
   const isCandidate = (peer: PeerId): boolean => !except.has(peer) && routing.isReachable(peer)
   const isDurable = (peer: PeerId): boolean => routing.isDurable(peer) && isCandidate(peer)
   const owners = ring.owners(partition)
-  // This saves a network hop.
-  if (owners.includes(routing.self) && isDurable(routing.self) && !routing.isJoining(routing.self)) return routing.self
+  const here = owners.includes(routing.self) && isCandidate(routing.self) && !routing.isJoining(routing.self) ? routing.self : undefined
+  if (here !== undefined && routing.isDurable(here)) return here
   // The full preference list is long, and an owner is nearly always durable.
   const owner = owners.find(isDurable)
   if (owner !== undefined) return owner
   const list = strict ? owners : ring.preferenceList(partition)
-  return list.find(isDurable) ?? list.find(isCandidate)
+  return list.find(isDurable) ?? here ?? list.find(isCandidate)
 }
 
 /** Waits that are part of the protocol, in milliseconds. */
