@@ -1,9 +1,10 @@
 /**
- * `npm run bench -- browser [--ms 4000]`: puts and gets of a tab that makes a ring with two edge processes, and of one among three tabs
- * that reach each other over WebRTC. The baselines are a raw data channel and IndexedDB alone.
+ * `npm run bench -- browser [--ms 1500] [--rounds 3]`: puts and gets of a tab that makes a ring with two edge processes, and of one among
+ * three tabs that reach each other over WebRTC. The baselines are a raw data channel and IndexedDB alone, each in one tab. The limit is a
+ * bare program that only stores each value in two tabs of three.
  *
- * `of the slower part` compares with the baselines in one tab. Three tabs of one browser share its processors and its IndexedDB,
- * and a put is written in all three. So `in as many tabs` compares their puts with IndexedDB alone in three tabs at once.
+ * The contenders take turns, because the speed of a machine drifts. Rates are over all rounds, so they include checkpoints. Each contender
+ * has an origin of its own: Chromium keeps all databases of an origin in one LevelDB.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -18,9 +19,11 @@ import type { benchmark, Rate } from './browser/page.ts'
 
 type Functions = typeof benchmark
 
-const { values } = parseArgs({ options: { ms: { type: 'string', default: '4000' } } })
+const { values } = parseArgs({ options: { ms: { type: 'string', default: '1500' }, rounds: { type: 'string', default: '3' } } })
 const durationMs = Number(values.ms)
-const atOnce = [1, 32]
+/** Until then the rate of a peer rises, while its code is compiled. */
+const warmUpMs = 8000
+const atOnce = [1, 32, 128]
 const folder = await mkdtemp(join(tmpdir(), 'dynamesh-browser-'))
 const ends: (() => unknown)[] = [() => rm(folder, { recursive: true, force: true })]
 
@@ -38,43 +41,35 @@ async function until(isSo: () => Promise<boolean>): Promise<void> {
   while (!(await isSo())) await new Promise(resolve => setTimeout(resolve, 50))
 }
 
-/** The first round is not counted: it runs code that was not compiled yet. */
-async function measured(name: string, rate: (atOnce: number) => Promise<Rate>): Promise<void> {
-  await rate(Math.max(...atOnce))
-  for (const number of atOnce) rates.push({ name, number, rate: await rate(number) })
-}
+type Contenders = Readonly<Record<string, (atOnce: number, durationMs: number) => Promise<Rate>>>
 
-const rates: { readonly name: string; readonly number: number; readonly rate: Rate }[] = []
-
-async function openTabs(browser: BareBrowser, url: string, count: number): Promise<readonly BareTab[]> {
+async function openTabs(browser: BareBrowser, count: number): Promise<readonly BareTab[]> {
+  const served = await serveTabPage(new URL('browser/page.ts', import.meta.url))
+  ends.push(() => served.close())
   return Promise.all(
     Array.from({ length: count }, async () => {
-      const page = await browser.open(url)
+      const page = await browser.open(served.url)
       await until(async () => (await page.evaluate('typeof benchmark')) === 'object')
       return page
     })
   )
 }
 
-/** The parts alone: a data channel between two tabs, and the database of one. */
-async function parts(browser: BareBrowser, url: string): Promise<void> {
-  const tabs = await openTabs(browser, url, 3)
-  const [one, other] = tabs as [BareTab, BareTab]
-  let answer: RTCSessionDescriptionInit | undefined = await call(other, 'echo', await call(one, 'offer'))
-  await measured('data channel alone', async number => {
-    const rate = await call(one, 'dataChannel', answer, number, durationMs)
-    answer = undefined
-    return rate
-  })
-  await measured('IndexedDB alone', number => call(one, 'indexedDb', number, durationMs))
-  await measured('IndexedDB in three tabs', async number => {
-    const each = await Promise.all(tabs.map(tab => call(tab, 'indexedDb', number, durationMs)))
-    return each.reduce((fastest, rate) => (rate.perSecond > fastest.perSecond ? rate : fastest))
-  })
-  await Promise.all(tabs.map(tab => tab.close()))
+async function parts(browser: BareBrowser): Promise<Contenders> {
+  const [first, ...others] = (await openTabs(browser, 3)) as [BareTab, ...BareTab[]]
+  for (const other of others) await call(first, 'accept', await call(other, 'echo', await call(first, 'offer')))
+  return {
+    'data channel alone': (...load) => call(first, 'dataChannel', ...load),
+    'IndexedDB alone': (...load) => call(first, 'indexedDb', ...load),
+    'limit, three tabs': (...load) => call(first, 'limit', ...load)
+  }
 }
 
-async function edgesAndTab(browser: BareBrowser, url: string): Promise<void> {
+function calls(setting: string, tab: BareTab): Contenders {
+  return { [`put, ${setting}`]: (...load) => call(tab, 'put', ...load), [`get, ${setting}`]: (...load) => call(tab, 'get', ...load) }
+}
+
+async function edgesAndTab(browser: BareBrowser): Promise<Contenders> {
   const ports = await freePorts('127.0.0.1', 4)
   const edges: EdgePeer[] = []
   for (const number of [0, 1]) {
@@ -91,56 +86,51 @@ async function edgesAndTab(browser: BareBrowser, url: string): Promise<void> {
     ends.push(() => edge.end())
     edges.push(edge)
   }
-  const [tab] = (await openTabs(browser, url, 1)) as [BareTab]
+  const [tab] = (await openTabs(browser, 1)) as [BareTab]
   await call(tab, 'start', 'edges', edges[0]?.addresses('websocket') ?? [])
   await until(async () => (await call(tab, 'members')) === 3)
-  await measured('put, a tab and two edges', number => call(tab, 'put', number, durationMs))
-  await measured('get, a tab and two edges', number => call(tab, 'get', number, durationMs))
-  await tab.close()
+  return calls('a tab and two edges', tab)
 }
 
 /** The tabs meet through a peer that stores nothing. */
-async function threeTabs(browser: BareBrowser, url: string): Promise<void> {
+async function threeTabs(browser: BareBrowser): Promise<Contenders> {
   const meeting = await createPeer({ cluster: 'tabs', storage: 'memory', weight: 0, relay: true, listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
   ends.push(() => meeting.stop())
-  const tabs = await openTabs(browser, url, 3)
+  const tabs = await openTabs(browser, 3)
   for (const tab of tabs) await call(tab, 'start', 'tabs', meeting.status().addresses)
   const isMeshed = async (tab: BareTab): Promise<boolean> => (await call(tab, 'links')).filter(link => link === 'webrtc').length === 2
   await until(async () => (await Promise.all(tabs.map(isMeshed))).every(Boolean))
   const [first] = tabs as [BareTab]
   await until(async () => (await call(first, 'members')) >= 3)
-  await measured('put, three tabs', number => call(first, 'put', number, durationMs))
-  await measured('get, three tabs', number => call(first, 'get', number, durationMs))
+  return calls('three tabs', first)
+}
+
+async function inTurns(contenders: Contenders, number: number): Promise<readonly object[]> {
+  const samples = new Map<string, readonly Rate[]>()
+  for (let round = 0; round < Number(values.rounds); round++)
+    for (const [name, run] of Object.entries(contenders)) samples.set(name, [...(samples.get(name) ?? []), await run(number, durationMs)])
+  const figures = (name: string, figure: keyof Rate): number[] => samples.get(name)?.map(rate => rate[figure]) ?? []
+  const sum = (list: readonly number[]): number => list.reduce((a, b) => a + b, 0)
+  const median = (list: readonly number[]): number => Number(list.toSorted((a, b) => a - b)[list.length >> 1]?.toFixed(1))
+  const perSecond = (name: string): number => (1000 * sum(figures(name, 'count'))) / sum(figures(name, 'tookMs'))
+  const slower = Math.min(perSecond('data channel alone'), perSecond('IndexedDB alone'))
+  return [...samples.keys()].map(name => ({
+    '': name,
+    'at once': number,
+    'per second': Math.round(perSecond(name)),
+    'p50 ms': median(figures(name, 'p50Ms')),
+    'p99 ms': median(figures(name, 'p99Ms')),
+    'of the slower part': Number((perSecond(name) / slower).toFixed(2))
+  }))
 }
 
 try {
-  const page = await serveTabPage(new URL('browser/page.ts', import.meta.url))
-  ends.push(() => page.close())
   const browser = bareBrowser(join(folder, 'browser'))
   ends.push(() => browser.close())
-  await parts(browser, page.url)
-  await edgesAndTab(browser, page.url)
-  await threeTabs(browser, page.url)
-  const slowest = (number: number, of = ''): number =>
-    Math.min(
-      ...rates
-        .filter(
-          ({ name, number: other }) =>
-            (name.endsWith('alone') || (name === 'IndexedDB in three tabs' && of === 'put, three tabs')) && other === number
-        )
-        .map(({ rate }) => rate.perSecond)
-    )
-  console.table(
-    rates.map(({ name, number, rate }) => ({
-      '': name,
-      'at once': number,
-      'per second': Math.round(rate.perSecond),
-      'p50 ms': rate.p50Ms.toFixed(1),
-      'p99 ms': rate.p99Ms.toFixed(1),
-      'of the slower part': (rate.perSecond / slowest(number)).toFixed(2),
-      'in as many tabs': (rate.perSecond / slowest(number, name)).toFixed(2)
-    }))
-  )
+  const [bare, peers] = [await parts(browser), { ...(await edgesAndTab(browser)), ...(await threeTabs(browser)) }]
+  for (const run of Object.values(bare)) await run(32, durationMs)
+  for (const run of Object.values(peers)) await run(32, warmUpMs)
+  for (const number of atOnce) console.table(await inTurns({ ...bare, ...peers }, number))
 } finally {
   for (const end of ends.reverse()) await end()
 }

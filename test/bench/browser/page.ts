@@ -2,7 +2,8 @@
 import { createPeer, type Peer } from '../../../src/entry/browser.ts'
 
 export interface Rate {
-  readonly perSecond: number
+  readonly count: number
+  readonly tookMs: number
   readonly p50Ms: number
   readonly p99Ms: number
 }
@@ -10,8 +11,10 @@ export interface Rate {
 const value = new Uint8Array(100).fill(7)
 let peer: Peer | undefined
 let writes = 0
-let connection: RTCPeerConnection | undefined
-let channel: RTCDataChannel | undefined
+let reads = 0
+const links: { readonly connection: RTCPeerConnection; readonly channel: RTCDataChannel }[] = []
+/** The first byte of a message that the other end stores before it answers. */
+const STORE = 255
 
 /** Runs `act` repeatedly, `atOnce` at a time. */
 async function measure(atOnce: number, durationMs: number, act: (worker: number) => Promise<unknown>): Promise<Rate> {
@@ -26,10 +29,10 @@ async function measure(atOnce: number, durationMs: number, act: (worker: number)
     }
   }
   await Promise.all(Array.from({ length: atOnce }, work))
-  const perSecond = (times.length / (performance.now() - startMs)) * 1000
+  const tookMs = performance.now() - startMs
   times.sort((a, b) => a - b)
   const quantile = (share: number): number => times[Math.floor(times.length * share)] ?? 0
-  return { perSecond, p50Ms: quantile(0.5), p99Ms: quantile(0.99) }
+  return { count: times.length, tookMs, p50Ms: quantile(0.5), p99Ms: quantile(0.99) }
 }
 
 const ready = (): Peer => {
@@ -51,6 +54,33 @@ async function openDatabase(): Promise<IDBDatabase> {
     request.onsuccess = () => resolve(request.result)
     request.onerror = () => reject(request.error ?? new Error('IndexedDB did not open'))
   })
+}
+
+/** Resolves when one strict transaction has stored these records. */
+function store(database: IDBDatabase, records: readonly Uint8Array[]): Promise<unknown> {
+  const transaction = database.transaction('rows', 'readwrite', { durability: 'strict' })
+  for (const record of records) transaction.objectStore('rows').put(record, `key-${writes++}`)
+  return new Promise(resolve => (transaction.oncomplete = resolve))
+}
+
+/** One `write` at a time, for so many calls. Calls that arrive meanwhile share the next. */
+function grouped(write: (calls: number) => Promise<unknown>): () => Promise<void> {
+  let waiting: (() => void)[] = []
+  let isWriting = false
+  const run = async (): Promise<void> => {
+    const written = waiting
+    waiting = []
+    await write(written.length)
+    for (const resolve of written) resolve()
+    isWriting = waiting.length > 0
+    if (isWriting) queueMicrotask(() => void run())
+  }
+  return () =>
+    new Promise(resolve => {
+      waiting.push(resolve)
+      if (!isWriting) queueMicrotask(() => void run())
+      isWriting = true
+    })
 }
 
 export const benchmark = {
@@ -76,73 +106,73 @@ export const benchmark = {
       .connections.map(({ transport, relayed }) => `${transport}${relayed ? ', relayed' : ''}`),
   put: (atOnce: number, durationMs: number): Promise<Rate> =>
     measure(atOnce, durationMs, () => ready().put(`key-${writes++}`, null, value)),
-  get: (atOnce: number, durationMs: number): Promise<Rate> => {
-    let reads = 0
-    return measure(atOnce, durationMs, () => ready().get(`key-${reads++ % writes}`))
-  },
-  /** One durable transaction at a time. Writes that arrive meanwhile go into the next. */
+  /** Goes on where the last call ended, so that the keys are not the cached ones. */
+  get: (atOnce: number, durationMs: number): Promise<Rate> => measure(atOnce, durationMs, () => ready().get(`key-${reads++ % writes}`)),
+  /** A record for each write. */
   async indexedDb(atOnce: number, durationMs: number): Promise<Rate> {
     const database = await openDatabase()
-    let waiting: (() => void)[] = []
-    let isWriting = false
-    const write = (): void => {
-      const written = waiting
-      waiting = []
-      isWriting = written.length > 0
-      if (!isWriting) return
-      const transaction = database.transaction('rows', 'readwrite', { durability: 'strict' })
-      for (const _ of written) transaction.objectStore('rows').put(value, `key-${writes++}`)
-      transaction.oncomplete = () => {
-        for (const resolve of written) resolve()
-        queueMicrotask(write)
-      }
-    }
-    const rate = await measure(
-      atOnce,
-      durationMs,
-      () =>
-        new Promise<void>(resolve => {
-          waiting.push(resolve)
-          if (!isWriting) queueMicrotask(() => isWriting || write())
-        })
-    )
-    database.close()
-    return rate
+    const write = grouped(calls => store(database, Array<Uint8Array>(calls).fill(value)))
+    return measure(atOnce, durationMs, write).finally(() => database.close())
   },
   async offer(): Promise<RTCSessionDescriptionInit> {
-    connection = new RTCPeerConnection()
-    channel = connection.createDataChannel('alone')
+    const connection = new RTCPeerConnection()
+    links.push({ connection, channel: Object.assign(connection.createDataChannel('alone'), { binaryType: 'arraybuffer' }) })
     await connection.setLocalDescription()
     return described(connection)
   },
-  /** The other end: sends back whatever comes. */
+  /** The other end: sends back whatever comes, or stores it and sends back its beginning. */
   async echo(offer: RTCSessionDescriptionInit): Promise<RTCSessionDescriptionInit> {
-    connection = new RTCPeerConnection()
-    connection.addEventListener('datachannel', ({ channel: theirs }) => {
-      theirs.binaryType = 'arraybuffer'
-      theirs.addEventListener('message', ({ data }: MessageEvent<ArrayBuffer>) => theirs.send(data))
+    const [connection, database] = [new RTCPeerConnection(), await openDatabase()]
+    connection.addEventListener('datachannel', ({ channel }) => {
+      links.push({ connection, channel })
+      channel.binaryType = 'arraybuffer'
+      channel.addEventListener('message', ({ data }: MessageEvent<ArrayBuffer>) => {
+        const message = new Uint8Array(data)
+        if (message[0] === STORE) void store(database, [message]).then(() => channel.send(message.slice(0, 2)))
+        else channel.send(data)
+      })
     })
     await connection.setRemoteDescription(offer)
     await connection.setLocalDescription()
     return described(connection)
   },
-  /** Trips to the other tab and back. */
-  async dataChannel(answer: RTCSessionDescriptionInit | undefined, atOnce: number, durationMs: number): Promise<Rate> {
-    const open = channel
-    if (open === undefined) throw new Error('no data channel was offered')
-    if (answer !== undefined) await connection?.setRemoteDescription(answer)
-    if (open.readyState !== 'open') await new Promise(resolve => open.addEventListener('open', resolve, { once: true }))
-    open.binaryType = 'arraybuffer'
+  /** Takes the answer to the last offer. */
+  async accept(answer: RTCSessionDescriptionInit): Promise<void> {
+    const { connection, channel } = links.at(-1) as (typeof links)[number]
+    const opened = new Promise(resolve => channel.addEventListener('open', resolve, { once: true }))
+    await connection.setRemoteDescription(answer)
+    await opened
+  },
+  /** Trips to another tab and back. */
+  dataChannel(atOnce: number, durationMs: number): Promise<Rate> {
+    const { channel } = links[0] as (typeof links)[number]
     const waiting = new Map<number, () => void>()
-    open.onmessage = ({ data }: MessageEvent<ArrayBuffer>) => waiting.get(new Uint8Array(data)[0] ?? 0)?.()
+    channel.onmessage = ({ data }: MessageEvent<ArrayBuffer>) => waiting.get(new Uint8Array(data)[0] ?? 0)?.()
     return measure(atOnce, durationMs, worker => {
       const message = value.slice()
       message[0] = worker
       return new Promise<void>(resolve => {
         waiting.set(worker, resolve)
-        open.send(message)
+        channel.send(message)
       })
     })
+  },
+  /** The guarantee of a put and nothing else: all waiting values go to three tabs as one record, and two have stored it. Nothing is indexed. */
+  async limit(atOnce: number, durationMs: number): Promise<Rate> {
+    const database = await openDatabase()
+    let batch = 0
+    const write = grouped(calls => {
+      const message = new Uint8Array(calls * value.length)
+      message.set([STORE, ++batch])
+      const acknowledged = new Promise<void>(resolve => {
+        for (const { channel } of links) {
+          channel.onmessage = ({ data }: MessageEvent<ArrayBuffer>) => void (new Uint8Array(data)[1] === message[1] && resolve())
+          channel.send(message)
+        }
+      })
+      return Promise.all([store(database, [message]), acknowledged])
+    })
+    return measure(atOnce, durationMs, write).finally(() => database.close())
   }
 }
 
