@@ -44,17 +44,22 @@ let slab = new ArrayBuffer(0)
 let slabUsed = 0
 
 /**
- * A copy that may share its buffer with other copies, and keeps those 4 KiB alive. Not for bytes that callers get. A buffer of its own is
+ * Bytes that may share their buffer with others, and keep those 4 KiB alive. Not for bytes that callers get. A buffer of its own is
  * allocated outside the heap, which costs more than to decode a small message.
  */
-export function pooledCopy(bytes: Uint8Array): Uint8Array {
-  if (bytes.length > slabBytes / 4) return new Uint8Array(bytes)
-  if (slabUsed + bytes.length > slab.byteLength) {
+export function pooledBytes(length: number): Uint8Array {
+  if (length > slabBytes / 4) return new Uint8Array(length)
+  if (slabUsed + length > slab.byteLength) {
     slab = new ArrayBuffer(slabBytes)
     slabUsed = 0
   }
-  const copy = new Uint8Array(slab, slabUsed, bytes.length)
-  slabUsed += bytes.length
+  slabUsed += length
+  return new Uint8Array(slab, slabUsed - length, length)
+}
+
+/** A copy in {@link pooledBytes}. */
+export function pooledCopy(bytes: Uint8Array): Uint8Array {
+  const copy = pooledBytes(bytes.length)
   copy.set(bytes)
   return copy
 }

@@ -347,6 +347,13 @@ export const commitRetryFailuresMax = 8
  * Bytes that a storage leaves free on its disk, so that deletes and recovery still work; growing writes get `ERR_QUOTA` (`reserveBytes`).
  */
 export const diskReserveBytesDefault: number = 32 * 1024 * 1024
+/** The same in a browser, which does not tell how much is free: a record of this size is deleted when the quota is reached. */
+export const browserReserveBytes: number = 512 * 1024
+/** Bytes and entries in a browser's write-ahead log at which a checkpoint begins. A start reads the whole log, and keeps it in memory. */
+export const checkpointBytes: number = 2 * 1024 * 1024
+export const checkpointEntries = 1024
+/** Pages of a browser's storage whose rows stay in memory after a read. Past it the cache starts empty. */
+export const cachedPagesMax = 256
 /** Rows and bytes that a scan reads from storage at a time. */
 export const scanPageRows = 512
 /** See {@link scanPageRows}. */

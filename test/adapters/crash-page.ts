@@ -10,30 +10,37 @@ import { bytesOf, textOf } from '../../src/conformance/storage-tools.ts'
 /** What the test calls in the page, as `crashPage`. */
 export interface CrashPage {
   /** Writes for as long as the page lives, eight at a time, and calls `acknowledged` with each number that is durable. */
-  writeForever(first: number): Promise<void>
-  /** Returns the code of the write's error. */
+  writeForever(first: number, isFilling: boolean): Promise<void>
+  /** Opens, calls `beforeWrite`, and returns the code of a write's error. */
   writeOnce(): Promise<unknown>
   /** The numbers whose two rows are intact. Throws if it finds any other row. */
   writtenNumbers(): Promise<{ readonly numbers: readonly number[]; readonly isAccounted: boolean }>
   /** Writes large rows until one is refused. Returns the error and the number of acknowledged rows. */
   writeUntilRefused(): Promise<{ readonly code: string; readonly outcome: string; readonly rows: number }>
+  /** Writes small rows until one is refused, and deletes `count` of them, each by itself. Returns the rows before, and after reopening. */
+  fillAndDelete(count: number): Promise<readonly [before: number, after: number]>
   /** Deletes one large row, reads all others and writes one more. Returns the row count after reopening the storage. */
   deleteAndGoOn(rows: number, mayWrite: boolean): Promise<number>
 }
 
 declare const acknowledged: (number: number) => void
+declare const beforeWrite: () => void
 
 const storage = indexedDbStorage('crash')
 
 const valueOf = (number: number): Uint8Array => new Uint8Array(number % 300).fill(number)
 
-async function writeForever(first: number): Promise<void> {
+/** Rewrites one of a few rows, to fill the log. So the page is often killed in a checkpoint. */
+const filler = (number: number): StorageOperation => ({ type: 'put', key: bytesOf(`filler/${number % 999}`), value: new Uint8Array(2000) })
+
+async function writeForever(first: number, isFilling: boolean): Promise<void> {
   await storage.open()
   let next = first
   const writer = async (): Promise<never> => {
     for (;;) {
       const number = next++
-      await storage.write(['a', 'b'].map(half => ({ type: 'put', key: bytesOf(`${half}/${number}`), value: valueOf(number) })))
+      const pair = ['a', 'b'].map((half): StorageOperation => ({ type: 'put', key: bytesOf(`${half}/${number}`), value: valueOf(number) }))
+      await storage.write([...pair, ...(isFilling ? [1, 2, 3, 4].map(step => filler(4 * number + step)) : [])])
       acknowledged(number)
     }
   }
@@ -42,7 +49,7 @@ async function writeForever(first: number): Promise<void> {
 
 async function writeOnce(): Promise<unknown> {
   await storage.open()
-
+  beforeWrite()
   return storage.write([{ type: 'put', key: bytesOf('a'), value: valueOf(1) }]).catch((error: unknown) => isStoreError(error) && error.code)
 }
 
@@ -52,10 +59,11 @@ async function writtenNumbers(): Promise<{ readonly numbers: readonly number[]; 
   let bytes = 0
   for await (const { key, value } of storage.scan({ prefix: new Uint8Array() })) {
     const [half, digits] = (textOf(key) as string).split('/')
+    bytes += key.length + value.length
+    if (half === 'filler') continue
     const number = Number(digits)
     if (textOf(value) !== textOf(valueOf(number))) throw new Error(`row ${half}/${digits} is not as it was written`)
     ;(half === 'a' ? first : second).add(number)
-    bytes += key.length + value.length
   }
   if (first.size !== second.size || [...first].some(number => !second.has(number))) throw new Error('half a batch was applied')
   const isAccounted = storage.status().bytes === bytes
@@ -99,6 +107,28 @@ async function deleteAndGoOn(rows: number, mayWrite: boolean): Promise<number> {
   return found
 }
 
+async function fillAndDelete(count: number): Promise<readonly [before: number, after: number]> {
+  await storage.open()
+  const row = (number: number): StorageOperation => ({
+    type: 'put',
+    key: bytesOf(`${number}`),
+    value: crypto.getRandomValues(new Uint8Array(1000))
+  })
+  const write = (from: number, rows: number): Promise<boolean> =>
+    storage.write(Array.from({ length: rows }, (_, index) => row(from + index))).then(
+      () => true,
+      (error: unknown) => (isStoreError(error) && error.code === 'ERR_QUOTA' ? false : Promise.reject(error as Error))
+    )
+  let before = 0
+  for (const rows of [100, 10, 1]) while (await write(before, rows)) before += rows
+  for (let number = 0; number < count; number++) await storage.write([{ type: 'delete', key: bytesOf(`${number}`) }])
+  await storage.close()
+  await storage.open()
+  let after = 0
+  for await (const _ of storage.scan({ prefix: new Uint8Array() })) after += 1
+  return [before, after]
+}
+
 Object.assign(globalThis, {
-  crashPage: { writeForever, writeOnce, writtenNumbers, writeUntilRefused, deleteAndGoOn } satisfies CrashPage
+  crashPage: { writeForever, writeOnce, writtenNumbers, writeUntilRefused, deleteAndGoOn, fillAndDelete } satisfies CrashPage
 })

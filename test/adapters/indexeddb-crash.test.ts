@@ -93,7 +93,7 @@ async function kill(started: RunningBrowser): Promise<void> {
 }
 
 /** Writes in the page until `count` more numbers were acknowledged, and goes on writing. */
-async function writeUntil(page: Page, first: number, count: number, acknowledged: Set<number>): Promise<void> {
+async function writeUntil(page: Page, first: number, count: number, acknowledged: Set<number>, isFilling = false): Promise<void> {
   const limit = acknowledged.size + count
   await new Promise<void>((resolve, reject) => {
     const collect = (number: number): void => {
@@ -102,7 +102,7 @@ async function writeUntil(page: Page, first: number, count: number, acknowledged
     }
     const writing = page
       .exposeFunction('acknowledged', collect)
-      .then(async () => page.evaluate(async from => crashPage.writeForever(from), first))
+      .then(async () => page.evaluate(async input => crashPage.writeForever(...input), [first, isFilling] as const))
     writing.catch(reject)
   })
 }
@@ -141,7 +141,7 @@ test(
     for (let round = 0; round < ROUNDS; round++) {
       const writing = await start(profile)
       await expectAllThere(writing.page, acknowledged)
-      await writeUntil(writing.page, round * 1_000_000, 50 + random.below(500), acknowledged)
+      await writeUntil(writing.page, round * 1_000_000, 250 + random.below(300), acknowledged, true)
       await kill(writing)
     }
     const last = await start(profile)
@@ -211,13 +211,23 @@ test('B085: an exhausted quota refuses a write entirely; reads and deletes conti
   await kill(started)
 }, 60_000)
 
+test('B085: small rows are deleted at the quota, too', async () => {
+  const started = await start(join(place, 'quota of small rows'))
+  const session = await started.page.context().newCDPSession(started.page)
+  await session.send('Storage.overrideQuotaForOrigin', { origin: new URL(address).origin, quotaSize: 2 * 1024 * 1024 })
+  const [before, after] = await started.page.evaluate(async () => crashPage.fillAndDelete(200))
+  expect(before).toBeGreaterThan(200)
+  expect(after).toBe(before - 200)
+  await kill(started)
+}, 60_000)
+
 test('a write ends with an error when the data of the site is cleared while it commits', async () => {
   const started = await start(join(place, 'cleared'))
   const { page } = started
   const session = await page.context().newCDPSession(page)
   // The dialog stops the page, so it begins its transaction on a connection that the browser has closed.
-  await page.evaluate(`{ const { transaction } = IDBDatabase.prototype
-    IDBDatabase.prototype.transaction = function (...input) { if (Array.isArray(input[0])) alert(); return transaction.apply(this, input) }; 0 }`)
+  await page.evaluate(`globalThis.beforeWrite = () => { const { transaction } = IDBDatabase.prototype
+    IDBDatabase.prototype.transaction = function (...input) { if (input[0][0] === 'log') alert(); return transaction.apply(this, input) } }; 0`)
   const [shown, written] = [page.waitForEvent('dialog'), page.evaluate(async () => crashPage.writeOnce())]
   const dialog = await shown
   await session.send('Storage.clearDataForOrigin', { origin: new URL(address).origin, storageTypes: 'indexeddb' })

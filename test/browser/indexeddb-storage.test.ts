@@ -6,6 +6,7 @@ import { storageConformance } from '../../src/conformance/storage.ts'
 import { collect, put, readOne } from '../../src/conformance/storage-tools.ts'
 import type { StoreError } from '../../src/core/errors.ts'
 import type { Storage } from '../../src/ports/storage.ts'
+import { flipStoredBit, removeDatabase } from './databases.ts'
 
 const ALL = { prefix: new Uint8Array() }
 
@@ -22,23 +23,6 @@ async function createPlace(options: { readonly bytesMax?: number }): Promise<Sto
     damage: key => flipStoredBit(name, key),
     vanish: () => removeDatabase(name)
   }
-}
-
-function removeDatabase(name: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const request = indexedDB.deleteDatabase(`dynamesh:${name}`)
-    request.onsuccess = () => resolve()
-    request.onerror = () => reject(request.error ?? new Error('not deleted'))
-  })
-}
-
-/** Bypasses the storage and flips a bit in the row's last byte in the database. */
-async function flipStoredBit(name: string, key: Uint8Array): Promise<void> {
-  const database = await openDB(`dynamesh:${name}`)
-  const row = (await database.get('rows', key as Uint8Array<ArrayBuffer>)) as Uint8Array
-  row[row.length - 1] = (row[row.length - 1] as number) ^ 4
-  await database.put('rows', row, key as Uint8Array<ArrayBuffer>)
-  database.close()
 }
 
 describe('what happens to a database in a browser', () => {
@@ -86,10 +70,10 @@ describe('what happens to a database in a browser', () => {
   })
 
   test('erasing deletes the rows and ends, although a hanging tab keeps the database open', async () => {
-    await storage.write([put('a', '1')])
+    await storage.write([put('a', '1'), put('b', 'large'.repeat(1000))])
     const hanging = await openDB(`dynamesh:${name}`)
     await storage.erase?.()
-    expect(await hanging.count('rows')).toBe(0)
+    for (const store of hanging.objectStoreNames) expect(await hanging.count(store)).toBe(0)
     hanging.close()
   })
 

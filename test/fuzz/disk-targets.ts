@@ -7,6 +7,7 @@ import { decodeClosingNote, encodeClosingNote } from '../../src/adapters/filesys
 import { readLog, readRun, writeLog } from '../../src/adapters/filesystem/level-log.ts'
 import { readManifest } from '../../src/adapters/filesystem/level-manifest.ts'
 import { isTableSound, rescueTable } from '../../src/adapters/filesystem/level-table.ts'
+import { pack, unpack, type Packed } from '../../src/adapters/indexeddb/packed-rows.ts'
 import * as checksummed from '../../src/adapters/rows/row-checksum.ts'
 import type { ReplicaId } from '../../src/core/identifiers.ts'
 import { extentRow } from '../../src/protocol/absence/discard.ts'
@@ -60,6 +61,24 @@ async function levelFiles(): Promise<Record<'table' | 'log' | 'manifest', Buffer
 const { table, log, manifest } = await levelFiles()
 const partitions = new Set([0, 9, 30])
 const { peerId } = signer
+const packed: Packed = {
+  rows: [
+    ['a', checksummed.encodeRow(key, key)],
+    ['b', undefined],
+    ['', replicaTicket]
+  ],
+  total: 77
+}
+
+/** Packed rows without their checksum, which is put in front for the decoder. */
+const unsealedRows = {
+  encode: (row: Packed): Uint8Array => pack(row).subarray(4),
+  decode(bytes: Uint8Array): Packed | undefined {
+    const sealed = Buffer.concat([Buffer.alloc(4), bytes])
+    if (bytes.length >= 4) sealed.writeInt32BE(~checksummed.crc32c(sealed.subarray(4, sealed.readUInt32BE(4)), 0xffff_ffff))
+    return unpack(sealed)
+  }
+}
 
 export const targets: readonly Target[] = [
   rows(
@@ -106,6 +125,7 @@ export const targets: readonly Target[] = [
     seeds: [checksummed.encodeRow(key, replicaTicket)],
     read: bytes => checksummed.decodeRow(key, bytes)
   },
+  rows('packed rows of IndexedDB', unsealedRows, [packed]),
   { name: 'disk: LevelDB log', form: 'stable', seeds: [log], read: bytes => writeLog(readLog(Buffer.from(bytes)).commits) },
   {
     name: 'disk: LevelDB manifest',

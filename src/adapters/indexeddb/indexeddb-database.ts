@@ -1,19 +1,25 @@
 /**
  * One connection to the database of a storage, and the few transactions that the storage needs.
  *
- * Rows lie in `rows` by their binary key, with a checksum; `meta` holds the accounted bytes, the epoch of the current opener, whether it is
- * open, and rows that were found damaged. A transaction commits by itself as soon as it has nothing to do, so nothing but its own requests
- * is awaited inside one. The version of the database is the format of its contents.
+ * `stored-rows.ts` says where the rows are. `meta` holds the epoch of the current opener, whether it is open, whether rows were lost, rows
+ * that were found damaged, and a reserve of space. The version of the database is the format of its contents.
  *
- * In Chromium a write is committed in the task that begins it. One that waits for its tab locks out the next opener if that tab hangs.
+ * A transaction commits by itself as soon as it has nothing to do, so nothing but its own requests is awaited inside one. In Chromium a
+ * write is committed in the task that begins it. One that waits for its tab locks out the next opener if that tab hangs.
  */
-import { deleteDB, openDB, unwrap, type DBSchema, type IDBPDatabase, type IDBPObjectStore, type OpenDBCallbacks } from 'idb'
+import { deleteDB, openDB, unwrap, type IDBPDatabase, type OpenDBCallbacks } from 'idb'
+import { pooledBytes } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { scanPageRows } from '../../core/limits.ts'
+import { browserReserveBytes } from '../../core/limits.ts'
+import type { ScanRange } from '../../ports/storage.ts'
+import { systemRandom } from '../platform/system-random.ts'
 import { lockedError } from '../rows/lifecycle.ts'
-import { damagedError, isConnectionLost, isQuotaExceeded, isUnreadable, unavailableError } from './indexeddb-error.ts'
-import type { CommitPlan } from '../rows/commit-plan.ts'
-import { encodeRow, valueBytesOf } from '../rows/row-checksum.ts'
+import { encodeRow } from '../rows/row-checksum.ts'
+import { isConnectionLost, isQuotaExceeded, unavailableError } from './indexeddb-error.ts'
+import { packedBytes, type PackedRow } from './packed-rows.ts'
+import { recover, type Recovered } from './recovery.ts'
+import { binaryKey, completion, DamagedPage, readRows, readStretch, resultOf, type Stretch } from './stored-rows.ts'
+import { seal, type Write, type WriteAheadLog } from './write-ahead-log.ts'
 
 /** Format of the database's contents that this code writes and reads. */
 const FORMAT_VERSION = 1
@@ -27,18 +33,29 @@ const DELETE_WAIT_MS = 2000
 /** Earlier openers whose fence is kept. An older one is still refused its acknowledgement. */
 const FENCES_MAX = 1024
 
-/** What the type declarations of IndexedDB ask of a binary key. */
-type KeyBytes = Uint8Array<ArrayBuffer>
+/** A row whose key and value have more bytes gets a record of its own. */
+export const SMALL_ROW_BYTES_MAX = 2048
 
-interface Schema extends DBSchema {
-  rows: { key: KeyBytes; value: Uint8Array }
-  meta: { key: string | number | KeyBytes; value: number | string | Uint8Array }
+const STORES = ['log', 'pages', 'large', 'meta']
+
+type Connection = IDBPDatabase
+
+/**
+ * What stops the write of an opener that was replaced. `key`: see {@link passFence}; it nearly doubles the time of a commit. `seal`: the
+ * number of its log entry is taken. `epoch`: it waits to read the epoch, which needs no room.
+ */
+type Fence = 'key' | 'seal' | 'epoch'
+
+/** What a commit does to one row. */
+export interface RowChange {
+  readonly key: Uint8Array
+  /** `undefined` deletes the row. */
+  readonly value: Uint8Array | undefined
+  /** Accounted bytes of the row so far, 0 when absent. */
+  readonly bytesBefore: number
+  /** The row so far, if it was found damaged. It is kept aside. */
+  readonly damaged: Uint8Array | undefined
 }
-
-type Connection = IDBPDatabase<Schema>
-
-/** A row as stored, still to be checked. */
-export type StoredRow = readonly [key: Uint8Array, row: Uint8Array]
 
 export interface DatabaseOptions {
   readonly name: string
@@ -52,21 +69,30 @@ export interface DatabaseOptions {
 export class IndexedDbDatabase {
   readonly #connection: Connection
   readonly #location: string
+  readonly #log: WriteAheadLog
   readonly #waiting = new Set<(error: DOMException) => void>()
   /** Number of this opener: each commit checks that no later one has taken over. */
   readonly epoch: number
   /** Accounted bytes when the connection was made. */
   readonly total: number
-
   /** True if the last opener did not close cleanly. */
   readonly wasLeftOpen: boolean
+  /** True if damaged records were dropped, and no write has been committed since. */
+  hasLostRows: boolean
+  #hasReserve: boolean
+  #isDamaged = false
+  /** A commit of large rows. Reads wait for it, or they would see those before its small rows. */
+  #largeCommit: Promise<unknown> | undefined
 
-  private constructor(connection: Connection, location: string, { epoch, total, wasLeftOpen }: Entered) {
+  private constructor(connection: Connection, location: string, entered: Entered, recovered: Recovered) {
     this.#connection = connection
     this.#location = location
-    this.epoch = epoch
-    this.total = total
-    this.wasLeftOpen = wasLeftOpen
+    this.#log = recovered.log
+    this.epoch = entered.epoch
+    this.total = recovered.total
+    this.wasLeftOpen = entered.wasLeftOpen
+    this.hasLostRows = recovered.hasLostRows
+    this.#hasReserve = recovered.hasReserve
     connection.addEventListener('close', () => {
       for (const reject of this.#waiting) reject(new DOMException('The browser closed the connection.', 'AbortError'))
     })
@@ -76,7 +102,9 @@ export class IndexedDbDatabase {
   run<Result>(work: (database: IndexedDbDatabase) => Promise<Result>): Promise<Result> {
     const { promise, resolve, reject } = Promise.withResolvers<Result>()
     this.#waiting.add(reject)
-    work(this).then(resolve, reject)
+    work(this)
+      .catch((error: unknown) => this.#failed(error))
+      .then(resolve, reject)
     return promise.finally(() => this.#waiting.delete(reject))
   }
 
@@ -87,8 +115,12 @@ export class IndexedDbDatabase {
       if (database !== undefined) options.onLost(database)
     })
     try {
-      if (!connection.objectStoreNames.contains('rows') || !connection.objectStoreNames.contains('meta')) throw foreignError(options.name)
-      database = new IndexedDbDatabase(connection, options.name, await enter(connection, options))
+      if (!STORES.every(store => connection.objectStoreNames.contains(store))) throw foreignError(options.name)
+      const entered = await enter(connection, options)
+      const recovered = await recover(unwrap(connection))
+      // Only a peer that starts asks whether rows were lost.
+      if (recovered.hasLostRows && options.epoch !== undefined) throw damagedPageError(options.name)
+      database = new IndexedDbDatabase(connection, options.name, entered, recovered)
       return database
     } catch (error) {
       connection.close()
@@ -109,9 +141,9 @@ export class IndexedDbDatabase {
    * as it hangs, so the contents go first.
    */
   async erase(): Promise<void> {
-    const transaction = this.#connection.transaction(['rows', 'meta'], 'readwrite', { durability: 'strict' })
+    const transaction = this.#connection.transaction(STORES, 'readwrite', { durability: 'strict' })
     unwatched(transaction.done)
-    const epoch = await transaction.objectStore('meta').get('epoch')
+    const epoch: unknown = await transaction.objectStore('meta').get('epoch')
     if (epoch !== this.epoch) throw this.#fenced(epoch === undefined)
     for (const store of transaction.objectStoreNames) unwatched(transaction.objectStore(store).clear())
     // Asked for in the task of the check, so that a later opener queues behind it.
@@ -126,70 +158,107 @@ export class IndexedDbDatabase {
     this.#connection.close()
   }
 
-  /** Stored rows of `keys`, or the error of a row that the browser cannot read back. */
-  async read(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined | StoreError)[]> {
-    const rows = this.#rows()
-    return Promise.all(
-      keys.map(async key => {
-        try {
-          return await rows.get(key as KeyBytes)
-        } catch (error) {
-          if (isUnreadable(error)) return damagedError(this.#location, key, error)
-          throw error
-        }
-      })
-    )
+  /** Stored rows of `keys`. */
+  read(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    return this.#reading(connection => readRows(connection, this.#log.rows, keys, this.#log.cache))
   }
 
-  /** The first rows of a range, or its last rows in reverse order. */
-  async page(range: IDBKeyRange, rowsMax: number, isBackwards: boolean): Promise<StoredRow[]> {
-    const store = this.#rows(isBackwards)
-    if (isBackwards) return lastRows(store, range, rowsMax)
-    const [keys, rows] = await Promise.all([store.getAllKeys(range, rowsMax), store.getAll(range, rowsMax)])
-    return keys.map((key, index) => [new Uint8Array(key), rows[index] as Uint8Array])
+  /** The first rows of a scan. */
+  stretch(range: ScanRange, records: number): Promise<Stretch> {
+    return this.#reading(connection => readStretch(connection, this.#log.rows, range, records))
   }
 
   /**
-   * Looks up the rows of `unknownKeys`, calls `decide`, and applies what it admitted atomically. Resolves when all of it is on the
-   * disk, as far as the browser tells. At its quota the browser allows only deletes. Then nothing else may be `kept`, and the byte total is
-   * dropped and recounted later.
+   * Applies `changes`, by key text, atomically. Resolves when all of it is on the disk, as far as the browser tells. Commits must not overlap.
+   *
+   * At its quota the browser allows only transactions that delete records. That is enough for large rows. To delete small ones takes an
+   * entry in the log, for which the reserve is given up. It is taken again before anything else is written.
    */
-  async commit(
-    unknownKeys: readonly Uint8Array[],
-    decide: (rows: readonly (Uint8Array | undefined)[]) => CommitPlan,
-    kept: { readonly aside: ReadonlyMap<string, StoredRow> } | 'nothing'
-  ): Promise<CommitPlan> {
-    const before = unknownKeys.length > 0 ? this.#rows() : undefined
-    const plan = decide(before === undefined ? [] : await Promise.all(unknownKeys.map(key => before.get(key as KeyBytes))))
-    const transaction = this.#connection.transaction(['rows', 'meta'], 'readwrite', { durability: 'strict' })
-    const done = transaction.done
+  async commit(changes: ReadonlyMap<string, RowChange>, total: number): Promise<void> {
+    if (this.#isDamaged) throw damagedPageError(this.#location)
+    const rows = [...changes].map(([text, change]): PackedRow => [
+      text,
+      isSmall(bytesAfter(change)) ? storedRow(change, pooledBytes) : undefined
+    ])
+    const large = [...changes].filter(([, change]) => isLarge(change.bytesBefore) || isLarge(bytesAfter(change)) || change.damaged)
+    const freed = [...changes.values()].reduce((sum, { value, bytesBefore }) => sum + (!value && isSmall(bytesBefore) ? bytesBefore : 0), 0)
+    try {
+      const bytes = rows.reduce((sum, row) => sum + packedBytes(row), freed)
+      await this.#log.makeRoom(unwrap(this.#connection), this.#write, bytes)
+      await this.#apply({ rows, large, total, hasRoom: true })
+      this.#hasReserve = true
+      this.hasLostRows = false
+    } catch (error) {
+      if (!isQuotaExceeded(error) || [...changes.values()].some(({ value }) => value !== undefined)) throw error
+      await this.#releaseReserve()
+      await this.#apply({ rows: freed > 0 ? rows : undefined, large, total, hasRoom: false })
+    }
+    this.#log.freed(freed)
+  }
+
+  async #apply({ rows, large, total, hasRoom }: Commit): Promise<void> {
+    let logged: (() => void) | undefined
+    const work = (transaction: IDBTransaction): void => {
+      const meta = transaction.objectStore('meta')
+      // Random, because browsers compress.
+      if (hasRoom && !this.#hasReserve) meta.put(systemRandom().bytes(browserReserveBytes), 'reserve')
+      if (hasRoom && this.hasLostRows) meta.delete('lost')
+      for (const [text, change] of large) {
+        if (hasRoom && change.damaged !== undefined) meta.put(change.damaged, binaryKey(text))
+        if (isLarge(bytesAfter(change))) transaction.objectStore('large').put(storedRow(change), binaryKey(text))
+        else transaction.objectStore('large').delete(binaryKey(text))
+      }
+      logged = rows && this.#log.append(transaction, rows, total)
+    }
+    const isEntryAlone = large.length === 0 && this.#hasReserve && !this.hasLostRows
+    const fence = hasRoom ? (isEntryAlone ? 'seal' : 'key') : 'epoch'
+    const committed = this.#write(large.length > 0 ? ['log', 'large'] : ['log'], work, fence).then(() => logged?.())
+    if (large.length > 0) this.#largeCommit = committed.catch(() => undefined).then(() => (this.#largeCommit = undefined))
+    await committed
+  }
+
+  /** Without the reserve, the next opener checks and counts all records. */
+  async #releaseReserve(): Promise<void> {
+    if (this.#hasReserve) await this.#write([], transaction => transaction.objectStore('meta').delete('reserve'), 'epoch')
+    this.#hasReserve = false
+  }
+
+  /** Fails if a later opener has taken over. Its requests are raw: a failure aborts the transaction, and a promise for each is slow. */
+  readonly #write = async (stores: readonly string[], work: Parameters<Write>[1], fence: Fence = 'key'): Promise<void> => {
+    const transaction = unwrap(this.#connection).transaction([...stores, 'meta'], 'readwrite', { durability: 'strict' })
+    const done = completion(transaction)
     unwatched(done)
     try {
-      const store = transaction.objectStore('rows')
-      const stored = transaction.objectStore('meta').get('epoch')
+      const stored = resultOf<unknown>(transaction.objectStore('meta').get('epoch'))
       unwatched(stored)
-      // Firefox goes through with a commit in which a request fails, and at the quota there is no room to pass the fence.
-      const isFenced = kept !== 'nothing' && 'userAgentData' in navigator
-      if (isFenced) passFence(unwrap(transaction.objectStore('meta')), this.epoch)
-      if (plan.operations.length > 0) apply(unwrap(store), unwrap(transaction.objectStore('meta')), plan, kept)
+      // Firefox goes through with a commit in which a request fails.
+      const isFenced = fence !== 'epoch' && 'userAgentData' in navigator
+      if (isFenced && fence === 'key') passFence(transaction.objectStore('meta'), this.epoch)
+      work(transaction)
       // Without the fence the transaction waits for the epoch, and the abort below takes the rows back.
       if (isFenced) transaction.commit()
       const epoch = await stored
       if (epoch !== this.epoch) throw this.#fenced(epoch === undefined)
       await done
-      return plan
     } catch (error) {
-      abort(unwrap(transaction))
-      throw error
+      abort(transaction)
+      // An opener that shares this epoch has written the next entry of the log.
+      throw error instanceof DOMException && error.name === 'ConstraintError' ? this.#fenced(false) : error
     }
   }
 
-  /** The rows in a transaction of their own. Its requests fail with it, so nobody needs to watch its end. */
-  #rows(hasCursor = false): IDBPObjectStore<Schema, ['rows'], 'rows'> {
-    const transaction = this.#connection.transaction('rows')
-    unwatched(transaction.done)
-    if (!hasCursor) queueMicrotask(() => commitRead(transaction))
-    return transaction.store
+  async #reading<Result>(read: (connection: IDBDatabase) => Promise<Result>): Promise<Result> {
+    while (this.#largeCommit !== undefined) await this.#largeCommit
+    if (this.#isDamaged) throw damagedPageError(this.#location)
+    return read(unwrap(this.#connection))
+  }
+
+  /** After a damaged page any row may be missing. Nothing is served until the next opener has dropped the page and reported the loss. */
+  async #failed(error: unknown): Promise<never> {
+    if (!(error instanceof DamagedPage)) throw error
+    this.#isDamaged = true
+    await this.#releaseReserve()
+    throw damagedPageError(this.#location)
   }
 
   #fenced(isGone: boolean): StoreError {
@@ -197,47 +266,35 @@ export class IndexedDbDatabase {
   }
 }
 
-/** Browsers read many rows at once in one direction only. */
-async function lastRows(store: IDBPObjectStore<Schema, ['rows'], 'rows'>, range: IDBKeyRange, rowsMax: number): Promise<StoredRow[]> {
-  const rows: StoredRow[] = []
-  let cursor = await store.openCursor(range, 'prev')
-  while (cursor !== null) {
-    rows.push([new Uint8Array(cursor.key), cursor.value])
-    if (rows.length >= rowsMax) break
-    cursor = await cursor.continue()
-  }
-  return rows
+interface Commit {
+  /** What is logged, if anything. A large row is logged as absent, which hides a small one of its key. */
+  readonly rows: readonly PackedRow[] | undefined
+  readonly large: readonly (readonly [text: string, change: RowChange])[]
+  readonly total: number
+  readonly hasRoom: boolean
+}
+
+/** An absent row is neither small nor large. */
+function bytesAfter({ key, value }: RowChange): number | undefined {
+  return value && key.length + value.length
+}
+
+function isSmall(bytes: number | undefined): boolean {
+  return bytes !== undefined && bytes <= SMALL_ROW_BYTES_MAX
+}
+
+function isLarge(bytes: number | undefined): boolean {
+  return bytes !== undefined && bytes > SMALL_ROW_BYTES_MAX
+}
+
+function storedRow({ key, value }: RowChange, allocate?: (bytes: number) => Uint8Array): Uint8Array | undefined {
+  return value && encodeRow(key, value, allocate)
 }
 
 /** The next opener stores this one's epoch as a key. Adding that key then fails, and the database itself aborts the transaction. */
 function passFence(meta: IDBObjectStore, epoch: number): void {
   meta.add(0, epoch)
   meta.delete(epoch)
-}
-
-function commitRead(transaction: Pick<IDBTransaction, 'commit'>): void {
-  try {
-    transaction.commit()
-  } catch {
-    // It has failed, and its requests say why.
-  }
-}
-
-/** Raw requests: a failure aborts their transaction, and a promise for each would cost more than the request. */
-function apply(
-  rows: IDBObjectStore,
-  meta: IDBObjectStore,
-  plan: CommitPlan,
-  kept: { readonly aside: ReadonlyMap<string, StoredRow> } | 'nothing'
-): void {
-  if (kept !== 'nothing') for (const [key, row] of kept.aside.values()) meta.put(row, key as KeyBytes)
-  for (const operation of plan.operations) {
-    const key = operation.key as KeyBytes
-    if (operation.type === 'put') rows.put(encodeRow(operation.key, operation.value), key)
-    else rows.delete(key)
-  }
-  if (kept === 'nothing') meta.delete('total')
-  else meta.put(plan.bytes, 'total')
 }
 
 /** Keeps a failure from being reported as unhandled; whoever awaits the promise still gets it. */
@@ -261,18 +318,18 @@ export function assertIndexedDb(location: string): void {
 
 async function connect({ name, epoch }: DatabaseOptions, onLost: () => void): Promise<Connection> {
   let isGone = false
-  const upgrade: OpenDBCallbacks<Schema>['upgrade'] = (database, _oldVersion, _newVersion, transaction) => {
+  const upgrade: OpenDBCallbacks<unknown>['upgrade'] = (database, _oldVersion, _newVersion, transaction) => {
     isGone = epoch !== undefined
     if (isGone) {
       unwatched(transaction.done)
       transaction.abort()
       return
     }
-    database.createObjectStore('rows')
-    void database.createObjectStore('meta').put(READABLE_SINCE, 'needs')
+    for (const store of STORES) database.createObjectStore(store)
+    void transaction.objectStore('meta').put(READABLE_SINCE, 'needs')
   }
   try {
-    return await withTimeout(openDB<Schema>(name, FORMAT_VERSION, { upgrade, blocking: onLost, terminated: onLost }), name)
+    return await withTimeout(openDB(name, FORMAT_VERSION, { upgrade, blocking: onLost, terminated: onLost }), name)
   } catch (error) {
     if (isGone) throw evictedError(name)
     if (error instanceof DOMException && error.name === 'VersionError') throw await versionError(name)
@@ -297,7 +354,6 @@ async function withTimeout(opening: Promise<Connection>, location: string): Prom
 /** The state read when a connection opens. */
 interface Entered {
   readonly epoch: number
-  readonly total: number
   readonly wasLeftOpen: boolean
 }
 
@@ -313,34 +369,20 @@ async function enter(connection: Connection, options: DatabaseOptions): Promise<
 
 /** Where there is no room for the next epoch, a new opener shares that of the last one: then the lock alone keeps others out. */
 async function enterWith(connection: Connection, { name, epoch: own }: DatabaseOptions, hasRoom: boolean): Promise<Entered> {
-  const transaction = connection.transaction('meta', 'readwrite', { durability: 'strict' })
+  const transaction = connection.transaction(['meta', 'log'], 'readwrite', { durability: 'strict' })
   unwatched(transaction.done)
-  const meta = transaction.store
-  const [stored, total, open] = await Promise.all([meta.get('epoch'), meta.get('total'), meta.get('open')])
+  const meta = transaction.objectStore('meta')
+  const [stored, open] = await Promise.all<unknown>([meta.get('epoch'), meta.get('open')])
   const last = typeof stored === 'number' ? stored : undefined
   const epoch = own ?? (last ?? 0) + (hasRoom ? 1 : 0)
   if (own === undefined && hasRoom) {
     const fence = open === undefined ? [] : [meta.put(0, epoch - 1), meta.delete(IDBKeyRange.upperBound(epoch - FENCES_MAX))]
-    await Promise.all([meta.put(epoch, 'epoch'), meta.put(epoch, 'open'), ...fence])
+    await Promise.all([meta.put(epoch, 'epoch'), meta.put(epoch, 'open'), ...fence, seal(unwrap(transaction.objectStore('log')))])
   }
   await transaction.done
   if (own !== undefined && last === undefined) throw evictedError(name)
   if (own !== undefined && last !== own) throw lockedError(name, 'another tab has taken it over')
-  return { epoch, total: typeof total === 'number' ? total : await countedBytes(connection), wasLeftOpen: open !== undefined }
-}
-
-/** Counts the bytes of all rows. Needed when the database is new, or a commit had no room to store the total. */
-async function countedBytes(connection: Connection): Promise<number> {
-  let bytes = 0
-  let range: IDBKeyRange | undefined
-  for (;;) {
-    const store = connection.transaction('rows').store
-    const [keys, rows] = await Promise.all([store.getAllKeys(range, scanPageRows), store.getAll(range, scanPageRows)])
-    for (const [index, key] of keys.entries()) bytes += key.byteLength + valueBytesOf(rows[index] ?? new Uint8Array(0))
-    const last = keys.at(-1)
-    if (last === undefined || keys.length < scanPageRows) return bytes
-    range = IDBKeyRange.lowerBound(last, true)
-  }
+  return { epoch, wasLeftOpen: open !== undefined }
 }
 
 async function versionError(location: string): Promise<StoreError> {
@@ -356,6 +398,11 @@ async function versionError(location: string): Promise<StoreError> {
 function evictedError(location: string): StoreError {
   const message = `The browser removed the storage ${location} while it was open: the site's data was cleared, or there was too little room. Opened again, it starts empty.`
   return new StoreError('ERR_STORE_EVICTED', message, { details: { location } })
+}
+
+function damagedPageError(location: string): StoreError {
+  const message = `A part of the storage ${location} is damaged. Open it again, or reload the page: that part is then dropped, and fetched from other replicas.`
+  return new StoreError('ERR_IDB_CONNECTION_LOST', message, { details: { location } })
 }
 
 function foreignError(location: string): StoreError {

@@ -5,30 +5,30 @@
  *   reads share one too.
  * - One opener per origin and name, by a Web Lock; each commit also checks the opener's epoch, in case the lock was stolen.
  * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and it is kept aside once the caller overwrites it.
- * - Where the browser has no room left, deletes still pass.
+ * - Where the browser has no room left, deletes still pass: always for large rows, and for small ones while a reserve lasts.
  * - When the browser closes the connection, the storage opens a new one and retries pending operations once.
  *
  * A browser may remove the whole database at any time unless it granted persistence (`status().persistent`); then the storage says
  * `ERR_STORE_EVICTED`, and starts empty at the next opening.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { browserStorageBytesMaxDefault, damagedRowsMax, scanPageBytes, scanPageRows } from '../../core/limits.ts'
+import { browserStorageBytesMaxDefault, damagedRowsMax } from '../../core/limits.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
 import { afterTurn } from '../platform/after-turn.ts'
 import { AbsentRows } from '../rows/absent-rows.ts'
 import { CommitPlan, refuseBeyond } from '../rows/commit-plan.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'
-import { assertIndexedDb, IndexedDbDatabase, type StoredRow } from './indexeddb-database.ts'
-import { beginNewLog } from './indexeddb-log.ts'
-import { damagedError, indexedDbError, isConnectionLost, isQuotaExceeded } from './indexeddb-error.ts'
-import { keyText, scanBounds } from '../rows/key-text.ts'
+import { assertIndexedDb, IndexedDbDatabase, SMALL_ROW_BYTES_MAX, type RowChange } from './indexeddb-database.ts'
+import { beginNewLog } from './chromium-log.ts'
+import { damagedError, indexedDbError, isConnectionLost } from './indexeddb-error.ts'
+import { keyText } from '../rows/key-text.ts'
 import { Lifecycle, lockedError } from '../rows/lifecycle.ts'
 import { ReadGroup } from './read-group.ts'
 import { decodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 import { RowSizes } from '../rows/row-sizes.ts'
+import { stretches, unreadableRow, type ReadStretch } from './stored-rows.ts'
 import { holdWebLock } from './web-lock.ts'
 
-const FIRST_PAGE_ROWS = 16
 /** A page that is being reloaded may hold its lock a little longer. */
 const LOCK_WAIT_MS = 1000
 
@@ -75,7 +75,9 @@ class IndexedDbStorage implements Storage {
   readonly #sizes = new RowSizes()
   readonly #absent = new AbsentRows(this)
   /** Rows found damaged, by key text: to be kept aside when they are overwritten. */
-  readonly #damaged = new Map<string, StoredRow>()
+  readonly #damaged = new Map<string, Uint8Array>()
+  /** For each read under way, the rows that each commit since its start has changed. */
+  readonly #overtaken = new Set<ReadonlyMap<string, unknown>[]>()
   #releaseLock: (() => void) | undefined
   #database: IndexedDbDatabase | undefined
   #connecting: Promise<IndexedDbDatabase> | undefined
@@ -83,6 +85,7 @@ class IndexedDbStorage implements Storage {
   #eviction: StoreError | undefined
   #epoch: number | undefined
   #bytes = 0
+  #recovered = 0
   #isPersistent = false
 
   constructor(location: string, bytesMax: number, lockWaitMs: number, holder?: Holder) {
@@ -102,7 +105,8 @@ class IndexedDbStorage implements Storage {
       try {
         this.#epoch = undefined
         this.#eviction = undefined
-        const { wasLeftOpen } = await this.#connected()
+        const { wasLeftOpen, hasLostRows } = await this.#connected()
+        this.#recovered = Number(hasLostRows)
         // Only a precaution: the storage still works if it fails, for example at the quota.
         if (wasLeftOpen && this.#holder?.isTakeover !== true) void beginNewLog().catch(() => undefined)
       } catch (error) {
@@ -146,7 +150,6 @@ class IndexedDbStorage implements Storage {
     const rows = await this.#reads.read(keys)
     return keys.map((key, index) => {
       const row = rows[index]
-      if (row instanceof StoreError) throw row
       return row === undefined ? undefined : this.#checked(key, row)
     })
   }
@@ -156,48 +159,49 @@ class IndexedDbStorage implements Storage {
   }
 
   async *scan(range: ScanRange): AsyncGenerator<StorageRow, void, undefined> {
-    let left = range.limit ?? Infinity
-    let rest = range
-    let rowsMax = FIRST_PAGE_ROWS
-    while (left > 0) {
+    this.#lifecycle.assertOpen()
+    const next: ReadStretch = (rest, records) => {
       this.#lifecycle.assertOpen()
-      const page = keyRange(rest)
-      if (page === 'empty') return
-      const { isBackwards = false } = range
-      const rows = await this.#whileOpen('read', database => database.page(page, Math.min(left, rowsMax), isBackwards))
-      const last = rows.at(-1)
-      if (last === undefined) return
-      // A copy: the caller owns the bytes of the rows that it was given.
-      rest = isBackwards ? { ...rest, before: last[0].slice() } : { ...rest, after: last[0].slice() }
-      let bytes = 0
+      return this.#whileOpen('read', database => database.stretch(rest, records))
+    }
+    for await (const rows of stretches(range, next)) {
       for (const [key, row] of rows) {
         this.#lifecycle.assertOpen()
         yield { key, value: this.#checked(key, row) }
-        bytes += row.length
-        left--
       }
-      rowsMax = nextPageRows(rowsMax, bytes / rows.length)
     }
   }
 
   status(): StorageStatus {
-    return { location: this.#location, persistent: this.#isPersistent, bytes: this.#bytes, bytesMax: this.#bytesMax, recovered: 0 }
+    return {
+      location: this.#location,
+      persistent: this.#isPersistent,
+      bytes: this.#bytes,
+      bytesMax: this.#bytesMax,
+      recovered: this.#recovered
+    }
   }
 
-  async #readRows(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined | StoreError)[]> {
-    const rows = await this.#whileOpen('read', database => database.read(keys))
-    // Transactions on the same rows follow one another, so that these sizes are never older than those of an earlier commit.
-    for (const [index, key] of keys.entries()) {
-      const row = rows[index]
-      if (!(row instanceof StoreError)) this.#sizes.set(keyText(key), rowBytes(key, row))
+  /** Remembers the sizes, because a row that is read is often written next. */
+  async #readRows(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
+    const commits: ReadonlyMap<string, unknown>[] = []
+    this.#overtaken.add(commits)
+    try {
+      const rows = await this.#whileOpen('read', database => database.read(keys))
+      for (const [index, key] of keys.entries()) {
+        const text = keyText(key)
+        if (!commits.some(changed => changed.has(text))) this.#sizes.set(text, rowBytes(key, rows[index]))
+      }
+      return rows
+    } finally {
+      this.#overtaken.delete(commits)
     }
-    return rows
   }
 
   #checked(key: Uint8Array, row: Uint8Array): Uint8Array {
     const value = decodeRow(key, row)
     if (value !== undefined) return value
-    if (this.#damaged.size < damagedRowsMax) this.#damaged.set(keyText(key), [new Uint8Array(key), row])
+    if (this.#damaged.size < damagedRowsMax) this.#damaged.set(keyText(key), row)
     throw damagedError(this.#location, key)
   }
 
@@ -205,24 +209,23 @@ class IndexedDbStorage implements Storage {
     return this.#whileOpen('write', async database => {
       void this.#absent.refresh()
       const { sizes, unknown } = this.#sizesBefore(batches)
-      const refusals: (StoreError | undefined)[] = []
-      const decide = (rows: readonly (Uint8Array | undefined)[]): CommitPlan => {
-        for (const [index, key] of unknown.entries()) sizes.set(keyText(key), rowBytes(key, rows[index]))
-        for (const [text, bytes] of sizes) this.#sizes.set(text, bytes)
-        const rowBytesOf = (key: Uint8Array, text: string): number => this.#absent.changing(key, text, () => sizes.get(text) ?? 0)
-        const plan = new CommitPlan({ bytes: this.#bytes, refuse: refuseBeyond(this.#bytesMax), rowBytes: rowBytesOf })
-        for (const batch of batches) refusals.push(plan.admit(batch))
-        return plan
+      const rows = await database.read(unknown)
+      for (const [index, key] of unknown.entries()) sizes.set(keyText(key), rowBytes(key, rows[index]))
+      for (const [text, bytes] of sizes) this.#sizes.set(text, bytes)
+      const rowBytesOf = (key: Uint8Array, text: string): number => this.#absent.changing(key, text, () => sizes.get(text) ?? 0)
+      const plan = new CommitPlan({ bytes: this.#bytes, refuse: refuseBeyond(this.#bytesMax), rowBytes: rowBytesOf })
+      const refusals = batches.map(batch => plan.admit(batch))
+      const changes = new Map<string, RowChange>()
+      for (const operation of plan.operations) {
+        const text = keyText(operation.key)
+        const value = operation.type === 'put' ? operation.value : undefined
+        changes.set(text, { key: operation.key, value, bytesBefore: sizes.get(text) ?? 0, damaged: this.#damaged.get(text) })
       }
-      const aside = this.#overwrittenDamage(batches)
-      const plan = await database.commit(unknown, decide, { aside }).catch(async (error: unknown) => {
-        if (!isQuotaExceeded(error) || batches.some(batch => batch.some(({ type }) => type === 'put'))) throw error
-        refusals.length = 0
-        return database.commit(unknown, decide, 'nothing')
-      })
+      await database.commit(changes, plan.bytes)
       this.#bytes = plan.bytes
       this.#sizes.committed(plan.changed)
-      for (const text of aside.keys()) this.#damaged.delete(text)
+      for (const commits of this.#overtaken) commits.push(changes)
+      for (const text of this.#damaged.keys()) if (changes.has(text)) this.#damaged.delete(text)
       return refusals
     })
   }
@@ -241,13 +244,6 @@ class IndexedDbStorage implements Storage {
       }
     }
     return { sizes, unknown: [...unknown.values()] }
-  }
-
-  #overwrittenDamage(batches: readonly Batch[]): Map<string, StoredRow> {
-    if (this.#damaged.size === 0) return new Map()
-    const texts = batches.flatMap(batch => batch.map(({ key }) => keyText(key)))
-    const damaged = texts.filter(text => this.#damaged.has(text))
-    return new Map(damaged.map(text => [text, this.#damaged.get(text) as StoredRow]))
   }
 
   /** Runs `work`, and retries once on a new connection if the browser closed the old one. */
@@ -303,18 +299,8 @@ class IndexedDbStorage implements Storage {
   }
 }
 
+/** Of a row that cannot be read, only that it is large is known. */
 function rowBytes(key: Uint8Array, row: Uint8Array | undefined): number {
+  if (row === unreadableRow) return SMALL_ROW_BYTES_MAX + 1
   return row === undefined ? 0 : key.length + valueBytesOf(row)
-}
-
-function keyRange(range: ScanRange): IDBKeyRange | 'empty' {
-  const bounds = scanBounds(range)
-  if (bounds === undefined) return 'empty'
-  const { from, isBehind, end } = bounds
-  return end === undefined ? IDBKeyRange.lowerBound(from, isBehind) : IDBKeyRange.bound(from, end, isBehind, true)
-}
-
-/** Pages grow while their rows are small. */
-function nextPageRows(rowsMax: number, meanRowBytes: number): number {
-  return Math.max(1, Math.min(rowsMax * 4, scanPageRows, Math.floor(scanPageBytes / 4 / Math.max(1, meanRowBytes))))
 }

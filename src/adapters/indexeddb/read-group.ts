@@ -1,8 +1,7 @@
 /** Reads issued in the same tick share a transaction: in a browser a transaction costs more than the reads in it. */
-import type { StoreError } from '../../core/errors.ts'
 
-/** What is found under a key: a stored row, nothing, or why it cannot be read. */
-type Found = Uint8Array | undefined | StoreError
+/** What is found under a key: a stored row, or nothing. */
+type Found = Uint8Array | undefined
 
 interface Waiting {
   readonly first: number

@@ -1,45 +1,66 @@
 /** Reads the rows of a database without its lock and without an epoch. It creates nothing, and leaves no connection open. */
-import { scanPageRows } from '../../core/limits.ts'
 import type { Storage } from '../../ports/storage.ts'
-import { scanBounds } from '../rows/key-text.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
 import { damagedError, unavailableError } from './indexeddb-error.ts'
+import { readLog, readRows, readStretch, resultOf, stretches, type LoggedRows, type ReadStretch } from './stored-rows.ts'
 
-/** `scan` goes forwards and has no limit. A database that does not exist has no rows. */
+/** A database that does not exist has no rows. */
 export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {
-  const checked = (key: Uint8Array, row: unknown): Uint8Array => {
-    const value = decodeRow(key, row as Uint8Array)
+  let log = Promise.resolve(NO_LOG)
+  const using = async <Result>(read: (connection: IDBDatabase, logged: LoggedRows) => Promise<Result>): Promise<Result | undefined> => {
+    const connection = await connect(location)
+    if (connection === undefined) return undefined
+    try {
+      // One after the other, so that a page that begins with many reads loads the log once.
+      const followed = log.then(known => follow(connection, known))
+      log = followed.catch(() => NO_LOG)
+      return await read(connection, (await followed).rows)
+    } catch (error) {
+      throw unavailableError(location, error)
+    } finally {
+      connection.close()
+    }
+  }
+  const checked = (key: Uint8Array, row: Uint8Array): Uint8Array => {
+    const value = decodeRow(key, row)
     if (value === undefined) throw damagedError(location, key)
     return value
   }
   return {
     read: async keys => {
-      const rows = await results(location, store => keys.map(key => store.get(key.slice())))
-      return keys.map((key, index) => (rows[index] === undefined ? undefined : checked(key, rows[index])))
+      const rows = await using((connection, logged) => readRows(connection, logged, keys))
+      return keys.map((key, index) => rows?.[index] && checked(key, rows[index]))
     },
     async *scan(range) {
-      for (let bounds = scanBounds(range); bounds !== undefined;) {
-        const { from, end, isBehind } = bounds
-        // An array sorts after every binary key.
-        const page = IDBKeyRange.bound(from, end ?? [], isBehind, true)
-        const [keys = [], rows = []] = (await results(location, store => [
-          store.getAllKeys(page, scanPageRows),
-          store.getAll(page, scanPageRows)
-        ])) as [ArrayBuffer[]?, unknown[]?]
-        for (const [index, key] of keys.map(each => new Uint8Array(each)).entries()) yield { key, value: checked(key, rows[index]) }
-        const last = keys[scanPageRows - 1]
-        bounds = last && scanBounds({ ...range, after: new Uint8Array(last) })
-      }
+      const next: ReadStretch = (rest, records) => using((connection, logged) => readStretch(connection, logged, rest, records))
+      for await (const rows of stretches(range, next)) for (const [key, row] of rows) yield { key, value: checked(key, row) }
     }
   }
 }
 
-async function results(location: string, ask: (rows: IDBObjectStore) => readonly IDBRequest[]): Promise<readonly unknown[]> {
-  const resultOf = (request: IDBRequest): Promise<unknown> =>
-    new Promise((resolve, reject) => {
-      request.onsuccess = () => resolve(request.result)
-      request.onerror = () => reject(unavailableError(location, request.error))
-    })
+/** The log as it was last read, with the number and the byte total of its last entry. */
+interface KnownLog {
+  readonly rows: LoggedRows
+  readonly last: number
+  readonly total: number
+}
+
+const NO_LOG: KnownLog = { rows: new Map(), last: 0, total: 0 }
+
+/** Reads the log again, unless its last entry is still the same. */
+async function follow(connection: IDBDatabase, known: KnownLog): Promise<KnownLog> {
+  const news = await readLog(connection, known.last)
+  if (news.length === 1 && news[0]?.[0] === known.last && news[0][1]?.total === known.total) return known
+  const entries = known.last === 0 ? news : await readLog(connection, 0)
+  const rows = entries.flatMap(([, entry]) => {
+    if (entry === undefined) throw new Error('An entry of the log is damaged.')
+    return entry.rows
+  })
+  const [last = 0, entry] = entries.at(-1) ?? []
+  return { rows: new Map(rows), last, total: entry?.total ?? 0 }
+}
+
+async function connect(location: string): Promise<IDBDatabase | undefined> {
   const opening = indexedDB.open(location)
   const absent = new Promise<undefined>(resolve => {
     opening.onupgradeneeded = () => {
@@ -47,14 +68,5 @@ async function results(location: string, ask: (rows: IDBObjectStore) => readonly
       resolve(undefined)
     }
   })
-  const database = (await Promise.race([absent, resultOf(opening)])) as IDBDatabase | undefined
-  if (database === undefined) return []
-  try {
-    const transaction = database.transaction('rows')
-    const requests = ask(transaction.objectStore('rows'))
-    transaction.commit()
-    return await Promise.all(requests.map(resultOf))
-  } finally {
-    database.close()
-  }
+  return Promise.race([absent, resultOf(opening).catch((error: unknown) => Promise.reject(unavailableError(location, error)))])
 }

@@ -1,0 +1,199 @@
+/**
+ * Where the rows of a database are, and how they are read.
+ *
+ * A request to IndexedDB costs about the same for 30 bytes as for some kB, and more than all else that a put does. So small rows share
+ * records:
+ *
+ * - `log`, by number: the write-ahead log. A commit adds one entry with all its small rows. Whoever reads has the log in memory.
+ * - `pages`, by the last key in them: sorted rows. Checkpoints move rows here from the log (`write-ahead-log.ts`). The log is newer.
+ * - `large`, by key: one row each. A key has a row either here or in the other two.
+ */
+import { scanPageBytes, scanPageRows } from '../../core/limits.ts'
+import type { ScanRange } from '../../ports/storage.ts'
+import { keyBytes, keyText, scanBounds } from '../rows/key-text.ts'
+import { isUnreadable } from './indexeddb-error.ts'
+import type { PageCache } from './page-cache.ts'
+import { unpack, type Packed, type PackedRow } from './packed-rows.ts'
+
+/** The latest change of each key in the log, by its text. */
+export type LoggedRows = ReadonlyMap<string, Uint8Array | undefined>
+
+/** A row as stored, still to be checked. */
+export type StoredRow = readonly [key: Uint8Array, row: Uint8Array]
+
+/** Some rows of a scan. */
+export interface Stretch {
+  readonly rows: readonly StoredRow[]
+  /** What is left of the scan, if anything. */
+  readonly rest: ScanRange | undefined
+}
+
+/** `undefined` where there is no database. */
+export type ReadStretch = (range: ScanRange, records: number) => Promise<Stretch | undefined>
+
+/** Thrown at a page whose head is damaged: nobody can tell which rows it had. */
+export class DamagedPage extends Error {}
+
+/** Stands for a large row that the browser cannot read back. It fails the check of a row. */
+export const unreadableRow: Uint8Array = new Uint8Array(0)
+
+/** Records that a scan asks each store for at a time. */
+const RECORDS = { first: 4, max: 128 }
+
+export function resultOf<Result>(request: IDBRequest<Result>): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    request.onsuccess = () => resolve(request.result)
+    request.onerror = event => {
+      // The other requests of the transaction go on.
+      event.preventDefault()
+      reject(request.error ?? new Error('A request to IndexedDB failed.'))
+    }
+  })
+}
+
+export function completion(transaction: IDBTransaction): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    transaction.oncomplete = resolve
+    transaction.onabort = () => reject(transaction.error ?? new DOMException('The transaction was aborted.', 'AbortError'))
+  })
+}
+
+/** A transaction for reading. It is committed at once, because one that waits for a hanging tab locks out the next opener. */
+export function reading<Result>(
+  connection: IDBDatabase,
+  stores: string | string[],
+  ask: (transaction: IDBTransaction) => Promise<Result>
+): Promise<Result> {
+  const transaction = connection.transaction(stores)
+  const result = ask(transaction)
+  transaction.commit()
+  return result
+}
+
+/** The entries of the log from a number on; `undefined` for a damaged one. */
+export function readLog(connection: IDBDatabase, from: number): Promise<readonly (readonly [number, Packed | undefined])[]> {
+  return reading(connection, ['log', 'meta'], async transaction => {
+    const [entries, first = 0] = await Promise.all([
+      firstRecords(transaction.objectStore('log'), IDBKeyRange.lowerBound(from)),
+      resultOf<unknown>(transaction.objectStore('meta').get('first'))
+    ])
+    // An entry in front of the first is from an opener that had been replaced. It was never acknowledged.
+    return entries.filter(([number]) => Number(number) >= Number(first)).map(([number, entry]) => [Number(number), unpack(entry)])
+  })
+}
+
+/** The stored rows of `keys`, all as they were at this call. They are copies. */
+export async function readRows(
+  connection: IDBDatabase,
+  logged: LoggedRows,
+  keys: readonly Uint8Array[],
+  cache?: PageCache
+): Promise<(Uint8Array | undefined)[]> {
+  const texts = keys.map(keyText)
+  const known = texts.map(text => (logged.has(text) ? logged.get(text) : cache?.get(text))?.slice())
+  if (!known.includes(undefined)) return known
+  return reading(connection, ['pages', 'large'], transaction => {
+    const [pages, large] = [transaction.objectStore('pages'), transaction.objectStore('large')]
+    const rowOf = async (text: string): Promise<Uint8Array | undefined> => {
+      const key = binaryKey(text)
+      const [page, own] = await Promise.all([
+        logged.has(text) ? undefined : resultOf<unknown>(pages.get(IDBKeyRange.lowerBound(key))),
+        resultOf<unknown>(large.get(key)).catch((error: unknown) => (isUnreadable(error) ? unreadableRow : Promise.reject(error as Error)))
+      ])
+      const rows = rowsOfPage(page)
+      cache?.add(rows)
+      return rows.find(([other]) => other === text)?.[1]?.slice() ?? (own === undefined ? undefined : largeRow(own))
+    }
+    return Promise.all(texts.map(async (text, index) => known[index] ?? rowOf(text)))
+  })
+}
+
+/** The first rows of a scan, out of at most so many `records` of each store. They are copies. Ignores the scan's limit. */
+export async function readStretch(connection: IDBDatabase, logged: LoggedRows, range: ScanRange, records: number): Promise<Stretch> {
+  const bounds = scanBounds(range)
+  if (bounds === undefined) return { rows: [], rest: undefined }
+  const { isBackwards = false } = range
+  const [from, end] = [keyText(bounds.from), bounds.end && keyText(bounds.end)]
+  const isInRange = (text: string): boolean => (bounds.isBehind ? text > from : text >= from) && (end === undefined || text < end)
+  const recent: PackedRow[] = []
+  logged.forEach((row, text) => isInRange(text) && recent.push([text, row]))
+  // An array sorts after every binary key.
+  const keys = IDBKeyRange.bound(bounds.from, bounds.end ?? [], bounds.isBehind, true)
+  const transaction = connection.transaction(['pages', 'large'])
+  const found = (store: string): Promise<readonly Found[]> =>
+    (isBackwards ? lastRecords : firstRecords)(transaction.objectStore(store), keys, records)
+  // The page after the range may begin within it.
+  const asked = [
+    found('pages'),
+    found('large'),
+    resultOf<unknown>(transaction.objectStore('pages').get(IDBKeyRange.lowerBound(bounds.end ?? [])))
+  ] as const
+  if (!isBackwards) transaction.commit()
+  const [pages, large, lastPage] = await Promise.all(asked)
+
+  const order = (a: string, b: string): number => (a < b === isBackwards ? 1 : -1)
+  // Past the last record of a store that has more, rows may be missing.
+  let [horizon] = [pages, large].flatMap(some => some.slice(records - 1).map(([key]) => textOf(key))).sort(order)
+  const packed = new Map([...pages.flatMap(([, page]) => rowsOfPage(page)), ...rowsOfPage(lastPage), ...recent])
+  const stored = new Map(large.map(([key, row]) => [textOf(key), largeRow(row)]))
+  const isNear = (text: string): boolean => horizon === undefined || text === horizon || order(text, horizon) < 0
+  packed.forEach((row, text) => row !== undefined && isInRange(text) && stored.set(text, row))
+  const texts = [...stored.keys()].filter(isNear).sort(order)
+  if (texts.splice(scanPageRows).length > 0) horizon = texts.at(-1)
+  const rows = texts.map((text): StoredRow => [keyBytes(text), (stored.get(text) as Uint8Array).slice()])
+  return { rows, rest: horizon === undefined ? undefined : { ...range, [isBackwards ? 'before' : 'after']: keyBytes(horizon) } }
+}
+
+/** All rows of a scan, some at a time. Stretches grow while they have few rows and bytes. */
+export async function* stretches(range: ScanRange, read: ReadStretch): AsyncGenerator<readonly StoredRow[], void, undefined> {
+  let left = range.limit ?? Number.POSITIVE_INFINITY
+  let records = RECORDS.first
+  for (let rest: ScanRange | undefined = range; rest !== undefined && left > 0;) {
+    const stretch: Stretch | undefined = await read(rest, records)
+    const rows = stretch?.rows.slice(0, left) ?? []
+    const bytes = rows.reduce((sum, [, row]) => sum + row.length, 0)
+    const growth = Math.min(4, scanPageRows / rows.length, scanPageBytes / 4 / bytes)
+    records = Math.max(1, Math.min(Math.floor(records * growth), RECORDS.max))
+    left -= rows.length
+    rest = stretch?.rest
+    yield rows
+  }
+}
+
+/** The rows of a page; none for `undefined`. Throws {@link DamagedPage}. */
+export function rowsOfPage(page: unknown): readonly PackedRow[] {
+  const rows = page === undefined ? [] : unpack(page)?.rows
+  if (rows === undefined) throw new DamagedPage()
+  return rows
+}
+
+/** What IndexedDB takes as the key with this text. */
+export function binaryKey(text: string): Uint8Array<ArrayBuffer> {
+  return keyBytes(text) as Uint8Array<ArrayBuffer>
+}
+
+export type Found = readonly [key: IDBValidKey, value: unknown]
+
+export function textOf(key: IDBValidKey): string {
+  return keyText(new Uint8Array(key as ArrayBuffer))
+}
+
+export function largeRow(value: unknown): Uint8Array {
+  return value instanceof Uint8Array ? value : unreadableRow
+}
+
+export async function firstRecords(store: IDBObjectStore, keys: IDBKeyRange | undefined, count?: number): Promise<readonly Found[]> {
+  const [found, values] = await Promise.all([resultOf(store.getAllKeys(keys, count)), resultOf<unknown[]>(store.getAll(keys, count))])
+  return found.map((key, index) => [key, values[index]])
+}
+
+/** Browsers read many records at once in one direction only. */
+async function lastRecords(store: IDBObjectStore, keys: IDBKeyRange, count: number): Promise<readonly Found[]> {
+  const found: Found[] = []
+  const request = store.openCursor(keys, 'prev')
+  for (let cursor = await resultOf(request); cursor !== null; cursor = await resultOf(request)) {
+    if (found.push([cursor.key, cursor.value]) === count) break
+    cursor.continue()
+  }
+  return found
+}

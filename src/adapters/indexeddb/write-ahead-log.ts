@@ -1,0 +1,153 @@
+/**
+ * The write-ahead log of an opener, and the checkpoints that keep it short.
+ *
+ * A checkpoint goes through the logged keys in their order and writes their rows into pages, a few pages in each transaction. Then it
+ * deletes the entries that were there when it began. It may stop anywhere: the log still has every change, and is newer than the pages.
+ */
+import { checkpointBytes, checkpointEntries } from '../../core/limits.ts'
+import { PageCache } from './page-cache.ts'
+import { pack, packedBytes, split, unpack, type Packed, type PackedRow } from './packed-rows.ts'
+import { binaryKey, reading, resultOf, rowsOfPage, textOf } from './stored-rows.ts'
+
+/** Larger pages save requests. But where writes are spread over a large storage, each rewrites a whole page. */
+const PAGE_BYTES = 16 * 1024
+/** Chromium keeps a record of more than 64 KiB in a file of its own, which costs another flush. */
+const ENTRY_BYTES = 48 * 1024
+/** What a tiny row counts for. A start replays the log in one task, whose time depends on the number of rows. */
+const ROW_BYTES_MIN = 100
+/** The most that one step looks at, rewrites and moves. Commits wait for it. */
+const STEP = { pageKeys: 32, pages: 16, bytes: 128 * 1024 } as const
+
+/** Runs `work` in a durable transaction on these stores and `meta`. */
+export type Write = (stores: readonly string[], work: (transaction: IDBTransaction) => void) => Promise<void>
+
+type Rewrite = (pages: IDBObjectStore) => void
+
+interface Checkpoint {
+  /** Keys that are still to be moved, the first one last. */
+  readonly texts: string[]
+  /** The last entry when it began. It stays, because the newest entry has the byte total. */
+  readonly last: number
+  /** True when it must end before the next commit. Otherwise short visits could begin it again and again, while the log grows. */
+  readonly isOverdue: boolean
+}
+
+/** Calls must not overlap. */
+export class WriteAheadLog {
+  /** The changes that may not be in the pages yet. */
+  readonly rows: Map<string, Uint8Array | undefined> = new Map()
+  /** Replaced whenever pages have changed. A read that is under way then fills the old one. */
+  cache: PageCache = new PageCache()
+  #last = 0
+  /** Logged since the last checkpoint began. */
+  #since = { entries: 0, bytes: 0 }
+  #checkpoint: Checkpoint | undefined
+
+  /** Takes an entry that is on the disk. */
+  replay(number: number, { rows }: Pick<Packed, 'rows'>): void {
+    for (const row of rows) {
+      this.rows.set(row[0], row[1])
+      this.#since.bytes += Math.max(packedBytes(row), ROW_BYTES_MIN)
+    }
+    this.#since.entries += 1
+    this.#last = number
+  }
+
+  /** Adds the entries of a commit to its transaction. Returns what to call when that is complete. */
+  append(transaction: IDBTransaction, rows: readonly PackedRow[], total: number): () => void {
+    const entries = rows.length === 0 ? [rows] : split(rows, ENTRY_BYTES)
+    for (const [index, some] of entries.entries()) transaction.objectStore('log').add(pack({ rows: some, total }), this.#last + 1 + index)
+    return () => {
+      for (const some of entries) this.replay(this.#last + 1, { rows: some })
+    }
+  }
+
+  /** Deleted rows keep their space until a checkpoint, so they bring it nearer. */
+  freed(bytes: number): void {
+    this.#since.bytes += bytes
+  }
+
+  /** Before `bytes` are logged, moves twice as many to the pages, if a checkpoint is due. So the log cannot outgrow its checkpoints. */
+  async makeRoom(connection: IDBDatabase, write: Write, bytes: number): Promise<void> {
+    for (let moved = 0; moved <= 2 * bytes || this.#checkpoint?.isOverdue === true;) {
+      const checkpoint = (this.#checkpoint ??= this.#begin())
+      if (checkpoint === undefined) return
+      if (checkpoint.texts.length > 0) moved += await this.#step(connection, write, checkpoint.texts)
+      else {
+        await write(['log'], transaction => {
+          transaction.objectStore('log').delete(IDBKeyRange.upperBound(checkpoint.last, true))
+          transaction.objectStore('meta').put(checkpoint.last, 'first')
+        })
+        this.#checkpoint = undefined
+      }
+    }
+  }
+
+  #begin(): Checkpoint | undefined {
+    const fill = Math.max(this.#since.bytes / checkpointBytes, this.#since.entries / checkpointEntries)
+    if (fill < 1) return undefined
+    this.#since = { entries: 0, bytes: 0 }
+    return { texts: [...this.rows.keys()].sort().reverse(), last: this.#last, isOverdue: fill >= 2 }
+  }
+
+  /** Moves the next of `texts`. Returns their bytes. */
+  async #step(connection: IDBDatabase, write: Write, texts: string[]): Promise<number> {
+    const ask = <Result>(question: (pages: IDBObjectStore) => Promise<Result>): Promise<Result> =>
+      reading(connection, 'pages', transaction => question(transaction.objectStore('pages')))
+    const from = (text: string): IDBKeyRange => IDBKeyRange.lowerBound(binaryKey(text))
+    const pageKeys = await ask(pages => resultOf(pages.getAllKeys(from(texts.at(-1) as string), STEP.pageKeys)))
+    const changes = this.#byPage(texts, pageKeys.map(textOf))
+    const before = await ask(pages => Promise.all(changes.map(rows => resultOf<unknown>(pages.get(from((rows[0] as PackedRow)[0]))))))
+    const rewrites = changes.map((rows, index) => rewrite(rowsOfPage(before[index]), rows))
+    await write(['pages'], transaction => {
+      for (const apply of rewrites) apply(transaction.objectStore('pages'))
+    })
+    this.cache = new PageCache()
+    const moved = changes.flat()
+    for (const text of texts.splice(-moved.length)) this.rows.delete(text)
+    return moved.reduce((sum, row) => sum + packedBytes(row), 0)
+  }
+
+  /** The changes of a step, one list for each page. Keys after all pages begin a new one. */
+  #byPage(texts: readonly string[], pages: readonly string[]): readonly (readonly PackedRow[])[] {
+    const changes = new Map<number, PackedRow[]>()
+    for (let [index, page, bytes] = [texts.length - 1, 0, 0]; index >= 0 && bytes < STEP.bytes; index--) {
+      const text = texts[index] as string
+      while (page < pages.length && (pages[page] as string) < text) page++
+      if (page === STEP.pageKeys || (!changes.has(page) && changes.size === STEP.pages)) break
+      const row: PackedRow = [text, this.rows.get(text)]
+      if (changes.get(page)?.push(row) === undefined) changes.set(page, [row])
+      bytes += packedBytes(row)
+    }
+    return [...changes.values()]
+  }
+}
+
+/** Takes the number of the next entry, so that the last opener cannot add it any more. */
+export async function seal(log: IDBObjectStore): Promise<void> {
+  const last = await resultOf(log.openCursor(null, 'prev'))
+  log.add(pack({ rows: [], total: unpack(last?.value)?.total ?? 0 }), Number(last?.key ?? 0) + 1)
+}
+
+/** Both are sorted, and so is the result. */
+function merged(before: readonly PackedRow[], changes: readonly PackedRow[]): readonly PackedRow[] {
+  const rows: PackedRow[] = []
+  let at = 0
+  for (const change of changes) {
+    for (let row = before[at]; row !== undefined && row[0] <= change[0]; row = before[++at]) if (row[0] !== change[0]) rows.push(row)
+    if (change[1] !== undefined) rows.push(change)
+  }
+  return rows.concat(before.slice(at))
+}
+
+/** What replaces a page by as many as its changed rows need, or by none. */
+function rewrite(before: readonly PackedRow[], changes: readonly PackedRow[]): Rewrite {
+  const page = before.at(-1)?.[0]
+  const rows = merged(before, changes)
+  if (rows.length === before.length && changes.every(([, row]) => row === undefined)) return () => undefined
+  const records = new Map(split(rows, PAGE_BYTES).map(some => [(some.at(-1) as PackedRow)[0], pack({ rows: some, total: 0 })]))
+  return pages => {
+    if (page !== undefined && !records.has(page)) pages.delete(binaryKey(page))
+    for (const [text, record] of records) pages.put(record, binaryKey(text))
+  }
+}
