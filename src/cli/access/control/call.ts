@@ -4,12 +4,16 @@
  * silence, ends the wait.
  */
 import { randomUUID } from 'node:crypto'
-import { request as httpRequest, type IncomingMessage } from 'node:http'
+import type { IncomingMessage } from 'node:http'
+import process from 'node:process'
 import { pipeline } from 'node:stream/promises'
 import { errorCodes, isStoreError, StoreError, type ErrorCode, type WriteOutcome } from '../../../core/errors.ts'
 import { readBytesMax } from '../../../core/limits.ts'
 import { encodeFrame, headBytesMax } from './frame.ts'
 import type { Plain } from './plain.ts'
+
+/** An `import` would also load the module's WebSocket client, which is a quarter of the time of a command. */
+const { request: httpRequest } = process.getBuiltinModule('node:http')
 
 /** How long an interrupted command waits to learn what became of its write. */
 const cancelWaitMs = 2000
