@@ -13,7 +13,11 @@ await build({
   plugins: [
     {
       name: 'files beside the sources',
-      transform: (code, file) => code.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(file).href))
+      // The demo starts its peers with the program that it is a part of.
+      transform: (code, file) =>
+        code
+          .replace('fork(programFile(),', `fork(${JSON.stringify(fileURLToPath(bundledProgram))},`)
+          .replaceAll('import.meta.url', JSON.stringify(pathToFileURL(file).href))
     }
   ],
   build: {
