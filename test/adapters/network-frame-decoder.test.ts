@@ -57,10 +57,12 @@ describe('the frame decoder', () => {
     const frames: number[] = []
     const decoder = new FrameDecoder(frame => frames.push(frame.length))
     const stream = framed(large)
+    let excess = 0
     for (let index = 0; index < stream.length; index++) {
       decoder.push(stream.subarray(index, index + 1))
-      expect(decoder.pendingBytes).toBeLessThanOrEqual(index + 1)
+      excess = Math.max(excess, decoder.pendingBytes - (index + 1))
     }
+    expect(excess).toBe(0)
     expect(frames).toEqual([large.length])
     expect(decoder.pendingBytes).toBe(0)
   })

@@ -39,8 +39,6 @@ export interface InstalledProject {
   readonly tarball: string
   /** Paths in the tarball. */
   readonly packed: readonly string[]
-  /** Packages that `npm install` brought, dynamesh included. */
-  readonly packages: number
   save(file: string, text: string): void
   dispose(): void
 }
@@ -58,7 +56,6 @@ export function installProject(): InstalledProject {
     folder,
     tarball,
     packed: [...packing.stdout.matchAll(/"path": "([^"]+)"/g)].map(match => match[1] ?? ''),
-    packages: countPackages(join(folder, 'node_modules')),
     save: (file, text) => writeFileSync(join(folder, file), text),
     dispose: () => rmSync(root, { recursive: true, force: true })
   }
@@ -67,9 +64,4 @@ export function installProject(): InstalledProject {
 function succeed(ran: Ran): Ran {
   if (ran.exitCode !== 0) throw new Error(`exit code ${ran.exitCode}\n${ran.stdout}\n${ran.stderr}`)
   return ran
-}
-
-function countPackages(folder: string): number {
-  const manifests = readdirSync(folder, { recursive: true, encoding: 'utf8' })
-  return manifests.filter(path => /(^|node_modules[\\/])(@[^\\/]+[\\/])?[^\\/@.][^\\/]*[\\/]package\.json$/.test(path)).length
 }

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { againstArrows, circles } from './arrows.ts'
 import { projectFolder, readText, sourceFiles } from './project.ts'
 
@@ -73,16 +73,22 @@ describe('a planted violation is caught by the arrow test', () => {
 describe('a violation planted in a copy is caught', () => {
   let copy = ''
 
-  beforeEach(() => {
+  const planted: string[] = []
+
+  beforeAll(() => {
     copy = mkdtempSync(join(tmpdir(), 'dynamesh-planted-'))
     for (const file of ['.oxlintrc.json', 'tsconfig.json', 'package.json', 'src'])
       cpSync(join(projectFolder, file), join(copy, file), { recursive: true })
     symlinkSync(join(projectFolder, 'node_modules'), join(copy, 'node_modules'), 'junction')
   })
 
-  afterEach(() => rmSync(copy, { recursive: true, force: true }))
+  afterEach(() => {
+    for (const file of planted.splice(0)) rmSync(join(copy, file))
+  })
+  afterAll(() => rmSync(copy, { recursive: true, force: true }))
 
   const plant = (file: string, text: string): void => {
+    planted.push(file)
     mkdirSync(dirname(join(copy, file)), { recursive: true })
     writeFileSync(join(copy, file), `${text}\n`)
   }
