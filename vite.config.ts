@@ -10,7 +10,9 @@ import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { playwright } from '@vitest/browser-playwright'
 import { defineConfig } from 'vitest/config'
-import { chromiumFlags, findBrowser } from './test/setup/browser.ts'
+import { findBrowser } from './test/setup/browser.ts'
+import { thriftyFlags } from './test/setup/launch.ts'
+import { WaitingFirst } from './test/setup/waiting-first.ts'
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
 const entries = ['core', 'react', 'simulation', 'conformance'].map(name => ({
@@ -34,6 +36,8 @@ const nodejsTests = [
   'fuzz',
   'chaos'
 ]
+/** Node.js loads the sources itself, and files share a process: otherwise each would load Vite, Playwright or TypeScript again. */
+const sharedProcess = { isolate: false, experimental: { viteModuleRunner: false, nodeLoader: false } }
 
 export default defineConfig({
   root: process.env['VITEST'] === undefined ? at('web') : at('.'),
@@ -42,6 +46,7 @@ export default defineConfig({
   build: { outDir: at('dist/web'), emptyOutDir: true, target: 'es2023', chunkSizeWarningLimit: 1500 },
   server: { host: '127.0.0.1' },
   test: {
+    sequence: { sequencer: WaitingFirst },
     projects: [
       {
         extends: true,
@@ -71,7 +76,7 @@ export default defineConfig({
             headless: true,
             screenshotFailures: false,
             provider: playwright({
-              launchOptions: { args: [...chromiumFlags], ...(executablePath === undefined ? {} : { executablePath }) }
+              launchOptions: { args: [...thriftyFlags], ...(executablePath === undefined ? {} : { executablePath }) }
             }),
             instances: [{ browser: 'chromium' }]
           }
@@ -84,6 +89,7 @@ export default defineConfig({
           environment: 'node',
           include: ['test/package/**/*.test.ts'],
           fileParallelism: false,
+          ...sharedProcess,
           testTimeout: 300_000,
           hookTimeout: 300_000
         }
@@ -95,6 +101,7 @@ export default defineConfig({
           environment: 'node',
           include: ['test/e2e/**/*.test.ts'],
           maxWorkers: 2,
+          ...sharedProcess,
           testTimeout: 180_000,
           hookTimeout: 180_000
         }

@@ -7,7 +7,7 @@ import { cartCodec, itemNamed, withItem } from './fixture/cart.ts'
 import { startCluster, type TestCluster } from './fixture/cluster.ts'
 import type { Read } from './fixture/test-peer.ts'
 
-const patient = { timeout: 60_000 }
+const patient = { timeout: 60_000, interval: 250 }
 const ids = Array.from({ length: 10 }, (_, index) => String(index))
 const items = ({ values }: Read): readonly (readonly string[])[] =>
   values.map(value =>

@@ -7,9 +7,8 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import type { Browser, BrowserContext, Page } from 'playwright'
-import { chromium } from 'playwright'
-import { chromiumFlags, findBrowser } from '../setup/browser.ts'
+import type { BrowserContext, Page } from 'playwright'
+import { programWords } from '../cli/program-process.ts'
 import { isBuilt } from '../setup/built.ts'
 
 const project = fileURLToPath(new URL('../..', import.meta.url))
@@ -31,7 +30,7 @@ export interface DemoRun {
 /** Starts `dynamesh demo` with three edge peers, their data in a folder of its own. */
 export async function startDemo(): Promise<DemoRun> {
   const folder = await mkdtemp(join(tmpdir(), 'dynamesh-page-'))
-  const args = ['src/cli/main.ts', 'demo', '--json', '--port', '0', '--data', folder]
+  const args = [...programWords.slice(1), 'demo', '--json', '--port', '0', '--data', folder]
   const child = spawn(process.execPath, args, { cwd: project, env: environment, stdio: ['ignore', 'pipe', 'inherit'] })
   const exited = once(child, 'exit')
   const stop = async (): Promise<void> => {
@@ -44,12 +43,6 @@ export async function startDemo(): Promise<DemoRun> {
     if (said.event === 'ready' && said.url !== undefined && said.peers !== undefined) return { url: said.url, peers: said.peers, stop }
   }
   throw new Error('the demo ended before it was ready')
-}
-
-/** Starts Chromium; further flags may be added. */
-export function startBrowser(flags: readonly string[] = []): Promise<Browser> {
-  const executablePath = findBrowser()
-  return chromium.launch({ args: [...chromiumFlags, ...flags], ...(executablePath === undefined ? {} : { executablePath }) })
 }
 
 /** A tab, with what it complained about: console errors, uncaught errors, violations of the content security policy. */

@@ -1,11 +1,12 @@
 /** The page with real edge peers and real tabs. */
 import { fileURLToPath } from 'node:url'
-import type { Browser, BrowserContext, Page } from 'playwright'
+import { type Browser, type BrowserContext, chromium, type Page } from 'playwright'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { launchOptions, startBrowser } from '../setup/launch.ts'
 import type { DemoRun, Tab } from './page-demo.ts'
-import { buildPage, openTab, startBrowser, startDemo } from './page-demo.ts'
+import { buildPage, openTab, startDemo } from './page-demo.ts'
 
-const patient = { timeout: 60_000 }
+const patient = { timeout: 60_000, interval: 250 }
 
 let demo: DemoRun
 let browser: Browser
@@ -421,7 +422,7 @@ describe('an invite', () => {
 
 describe('a page that may not be a peer', () => {
   test('B113: says that it needs https:// or localhost', async () => {
-    const insecure = await startBrowser(['--host-resolver-rules=MAP shop.test 127.0.0.1'])
+    const insecure = await chromium.launch(launchOptions(['--host-resolver-rules=MAP shop.test 127.0.0.1']))
     try {
       const page = await insecure.newPage()
       // The page's own server refuses this host name.

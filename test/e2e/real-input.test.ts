@@ -13,7 +13,7 @@ import { startCluster, type TestCluster } from './fixture/cluster.ts'
 import type { TestPeer } from './fixture/test-peer.ts'
 import { patiently, Workload } from './fixture/workload.ts'
 
-const patient = { timeout: 90_000 }
+const patient = { timeout: 90_000, interval: 250 }
 /** Requests of one kind that the test has in flight at a peer. */
 const requestsAtOnce = 8
 

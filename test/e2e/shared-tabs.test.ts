@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { deaths, Site } from '../tabs/site.ts'
 
 const site = new Site()
-const patient = { timeout: 60_000 }
+const patient = { timeout: 60_000, interval: 250 }
 
 beforeAll(() => site.start())
 afterAll(() => site.stop())

@@ -3,11 +3,11 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { chromium, type Browser, type BrowserContext, type Locator, type Page } from 'playwright'
+import type { Browser, BrowserContext, Locator, Page } from 'playwright'
 import { build, preview } from 'vite'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
-import { chromiumFlags, ensureBrowser } from '../setup/browser.ts'
+import { startBrowser } from '../setup/launch.ts'
 import { EdgePeer } from './fixture/edge-peer.ts'
 
 const at = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url))
@@ -32,7 +32,7 @@ beforeAll(async () => {
   await build({ ...config, define: { 'process.env.NODE_ENV': '"development"' } })
   const server = await preview({ ...config, preview: { host: '127.0.0.1', port: 0 } })
   ends.push(() => server.close())
-  browser = await chromium.launch({ executablePath: ensureBrowser(), args: [...chromiumFlags] })
+  browser = await startBrowser()
   ends.push(() => browser.close())
   await edge.ready()
   url = `${server.resolvedUrls?.local[0] ?? ''}?join=${edge.addresses('websocket')[0] ?? ''}`

@@ -8,10 +8,10 @@ import { build, preview, type PreviewServer } from 'vite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { readmeBlocks } from '../package/readme-blocks.ts'
+import { startBrowser } from '../setup/launch.ts'
 import { EdgePeer } from './fixture/edge-peer.ts'
-import { startBrowser } from './page-demo.ts'
 
-const patient = { timeout: 60_000 }
+const patient = { timeout: 60_000, interval: 250 }
 const entry = fileURLToPath(new URL('../../src/entry/browser-split.ts', import.meta.url))
 
 let folder: string

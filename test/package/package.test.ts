@@ -5,12 +5,12 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { type Browser, chromium, type Page } from 'playwright'
+import type { Browser, Page } from 'playwright'
 import ts from 'typescript'
 import { build, preview, type PreviewServer } from 'vite'
 import { afterAll, beforeAll, describe, expect, onTestFailed, test } from 'vitest'
 import { deployFile } from '../operating/scrape.ts'
-import { chromiumFlags, ensureBrowser } from '../setup/browser.ts'
+import { startBrowser } from '../setup/launch.ts'
 import { cleanEnvironment, installProject, type InstalledProject, run, tool } from './installed.ts'
 import { projectFolder } from './project.ts'
 import { pages, readmeBlocks } from './readme-blocks.ts'
@@ -273,7 +273,7 @@ describe('the browser code of the README', () => {
   beforeAll(async () => {
     await build({ root: project.folder, configFile: false, logLevel: 'error', build: { target: 'es2022' } })
     server = await preview({ root: project.folder, configFile: false, logLevel: 'warn', preview: { host: '127.0.0.1', port: 0 } })
-    browser = await chromium.launch({ executablePath: ensureBrowser(), args: [...chromiumFlags] })
+    browser = await startBrowser()
   })
 
   afterAll(async () => {

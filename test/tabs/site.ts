@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { chromium, type BrowserContext, type Page } from 'playwright'
+import type { BrowserContext, Page } from 'playwright'
 import { build, type Rolldown } from 'vite'
 import { counter, createPeer, createSecret, record, text, type Entry, type Peer, type PeerOptions } from '../../src/entry/nodejs.ts'
 import { libraryVersion } from '../../src/store/tabs/channel.ts'
-import { chromiumFlags, ensureBrowser } from '../setup/browser.ts'
+import { openProfile } from '../setup/launch.ts'
 
 /** Each ends a tab, and may return a function that brings it back. */
 export const deaths: Readonly<
@@ -81,10 +81,7 @@ export class Site {
     this.#ends.push(() => rm(this.#folder, { recursive: true, force: true, maxRetries: 5 }))
     await this.startEdge()
     await this.#serve()
-    this.browser = await chromium.launchPersistentContext(join(this.#folder, 'browser'), {
-      executablePath: ensureBrowser(),
-      args: [...chromiumFlags]
-    })
+    this.browser = await openProfile(join(this.#folder, 'browser'))
     this.#ends.push(() => this.browser.close())
   }
 
