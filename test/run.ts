@@ -10,17 +10,18 @@
  */
 import { spawn } from 'node:child_process'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { constants, setPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { addTallies, commandTally, failuresOf, type Report, type Tally, toolTally, vitestTally } from './setup/tally.ts'
 import { ensureBrowser } from './setup/browser.ts'
 
+/** A `spare` step takes only the processor time that others leave, so nothing in it may have a timeout. */
+type Pace = 'normal' | 'spare'
+
 interface Step {
   readonly name: string
-  readonly run: () => Promise<Tally>
-  /** Such steps run one after the other, beside the later steps: most tests wait for a part of their time. */
-  readonly isBackground?: boolean
+  readonly run: (pace: Pace) => Promise<Tally>
 }
 
 /** What failed, told again at the end. */
@@ -30,17 +31,30 @@ const projectFolder = fileURLToPath(new URL('..', import.meta.url))
 /** The tests start hundreds of processes, each of which would compile the same modules. */
 const env: NodeJS.ProcessEnv = { NODE_COMPILE_CACHE: join(projectFolder, 'node_modules', '.cache', 'compiled'), ...process.env }
 
+/** The compiler and the linter are Go programs. With one thread and fewer collections they do a third less work. */
+const thriftyGo = { GOMAXPROCS: '1', GOGC: '300', GOMEMLIMIT: '2GiB' }
+
 /** Runs a command with its output shown, and answers its exit code. */
-function run(command: string, args: readonly string[]): Promise<number> {
+function run(command: string, args: readonly string[], pace: Pace = 'normal'): Promise<number> {
   return new Promise((resolve, reject) => {
-    const child = spawn(command, args, { cwd: projectFolder, stdio: 'inherit', shell: process.platform === 'win32', env })
+    const shell = process.platform === 'win32'
+    const child = spawn(command, args, {
+      cwd: projectFolder,
+      stdio: 'inherit',
+      shell,
+      env: pace === 'spare' ? { ...env, ...thriftyGo } : env
+    })
+    if (pace === 'spare' && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
     child.once('error', reject)
     child.once('exit', (code, signal) => resolve(code ?? (signal === null ? 1 : 128)))
   })
 }
 
 /** A tool that passes or fails as a whole. */
-const tool = (name: string, command: string, ...args: string[]): Step => ({ name, run: async () => toolTally(await run(command, args)) })
+const tool = (name: string, command: string, ...args: string[]): Step => ({
+  name,
+  run: async pace => toolTally(await run(command, args, pace))
+})
 
 /** A project of `vite.config.ts`. */
 const project = (name: string): Step => ({ name, run: () => runProject(name) })
@@ -58,10 +72,9 @@ function runProject(name: string): Promise<Tally> {
 /** A command of our own that counts its checks and writes their tally to the file named by `--report`. */
 const counted = (name: string, script: string): Step => ({
   name,
-  isBackground: true,
-  run: () =>
+  run: pace =>
     withReport(async reportFile => {
-      const exitCode = await run('node', [script, '--report', reportFile])
+      const exitCode = await run('node', [script, '--report', reportFile], pace)
       return commandTally(exitCode, (await readReport(reportFile)) as Tally | undefined)
     })
 })
@@ -104,22 +117,22 @@ const browser: Step = {
 const steps: readonly Step[] = [
   tool('format', 'oxfmt', '--check'),
   tool('lint', 'npm', 'run', '--silent', 'lint'),
-  tool('typecheck', 'npm', 'run', '--silent', 'typecheck'),
+  tool('typecheck', 'npm', 'run', '--silent', 'typecheck', '--', '--checkers', '1'),
   tool('unused', 'knip'),
   build,
   browser,
-  { ...tool('fuzz', 'node', 'test/fuzz/run.ts', '--mutants', '10000'), isBackground: true },
+  tool('fuzz', 'node', 'test/fuzz/run.ts', '--mutants', '10000'),
   counted('simulation', 'test/simulation/run.ts'),
-  { ...project('package'), isBackground: true },
-  { ...project('chromium'), isBackground: true },
+  project('package'),
+  project('chromium'),
   project('nodejs'),
   project('e2e')
 ]
 
-async function runStep(step: Step): Promise<Tally> {
+async function runStep(step: Step, pace: Pace): Promise<Tally> {
   const startedAt = performance.now()
   console.log(`\n=== ${step.name}`)
-  const tally = await step.run().catch((error: unknown) => {
+  const tally = await step.run(pace).catch((error: unknown) => {
     console.error(error instanceof Error ? error.message : error)
     return toolTally(1)
   })
@@ -130,20 +143,33 @@ async function runStep(step: Step): Promise<Tally> {
   return tally
 }
 
+type Take = (names: readonly string[], pace?: Pace) => Promise<void>
+
+/**
+ * Tests with real processes wait for much of their time, but time out beside too many others. So few of them run at once, and what only
+ * computes fills the gaps.
+ */
+async function takeAll(take: Take): Promise<void> {
+  const spare = [take(['format', 'lint', 'typecheck', 'unused'], 'spare'), take(['simulation'], 'spare')]
+  await take(['build', 'browser', 'e2e'])
+  await Promise.all([take(['nodejs']), take(['package', 'chromium', 'fuzz']), ...spare])
+}
+
 async function runAll(names: readonly string[]): Promise<void> {
   let total: Tally = { passed: 0, failed: 0, skipped: 0 }
   const failedSteps: string[] = []
-  const take = async (step: Step): Promise<void> => {
-    const tally = await runStep(step)
-    total = addTallies(total, tally)
-    if (tally.failed > 0) failedSteps.push(step.name)
+  const left = new Set(steps)
+  const take: Take = async (some, pace = 'normal') => {
+    for (const step of some.flatMap(name => steps.filter(each => each.name === name))) {
+      left.delete(step)
+      const tally = await runStep(step, pace)
+      total = addTallies(total, tally)
+      if (tally.failed > 0) failedSteps.push(step.name)
+    }
   }
-  let background = Promise.resolve()
-  for (const step of steps.filter(each => names.length === 0 || names.includes(each.name))) {
-    if (step.isBackground === true && names.length === 0) background = background.then(() => take(step))
-    else await take(step)
-  }
-  await background
+  if (names.length === 0) await takeAll(take)
+  // Also a step that `takeAll` does not know.
+  await take([...left].map(({ name }) => name).filter(name => names.length === 0 || names.includes(name)))
   if (failedSteps.length > 0) console.log(`\nFailed: ${failedSteps.join(', ')}`)
   for (const failure of failures) console.log(`  ${failure.replace(projectFolder, '')}`)
   if (total.skipped > 0) console.log(`\nSkipped tests: ${total.skipped}`)
