@@ -80,6 +80,8 @@ export class IndexedDbDatabase {
   /** True if damaged records were dropped, and no write has been committed since. */
   hasLostRows: boolean
   #hasReserve: boolean
+  /** False while there is surely none, which saves a read one of its two requests. */
+  #hasLargeRows: boolean
   #isDamaged = false
   /** A commit of large rows. Reads wait for it, or they would see those before its small rows. */
   #largeCommit: Promise<unknown> | undefined
@@ -93,6 +95,7 @@ export class IndexedDbDatabase {
     this.wasLeftOpen = entered.wasLeftOpen
     this.hasLostRows = recovered.hasLostRows
     this.#hasReserve = recovered.hasReserve
+    this.#hasLargeRows = recovered.hasLargeRows
     connection.addEventListener('close', () => {
       for (const reject of this.#waiting) reject(new DOMException('The browser closed the connection.', 'AbortError'))
     })
@@ -160,7 +163,9 @@ export class IndexedDbDatabase {
 
   /** Stored rows of `keys`. */
   read(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
-    return this.#reading(connection => readRows(connection, this.#log.rows, keys, this.#log.cache))
+    return this.#reading(connection =>
+      readRows(connection, this.#log.rows, keys, { cache: this.#log.cache, hasLargeRows: this.#hasLargeRows })
+    )
   }
 
   /** The first rows of a scan. */
@@ -197,6 +202,7 @@ export class IndexedDbDatabase {
   }
 
   async #apply({ rows, large, total, hasRoom }: Commit): Promise<void> {
+    this.#hasLargeRows ||= large.length > 0
     let logged: (() => void) | undefined
     const work = (transaction: IDBTransaction): void => {
       const meta = transaction.objectStore('meta')

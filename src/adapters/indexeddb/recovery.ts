@@ -17,6 +17,7 @@ export interface Recovered {
   /** Accounted bytes. */
   readonly total: number
   readonly hasReserve: boolean
+  readonly hasLargeRows: boolean
   readonly hasLostRows: boolean
 }
 
@@ -24,11 +25,13 @@ type Place = readonly [store: string, key: IDBValidKey]
 
 /** Earlier openers must be fenced already. */
 export async function recover(connection: IDBDatabase): Promise<Recovered> {
-  const [entries, [hasReserve = false, wasLost = false]] = await Promise.all([
+  const has = (store: string, key: IDBValidKey | IDBKeyRange): Promise<boolean> =>
+    reading(connection, store, async of => (await resultOf(of.objectStore(store).getKey(key))) !== undefined)
+  const [entries, hasReserve, wasLost, hasLargeRows] = await Promise.all([
     readLog(connection, 0),
-    reading(connection, 'meta', of =>
-      Promise.all(['reserve', 'lost'].map(async key => (await resultOf(of.objectStore('meta').count(key))) > 0))
-    )
+    has('meta', 'reserve'),
+    has('meta', 'lost'),
+    has('large', IDBKeyRange.lowerBound(0))
   ])
   const log = new WriteAheadLog()
   const damaged: Place[] = []
@@ -39,7 +42,7 @@ export async function recover(connection: IDBDatabase): Promise<Recovered> {
   const logged = hasReserve && !wasLost && damaged.length === 0 ? entries.at(-1)?.[1]?.total : undefined
   const total = logged ?? (await count(connection, log, damaged))
   if (damaged.length > 0) await drop(connection, damaged)
-  return { log, total, hasReserve, hasLostRows: wasLost || damaged.length > 0 }
+  return { log, total, hasReserve, hasLargeRows, hasLostRows: wasLost || damaged.length > 0 }
 }
 
 /** The accounted bytes of all rows. Adds the damaged pages to `damaged`. */

@@ -87,7 +87,7 @@ export async function readRows(
   connection: IDBDatabase,
   logged: LoggedRows,
   keys: readonly Uint8Array[],
-  cache?: PageCache
+  { cache, hasLargeRows = true }: { readonly cache?: PageCache; readonly hasLargeRows?: boolean } = {}
 ): Promise<(Uint8Array | undefined)[]> {
   const texts = keys.map(keyText)
   const known = texts.map(text => (logged.has(text) ? logged.get(text) : cache?.get(text))?.slice())
@@ -98,7 +98,7 @@ export async function readRows(
       const key = binaryKey(text)
       const [page, own] = await Promise.all([
         logged.has(text) ? undefined : resultOf<unknown>(pages.get(IDBKeyRange.lowerBound(key))),
-        resultOf<unknown>(large.get(key)).catch((error: unknown) => (isUnreadable(error) ? unreadableRow : Promise.reject(error as Error)))
+        hasLargeRows ? resultOf<unknown>(large.get(key)).catch(asUnreadable) : undefined
       ])
       const rows = rowsOfPage(page)
       cache?.add(rows)
@@ -106,6 +106,11 @@ export async function readRows(
     }
     return Promise.all(texts.map(async (text, index) => known[index] ?? rowOf(text)))
   })
+}
+
+function asUnreadable(error: unknown): Uint8Array {
+  if (isUnreadable(error)) return unreadableRow
+  throw error
 }
 
 /** The first rows of a scan, out of at most so many `records` of each store. They are copies. Ignores the scan's limit. */
