@@ -92,9 +92,11 @@ export class SimulatedStorage implements Storage {
     const fails = this.#fails()
     return this.#later(this.#delay(this.#delays.readMs), () => {
       if (fails) throw failed()
-      const damaged = keys.find(key => this.isDamaged(key))
-      if (damaged !== undefined) throw corrupt(damaged)
-      return keys.map(key => this.get(key))
+      return keys.map(key => {
+        const row = this.#rows.get(toMapKey(key))
+        if (row?.isDamaged === true) throw corrupt(key)
+        return row?.value
+      })
     })
   }
 
@@ -209,7 +211,9 @@ export class SimulatedStorage implements Storage {
 
   /** Keys of durable rows that cannot be read, in order, synchronously. */
   damagedKeys(prefix: Uint8Array): readonly Uint8Array[] {
-    return this.#all(prefix).flatMap(({ key, isDamaged }) => (isDamaged ? [key] : []))
+    return this.#all(prefix)
+      .filter(row => row.isDamaged)
+      .map(row => row.key)
   }
 
   /** Changes a row without the peer's knowledge. */
@@ -304,9 +308,12 @@ export class SimulatedStorage implements Storage {
   }
 }
 
+/** V8 keeps arrays up to this size in its heap. To ask for their buffer moves them out, which costs more than a copy. */
+const inHeapBytesMax = 64
+
 /** Bytes as they are now. A part of a larger buffer may be written over when the buffer is used again, so it is copied. */
 function kept(bytes: Uint8Array): Uint8Array {
-  return bytes.length === bytes.buffer.byteLength ? bytes : bytes.slice()
+  return bytes.length > inHeapBytesMax && bytes.length === bytes.buffer.byteLength ? bytes : bytes.slice()
 }
 
 function failed(): StoreError {

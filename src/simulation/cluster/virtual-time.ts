@@ -45,7 +45,7 @@ export class VirtualTime {
   async run(forMs: number): Promise<void> {
     const untilMs = this.#nowMs + forMs
     await promisesSettled()
-    while (await this.step(untilMs));
+    while (this.#step(untilMs)) await promisesSettled()
     this.#nowMs = untilMs
   }
 
@@ -54,15 +54,24 @@ export class VirtualTime {
     const untilMs = this.#nowMs + withinMs
     await promisesSettled()
     while (!condition()) {
-      if (await this.step(untilMs)) continue
-      this.#nowMs = untilMs
-      return condition()
+      if (!this.#step(untilMs)) {
+        this.#nowMs = untilMs
+        return condition()
+      }
+      await promisesSettled()
     }
     return true
   }
 
   /** Lets the next event happen, and all that follows from it at once; false when none is due by `untilMs`. */
   async step(untilMs: number = Number.MAX_VALUE): Promise<boolean> {
+    if (!this.#step(untilMs)) return false
+    await promisesSettled()
+    return true
+  }
+
+  /** Not async, which would add a promise to every event. */
+  #step(untilMs: number): boolean {
     const atMs = this.#times[0] ?? Number.POSITIVE_INFINITY
     if (atMs > untilMs) return false
     const act = this.#acts[0] as () => void
@@ -72,7 +81,6 @@ export class VirtualTime {
     this.#nowMs = atMs
     this.#happened += 1
     act()
-    await promisesSettled()
     return true
   }
 
