@@ -15,7 +15,7 @@ export function proportionalShares(
   for (;;) {
     const open = weights.reduce((sum, weight, taker) => (at(fixed, taker) < 0 ? sum + weight : sum), 0)
     if (open === 0) return fixed.map((share, taker) => (share < 0 ? at(minima, taker) : share))
-    const takers = fixed.flatMap((share, taker) => (share < 0 ? [taker] : []))
+    const takers = fixed.map((_, taker) => taker).filter(taker => at(fixed, taker) < 0)
     const over = (taker: number): number => at(weights, taker) * rest - at(maxima, taker) * open
     const under = (taker: number): number => at(minima, taker) * open - at(weights, taker) * rest
     const excess = takers.reduce((sum, taker) => sum + Math.max(0, over(taker)), 0)
