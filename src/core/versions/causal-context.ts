@@ -155,8 +155,8 @@ export function truncated(
 }
 
 /** Highest stamp first; all peers break ties the same way. */
-function byStamp([a, { stamp: ofA }]: readonly [Actor, VectorEntry], [b, { stamp: ofB }]: readonly [Actor, VectorEntry]): number {
-  return ofB - ofA || (a < b ? 1 : -1)
+function byStamp(a: readonly [Actor, VectorEntry], b: readonly [Actor, VectorEntry]): number {
+  return b[1].stamp - a[1].stamp || (a[0] < b[0] ? 1 : -1)
 }
 
 /** Folds loose dots (sorted, duplicates allowed) into the vector where they close a gap. The vector must contain all their actors. */
