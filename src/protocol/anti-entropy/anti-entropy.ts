@@ -9,6 +9,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { membersMax } from '../../core/limits.ts'
 import type { Prng } from '../../core/prng.ts'
 import { RecentMap } from '../../core/recent-map.ts'
+import type { Ring } from '../../core/ring/ring.ts'
 import type { Absence } from '../absence/absence.ts'
 import type { Transfer, TransferParts } from '../handoff/transfer.ts'
 import { Machine, Timer } from '../machine/io.ts'
@@ -39,6 +40,7 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
   readonly #timer = new Timer(this.io, () => this.#next())
   readonly #comparedAtMs = new RecentMap<PeerId, number>(membersMax)
   readonly #underway = new Set<PeerId>()
+  #known: { readonly ring: Ring; readonly coOwners: readonly PeerId[] } | undefined
 
   start(): void {
     this.#timer.after(this.#random.below(antiEntropyMs.round))
@@ -48,7 +50,9 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
   #next(): void {
     const { admission, index, routing } = this.parts
     if (!admission.mayStart()) return this.#timer.after(admission.waitMs())
-    const coOwners = byPartitionsShared(routing.ring(), routing.self)
+    const ring = routing.ring()
+    if (this.#known?.ring !== ring) this.#known = { ring, coOwners: byPartitionsShared(ring, routing.self) }
+    const { coOwners } = this.#known
     const meanMs = Math.max(antiEntropyMs.between, antiEntropyMs.round / Math.max(coOwners.length, 1))
     this.#timer.after(meanMs / 2 + this.#random.below(meanMs))
     const lastMs = (peer: PeerId): number => this.#comparedAtMs.get(peer) ?? Number.MIN_SAFE_INTEGER

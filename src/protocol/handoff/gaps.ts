@@ -194,7 +194,10 @@ export class Gaps extends Machine<GapsParts> {
   }
 
   #reachableSources(): ReadonlySet<PeerId> {
-    return new Set(this.#owned().flatMap(partition => this.#of(partition).filter(peer => this.parts.routing.isReachable(peer))))
+    const sources = new Set<PeerId>()
+    for (const partition of this.#owned())
+      for (const peer of this.#of(partition)) if (this.parts.routing.isReachable(peer)) sources.add(peer)
+    return sources
   }
 
   get #isNew(): boolean {
@@ -214,7 +217,7 @@ export class Gaps extends Machine<GapsParts> {
     const ownersLeft = lacked.filter(([peer, wasOwner]) => wasOwner && !isClosedTab(peer)).length
     const isSpare = (peer: PeerId): boolean => isClosedTab(peer) || (owners.includes(peer) && ownersLeft <= 1)
     const isWaitedFor = (peer: PeerId): boolean => given === undefined || routing.isReachable(peer) || !isSpare(peer)
-    return lacked.flatMap(([peer]) => (this.#mayGive(peer) && isWaitedFor(peer) ? [peer] : []))
+    return lacked.map(([peer]) => peer).filter(peer => this.#mayGive(peer) && isWaitedFor(peer))
   }
 
   /** The new owners track the gaps of partitions that were handed over. */

@@ -242,7 +242,9 @@ export class Transfer extends Machine<TransferParts> {
   #heldPartitions(): readonly number[] {
     // A client may not compare. All that it holds has hints.
     if (this.parts.gate.isClient) return []
-    return Array.from({ length: this.parts.index.trie.partitions }, (_, partition) => partition).filter(each => !this.#isEmpty(each))
+    const held: number[] = []
+    for (let partition = 0; partition < this.parts.index.trie.partitions; partition++) if (!this.#isEmpty(partition)) held.push(partition)
+    return held
   }
 
   #isEmpty(partition: number): boolean {
