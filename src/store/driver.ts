@@ -196,14 +196,14 @@ export class Driver {
     }
   }
 
-  async #scan({ bytesMax = Number.POSITIVE_INFINITY, limit, done, fail, ...asked }: Extract<Effect, { kind: 'scan' }>): Promise<void> {
+  async #scan(scan: Extract<Effect, { kind: 'scan' }>): Promise<void> {
+    const { prefix, from, after, before, isBackwards, bytesMax = Number.POSITIVE_INFINITY, limit, done, fail } = scan
     const damaged: Uint8Array[] = []
     this.#storageCalls += 1
     try {
       const found: StorageRow[] = []
-      const { prefix, from, after, before, isBackwards } = asked
-      const bounds = Object.entries({ from, after, before, isBackwards }).filter(([, bound]) => bound !== undefined)
-      const range: ScanRange = { prefix, limit, ...Object.fromEntries(bounds) }
+      const bounds = { ...(from && { from }), ...(after && { after }), ...(before && { before }) }
+      const range: ScanRange = { prefix, limit, ...bounds, ...(isBackwards === true && { isBackwards }) }
       let bytes = 0
       for await (const row of intactRows(this.#parts.storage, range, key => void damaged.push(key))) {
         found.push(row)
