@@ -95,6 +95,9 @@ class MemoryStorage implements Storage {
   }
 }
 
+/** Up to this many new keys are inserted one by one: to copy the list is far cheaper than to merge it. */
+const insertedMax = 16
+
 /** Keys, sorted lazily. */
 class SortedKeys {
   readonly #exists: (text: string) => boolean
@@ -116,12 +119,19 @@ class SortedKeys {
 
   /** Keys from `from` (exclusive if `isBehind`) to `end`; removed ones may still be among them. */
   *between(from: string, isBehind: boolean, end: string | undefined, isBackwards: boolean): Generator<string, void, undefined> {
-    if (this.#added.length > 0 || this.#removed > this.#sorted.length / 2) this.#refresh()
+    if (this.#added.length > insertedMax || this.#removed > this.#sorted.length / 2) this.#refresh()
+    for (const text of this.#added.splice(0)) this.#insert(text)
     const sorted = this.#sorted
     const start = lowerBound(sorted, from)
     const first = start + Number(isBehind && sorted[start] === from)
     const stop = end === undefined ? sorted.length : lowerBound(sorted, end)
     for (let step = 0; step < stop - first; step++) yield sorted[isBackwards ? stop - 1 - step : first + step] as string
+  }
+
+  /** Into a copy, because scans that are under way hold the list. */
+  #insert(text: string): void {
+    const place = lowerBound(this.#sorted, text)
+    if (this.#sorted[place] !== text) this.#sorted = this.#sorted.toSpliced(place, 0, text)
   }
 
   #refresh(): void {
