@@ -5,7 +5,7 @@
  */
 import './nodejs-version.ts'
 import { nodejsClusterKey } from '../adapters/identity/cluster-key.nodejs.ts'
-import { ed25519Identity } from '../adapters/identity/ed25519-identity.ts'
+import { nodejsIdentity } from '../adapters/identity/ed25519-identity.nodejs.ts'
 import { nodejsVerifier } from '../adapters/identity/ed25519-verifier.nodejs.ts'
 import { filesystemStorage } from '../adapters/filesystem/filesystem-storage.ts'
 import { checkAddress, isLocal } from '../adapters/libp2p/addresses.ts'
@@ -41,7 +41,7 @@ export function nodejsPlatform(): Platform {
     clock,
     random,
     verifier: nodejsVerifier,
-    identity: ed25519Identity,
+    identity: nodejsIdentity,
     storage: (name, bytesMax) => {
       const limits = bytesMax === undefined ? {} : { bytesMax }
       return name === 'memory' ? memoryStorage(limits) : filesystemStorage(name, limits)

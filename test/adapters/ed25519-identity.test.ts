@@ -4,6 +4,7 @@ import { ed25519 } from '@noble/curves/ed25519.js'
 import { sha512 } from '@noble/hashes/sha2.js'
 import { describe, expect, test } from 'vitest'
 import { ed25519Identity, ed25519Verifier } from '../../src/adapters/identity/ed25519-identity.ts'
+import { nodejsIdentity } from '../../src/adapters/identity/ed25519-identity.nodejs.ts'
 import { nodejsVerifier } from '../../src/adapters/identity/ed25519-verifier.nodejs.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
 
@@ -21,6 +22,12 @@ describe('an Ed25519 identity', () => {
     const identity = ed25519Identity(seed)
     expect(identity.sign(bytes)).toEqual(identity.sign(bytes))
     expect(identity.sign(bytes)).toEqual(new Uint8Array(await key.sign(bytes)))
+  })
+
+  test.each([0, 3, 1000])('signs %i bytes through OpenSSL as it does in JavaScript', length => {
+    const [native, plain, signed] = [nodejsIdentity(seed), ed25519Identity(seed), new Uint8Array(length).fill(7)]
+    expect(native.peerId).toBe(plain.peerId)
+    expect(native.sign(signed)).toEqual(plain.sign(signed))
   })
 
   test('does not change when the seed is wiped afterwards', () => {
