@@ -52,7 +52,7 @@ export function claimChanges(problem: ClaimProblem, owners: RingFunction): reado
   return problem.steps.slice(1).map((members, index) => {
     const [before, after] = [tables[index] as Owners, tables[index + 1] as Owners]
     const loads = loadsOf(after)
-    const mean = after.flat().length / weightOf(members)
+    const mean = after.reduce((sum, list) => sum + list.length, 0) / weightOf(members)
     return {
       moved: count(after, (owner, partition) => before[partition]?.includes(owner) !== true),
       minimum: minimum(problem.steps[index] as readonly RingMember[], members, before),
@@ -169,7 +169,7 @@ function quorumsLostPercent(before: Owners, after: Owners): number {
 
 function loadsOf(owners: Owners): Map<PeerId, number> {
   const loads = new Map<PeerId, number>()
-  for (const owner of owners.flat()) loads.set(owner, (loads.get(owner) ?? 0) + 1)
+  for (const list of owners) for (const owner of list) loads.set(owner, (loads.get(owner) ?? 0) + 1)
   return loads
 }
 

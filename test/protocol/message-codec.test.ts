@@ -8,6 +8,7 @@ import { isStoreError } from '../../src/core/errors.ts'
 import { codecOf, uint } from '../../src/protocol/wire/fields.ts'
 import { fetchOf, readMessage, type Message } from '../../src/protocol/wire/messages.ts'
 import { sample } from '../setup/sample.ts'
+import { withoutStacks } from '../setup/without-stacks.ts'
 import { anyMessage, bytesOf, messagesByType } from './message-arbitraries.ts'
 
 const described = protobuf
@@ -55,14 +56,13 @@ describe.each(types)('%s', type => {
     )
   })
 
-  test('is refused when truncated at any byte', () => {
-    fc.assert(
-      fc.property(messages, message => {
-        const bytes = bytesOf(message)
-        for (let length = 0; length < bytes.length; length++) expect(codeOf(bytes.subarray(0, length))).toMatch(/^ERR_WIRE_/)
-      }),
-      { numRuns: 20 }
-    )
+  test('is refused when truncated at any byte', async () => {
+    const isRefused = fc.property(messages, message => {
+      const bytes = bytesOf(message)
+      const lengths = [...bytes.keys()]
+      expect(lengths.filter(length => codeOf(bytes.subarray(0, length))?.startsWith('ERR_WIRE_') !== true)).toEqual([])
+    })
+    await withoutStacks(() => fc.assert(isRefused, { numRuns: 20 }))
   })
 
   test('with any bit flipped is a typed error, or another message in canonical form', () => {

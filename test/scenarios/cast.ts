@@ -13,7 +13,7 @@ export const fay: PeerId = peerName(5)
 
 /** A settled cluster of this many peers: ada, ben, cyd, dee, eve, fay. */
 export function clusterOf(peers: number, options: Omit<ClusterOptions, 'peers'> = {}): Promise<Cluster> {
-  return simulateCluster({ ...options, peers })
+  return simulateCluster({ trace: false, ...options, peers })
 }
 
 /** A key with these owners, in any order. */

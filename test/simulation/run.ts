@@ -59,7 +59,8 @@ async function runFailedSeeds(pool: WorkerPool): Promise<{ totals: SimulationTot
   const finding = [...new Set(Object.values(findingSeeds))].map(seed => ({ seed, operations }))
   // The latest come first: a seed repeats its fault only until the protocol's timing changes.
   const kept = report === undefined ? failedSeeds : sampleOf(failedSeeds.toReversed())
-  const runs = [...kept.map(({ found: _found, ...options }) => options), ...finding]
+  const all = [...kept.map(({ found: _found, ...options }) => options), ...finding]
+  const runs = [...new Map(all.map(options => [JSON.stringify(options), options])).values()]
   // One job for each, so that all cores have work.
   const results = await Promise.all(runs.map(run => pool.run({ type: 'run', runs: [run] })))
   const reported = results.flatMap(result => result.reported)

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { DynameshLevel, type DynameshLevelOptions } from '../../src/entry/level.ts'
 import { simulateCluster, type ClusterOptions } from '../../src/entry/simulation.ts'
 import type { Peer } from '../../src/store/api.ts'
+import { withoutStacks } from '../setup/without-stacks.ts'
 import { errorOf, startCluster } from './peers.ts'
 
 type Options = DynameshLevelOptions<string, string>
@@ -27,7 +28,8 @@ test('the suite that abstract-level publishes passes', async () => {
     else failures.push({ title, ...row })
   })
   suite({ test: harness, factory: options => new DynameshLevel(peers[databases % peers.length] as Peer, `db${databases++}`, options) })
-  await new Promise(resolve => rows.on('end', resolve))
+  // The suite tells the type of each compared value by calls that throw.
+  await withoutStacks(() => new Promise(resolve => rows.on('end', resolve)))
   console.log(`abstract-level: ${passed} assertions passed, ${failures.length} failed`)
   expect(failures).toEqual([])
   expect(passed).toBeGreaterThan(4000)
