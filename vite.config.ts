@@ -51,6 +51,8 @@ export default defineConfig({
           include: nodejsTests.map(folder => `test/${folder}/**/*.test.ts`),
           // Many tests wait for other processes. Left to itself, Vitest keeps a core free, which on two cores is half of the machine.
           maxWorkers: Math.max(3, availableParallelism() - 1),
+          // A simulated cluster leaves much garbage. Collecting it less often, and without helper threads, takes less CPU time.
+          execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--initial-old-space-size=512', '--single-threaded-gc'],
           testTimeout: 60_000,
           restoreMocks: true,
           // Node.js loads the sources itself, and files share a process: otherwise each would compile the store again.
