@@ -10,7 +10,7 @@ describe('4.8.1 Ring Membership', () => {
     const cluster = await clusterOf(4)
     const ring = cluster.peer(ada).ringPeer?.ring().digest
     cluster.crash(dee)
-    await cluster.run(6 * 3600 * 1000)
+    await cluster.run(6 * cluster.evictAfterMs)
     expect(cluster.peer(ada).ringPeer?.ring().digest).toBe(ring)
     cluster.start(dee)
     expect(await cluster.settle()).toBe(true)
