@@ -34,8 +34,8 @@ export const deaths: Readonly<
   hanging: page =>
     halt(
       page,
-      `{ const store = IDBObjectStore.prototype, { put } = store
-      store.put = function (...row) { store.put = put; queueMicrotask(() => { debugger }); return put.apply(this, row) } }`
+      `{ const store = IDBObjectStore.prototype, { add } = store
+      store.add = function (...row) { store.add = add; queueMicrotask(() => { debugger }); return add.apply(this, row) } }`
     )
 }
 
