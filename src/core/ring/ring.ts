@@ -124,18 +124,9 @@ class ComputedRing implements Ring {
 }
 
 function ownersInWalkOrder({ placement, walk }: Assignment): number[][] {
-  return Array.from({ length: placement.peers.partitions }, (_, partition) => {
-    // Sorted by insertion: for so few, a call of `sort` takes longer than to place them.
-    const owners: number[] = []
-    for (const peer of placement.ownersOf(partition)) {
-      const distance = walk.distance(partition, peer)
-      let place = owners.length
-      for (; place > 0 && walk.distance(partition, owners[place - 1] as number) > distance; place--)
-        owners[place] = owners[place - 1] as number
-      owners[place] = peer
-    }
-    return owners
-  })
+  return Array.from({ length: placement.peers.partitions }, (_, partition) =>
+    [...placement.ownersOf(partition)].sort((a, b) => walk.distance(partition, a) - walk.distance(partition, b))
+  )
 }
 
 function partitionsByPeer(owners: readonly (readonly PeerId[])[]): Map<PeerId, number[]> {
