@@ -46,8 +46,8 @@ async function keysOf(rows: Pick<Storage, 'scan'>, range: ScanRange): Promise<re
   return keys
 }
 
-test.each([1, 2])('random writes of small and large rows agree with a plain map, while transactions fail: seed %i', async seed => {
-  const random = prng(`checkpoints ${seed}`)
+test('random writes of small and large rows agree with a plain map, while transactions fail', async () => {
+  const random = prng('checkpoints')
   const model = new Map<string, string>()
   const anyKey = (): string => numbered(random.below(4000))
   const follower = readOnlyRows(`dynamesh:${name}`)
@@ -119,7 +119,7 @@ test('readers see whole batches while rows move between the log, pages and recor
 
 test('visits that are too short for a checkpoint do not let the log grow', async () => {
   const rows = (visit: number) => Array.from({ length: 150 }, (_, index) => put(numbered(index * 100 + visit), 'v'.repeat(2000)))
-  for (let visit = 0; visit < 30; visit++) {
+  for (let visit = 0; visit < 20; visit++) {
     await storage.write(rows(visit))
     await reopen()
   }

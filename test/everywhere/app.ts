@@ -23,6 +23,7 @@ async function visit(query: URLSearchParams): Promise<string | undefined> {
     return `ok; to another page's peer: ${query.get('link') ?? ''}`
   }
   await checkFence()
+  await checkPages()
   const sharing = await createPeer({ ...options, storage: 'shop-data' })
   check('the peer of a second caller', sharing.peerId, peer.peerId)
   const { texts, context } = await sharing.get('cart')
@@ -46,6 +47,27 @@ async function checkFence(): Promise<void> {
   const [write] = await Promise.allSettled([old.write([{ type: 'put', key, value: key }])])
   check('the write of a fenced tab', write.status, 'rejected')
   check('the row of a fenced tab', (await next.read([key]))[0], undefined)
+}
+
+/** Writes enough for checkpoints, and reads it from the pages in both directions. */
+async function checkPages(): Promise<void> {
+  const storage = (await import('dynamesh')).indexedDbStorage('pages')
+  const row = (number: number) => ({
+    key: Uint8Array.of(number >> 8, number),
+    value: new Uint8Array(number % 50 === 0 ? 3000 : 900).fill(number)
+  })
+  await storage.open()
+  for (let first = 0; first < 60; first++)
+    await storage.write(Array.from({ length: 100 }, (_, index) => ({ type: 'put', ...row(index * 60 + first) })))
+  await storage.close()
+  await storage.open()
+  check('a row of a page', (await storage.read([row(61).key]))[0]?.join(), row(61).value.join())
+  for (const isBackwards of [false, true]) {
+    let count = 0
+    for await (const { key } of storage.scan({ prefix: new Uint8Array(), isBackwards }))
+      check('the next key', key.join(), row(isBackwards ? 5999 - count++ : count++).key.join())
+    check('the rows of a scan', count, 6000)
+  }
 }
 
 /** Waits for a direct link, or for a relayed one where there is no WebRTC. */

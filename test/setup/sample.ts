@@ -1,5 +1,5 @@
 /** `npm test` runs a part of each random sample. `npm run test:long` runs all of it. */
-const isLong = process.env['npm_lifecycle_event'] === 'test:long'
+export const isLong: boolean = process.env['npm_lifecycle_event'] === 'test:long'
 
 /** How many of `count` cases this run tries. */
 export function sample(count: number): number {

@@ -170,7 +170,9 @@ describe('limits', () => {
   test('B040: large concurrent puts are accepted up to the byte bound; the rest are refused at once and can be retried', async () => {
     const peer = await startPeer()
     const value = new Uint8Array(valueBytesMax)
-    const settled = await Promise.allSettled(Array.from({ length: 200 }, (_, index) => peer.put(`k${index}`, undefined, value, { timeoutMs: 60_000 })))
+    const settled = await Promise.allSettled(
+      Array.from({ length: 200 }, (_, index) => peer.put(`k${index}`, undefined, value, { timeoutMs: 60_000 }))
+    )
     const refused = settled.filter(each => each.status === 'rejected').map(each => each.reason as StoreError)
     expect(settled.length - refused.length).toBe(Math.floor(requestBytesInFlightMax / (valueBytesMax + 'k00'.length)))
     for (const error of refused) {

@@ -6,10 +6,10 @@ import { siblingsAlone } from '../../src/core/versions/record-values.ts'
 import { asContext, memoryStorage, type Peer, type Storage } from '../../src/entry/nodejs.ts'
 import { withValueRows } from '../../src/protocol/replica/value-rows.ts'
 import { encodeRow, rowKey, type LocalRow } from '../../src/protocol/machine/storage-layout.ts'
-import { sample } from '../setup/sample.ts'
+import { isLong } from '../setup/sample.ts'
 import { bytes, errorOf, startCluster, startPeer, temporaryFolder, until } from './peers.ts'
 
-const valuesOfPeer = sample(7)
+const valuesOfPeer = isLong ? 7 : 1
 const names = (values: readonly Uint8Array[]): readonly string[] => values.map(value => `${value[0]}.${value[1]} ${value.length}`).sort()
 const owes = (peer: Peer): boolean => peer.status().hints.length > 0
 
