@@ -60,6 +60,15 @@ describe('a put', () => {
     expect(coordinators).toEqual(cluster.peers.map(peer => (owners.includes(peer) ? peer : owners[0])))
   })
 
+  test('goes to another tab while the disk of the owning tab hangs', async () => {
+    const cluster = await clusterOf(3, { profile: () => ({ durable: false }) })
+    cluster.peer(ada).storage.slowness = 50_000
+    // This one finds out.
+    await cluster.put(ada, 'first', 'v')
+    const { status, coordinator } = await cluster.put(ada, 'second', 'v')
+    expect([status, coordinator === ada]).toEqual(['ok', false])
+  })
+
   test('that a tab took over from a slow server is acknowledged when a durable disk has it', async () => {
     const cluster = await serversAndTabs()
     const key = cluster.keyWhere(owners => owners.includes(ada) && owners.includes(ben))

@@ -111,13 +111,13 @@ export class PutRequest extends Machine<PutRequestParts> {
     return gate.isClient && sloppy && !waitsOn && this.#refusal === 'quorum' && !this.#tried.has(routing.self)
   }
 
-  /** A peer that doubts its copies prefers any other coordinator. A peer whose disk hangs prefers any other durable one. */
+  /** A peer that doubts its copies prefers any other coordinator. A peer whose disk hangs prefers any other that is as durable. */
   #chooseCoordinator(): PeerId | undefined {
     const { routing, coordinator } = this.parts
     const partition = partitionOfKey(routing.ring(), this.put.key)
     const isUnfit = routing.isClosed() || coordinator.isStalled
     const other = isUnfit ? nextCoordinator(routing, partition, !this.put.sloppy, new Set([...this.#tried, routing.self])) : undefined
-    if (other !== undefined && (routing.isClosed() || routing.isDurable(other))) return other
+    if (other !== undefined && (routing.isClosed() || routing.isDurable(other) || !routing.isDurable(routing.self))) return other
     // A settling device is in no preference list, and must still take writes while it is offline.
     const isLastResort = this.parts.settling.isUnderWay && this.put.sloppy && !this.#tried.has(routing.self)
     return nextCoordinator(routing, partition, !this.put.sloppy, this.#tried) ?? (isLastResort ? routing.self : undefined)
