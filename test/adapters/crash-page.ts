@@ -17,8 +17,8 @@ export interface CrashPage {
   writtenNumbers(): Promise<{ readonly numbers: readonly number[]; readonly isAccounted: boolean }>
   /** Writes large rows until one is refused. Returns the error and the number of acknowledged rows. */
   writeUntilRefused(): Promise<{ readonly code: string; readonly outcome: string; readonly rows: number }>
-  /** Writes small rows until one is refused, and deletes `count` of them, each by itself. Returns the rows before, and after reopening. */
-  fillAndDelete(count: number): Promise<readonly [before: number, after: number]>
+  /** Writes small rows until one is refused, and deletes them all, some at a time. Returns the rows before, and after reopening. */
+  fillAndDelete(): Promise<readonly [before: number, after: number]>
   /** Deletes one large row, reads all others and writes one more. Returns the row count after reopening the storage. */
   deleteAndGoOn(rows: number, mayWrite: boolean): Promise<number>
 }
@@ -107,7 +107,7 @@ async function deleteAndGoOn(rows: number, mayWrite: boolean): Promise<number> {
   return found
 }
 
-async function fillAndDelete(count: number): Promise<readonly [before: number, after: number]> {
+async function fillAndDelete(): Promise<readonly [before: number, after: number]> {
   await storage.open()
   const row = (number: number): StorageOperation => ({
     type: 'put',
@@ -121,7 +121,8 @@ async function fillAndDelete(count: number): Promise<readonly [before: number, a
     )
   let before = 0
   for (const rows of [100, 10, 1]) while (await write(before, rows)) before += rows
-  for (let number = 0; number < count; number++) await storage.write([{ type: 'delete', key: bytesOf(`${number}`) }])
+  for (let from = 0; from < before; from += 50)
+    await storage.write(Array.from({ length: 50 }, (_, index) => ({ type: 'delete', key: bytesOf(`${from + index}`) })))
   await storage.close()
   await storage.open()
   let after = 0

@@ -214,10 +214,10 @@ test('B085: an exhausted quota refuses a write entirely; reads and deletes conti
 test('B085: small rows are deleted at the quota, too', async () => {
   const started = await start(join(place, 'quota of small rows'))
   const session = await started.page.context().newCDPSession(started.page)
-  await session.send('Storage.overrideQuotaForOrigin', { origin: new URL(address).origin, quotaSize: 2 * 1024 * 1024 })
-  const [before, after] = await started.page.evaluate(async () => crashPage.fillAndDelete(200))
-  expect(before).toBeGreaterThan(200)
-  expect(after).toBe(before - 200)
+  await session.send('Storage.overrideQuotaForOrigin', { origin: new URL(address).origin, quotaSize: 3 * 1024 * 1024 })
+  const [before, after] = await started.page.evaluate(async () => crashPage.fillAndDelete())
+  expect(before).toBeGreaterThan(2000)
+  expect(after).toBe(0)
   await kill(started)
 }, 60_000)
 

@@ -149,6 +149,24 @@ test('an opener whose lock was stolen changes no row, also when a checkpoint has
   expect(await collect(storage, ALL)).toEqual(['a=2'])
 })
 
+test('an opener that came in at the quota cannot go on with a checkpoint once it is replaced', async () => {
+  await storage.write([put('a', '1'), ...Array.from({ length: 1100 }, (_, index) => put(numbered(index), 'v'.repeat(2000)))])
+  await storage.close()
+  vi.spyOn(IDBObjectStore.prototype, 'put').mockImplementationOnce(() => {
+    throw new DOMException('A planted fault.', 'QuotaExceededError')
+  })
+  await storage.open()
+  await navigator.locks.request(`dynamesh:${name}`, { steal: true }, async () => undefined)
+  const thief = indexedDbStorage(name)
+  await thief.open()
+  await thief.write([put('a', '2')])
+  await checkpoint(thief)
+  await expect(storage.write([put('b', '1')])).rejects.toMatchObject({ code: 'ERR_STORE_LOCKED' })
+  await thief.close()
+  await reopen()
+  expect(await readOne(storage, 'a')).toBe('2')
+})
+
 describe('damage', () => {
   const keys = Array.from({ length: 200 }, (_, index) => numbered(index))
   const victim = numbered(100)
@@ -158,6 +176,7 @@ describe('damage', () => {
     for (const _ of [1, 2]) {
       await reopen()
       expect(storage.status().recovered).toBe(1)
+      await storage.write([])
     }
     await storage.write([put('a', '1')])
     await reopen()
@@ -189,6 +208,30 @@ describe('damage', () => {
     const left = await expectLossReported()
     expect(left).not.toContain(victim)
     expect(left.length).toBeGreaterThan(160)
+  })
+
+  test('to the entry that made a row large does not bring back the small one', async () => {
+    await storage.write([put(victim, 'large'.repeat(1000)), put('marker', '')])
+    await flipStoredBit(name, bytesOf('marker'), 'head')
+    expect(await expectLossReported()).toEqual(['a', ...keys])
+    expect(await readOne(storage, victim)).toBe('large'.repeat(1000))
+  })
+
+  test('that keeps the browser from reading a large row is reported with its key, and stops no start', async () => {
+    await storage.write([put('b', 'large'.repeat(1000))])
+    await withDatabase(name, database => database.delete('meta', 'reserve'))
+    const unreadable = (): never => {
+      throw new DOMException('A planted fault.', 'NotReadableError')
+    }
+    for (const method of ['get', 'getAll', 'openCursor'] as const) {
+      const original = IDBObjectStore.prototype[method]
+      vi.spyOn(IDBObjectStore.prototype, method).mockImplementation(function (this: IDBObjectStore, ...input: unknown[]) {
+        return this.name === 'large' ? unreadable() : (Reflect.apply(original, this, input) as IDBRequest)
+      })
+    }
+    await reopen()
+    for (const isBackwards of [false, true])
+      await expect(keysOf(storage, { ...ALL, isBackwards })).rejects.toMatchObject({ details: { key: bytesOf('b') } })
   })
 
   test('to the head of a log entry costs the rows of that entry, and is reported', async () => {

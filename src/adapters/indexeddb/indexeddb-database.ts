@@ -11,14 +11,13 @@ import { deleteDB, openDB, unwrap, type IDBPDatabase, type OpenDBCallbacks } fro
 import { pooledBytes } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { browserReserveBytes } from '../../core/limits.ts'
-import type { ScanRange } from '../../ports/storage.ts'
 import { systemRandom } from '../platform/system-random.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 import { encodeRow } from '../rows/row-checksum.ts'
 import { isConnectionLost, isQuotaExceeded, unavailableError } from './indexeddb-error.ts'
 import { packedBytes, type PackedRow } from './packed-rows.ts'
 import { recover, type Recovered } from './recovery.ts'
-import { binaryKey, completion, DamagedPage, readRows, readStretch, resultOf, type Stretch } from './stored-rows.ts'
+import { binaryKey, completion, DamagedPage, readRows, readStretch, resultOf, type Stretch, type Wanted } from './stored-rows.ts'
 import { seal, type Write, type WriteAheadLog } from './write-ahead-log.ts'
 
 /** Format of the database's contents that this code writes and reads. */
@@ -169,8 +168,8 @@ export class IndexedDbDatabase {
   }
 
   /** The first rows of a scan. */
-  stretch(range: ScanRange, records: number): Promise<Stretch> {
-    return this.#reading(connection => readStretch(connection, this.#log.rows, range, records))
+  stretch(wanted: Wanted): Promise<Stretch> {
+    return this.#reading(connection => readStretch(connection, this.#log.rows, wanted, keys => this.read(keys)))
   }
 
   /**
@@ -180,7 +179,7 @@ export class IndexedDbDatabase {
    * entry in the log, for which the reserve is given up. It is taken again before anything else is written.
    */
   async commit(changes: ReadonlyMap<string, RowChange>, total: number): Promise<void> {
-    if (this.#isDamaged) throw damagedPageError(this.#location)
+    const isDeleting = [...changes.values()].every(({ value }) => value === undefined)
     const rows = [...changes].map(([text, change]): PackedRow => [
       text,
       isSmall(bytesAfter(change)) ? storedRow(change, pooledBytes) : undefined
@@ -189,12 +188,14 @@ export class IndexedDbDatabase {
     const freed = [...changes.values()].reduce((sum, { value, bytesBefore }) => sum + (!value && isSmall(bytesBefore) ? bytesBefore : 0), 0)
     try {
       const bytes = rows.reduce((sum, row) => sum + packedBytes(row), freed)
-      await this.#log.makeRoom(unwrap(this.#connection), this.#write, bytes)
+      // Without the reserve, deletes need the room that is left. A put needs all the room that a checkpoint can free.
+      if (this.#hasReserve || !isDeleting)
+        await this.#log.makeRoom(unwrap(this.#connection), this.#write, this.#hasReserve ? bytes : Infinity)
       await this.#apply({ rows, large, total, hasRoom: true })
       this.#hasReserve = true
       this.hasLostRows = false
     } catch (error) {
-      if (!isQuotaExceeded(error) || [...changes.values()].some(({ value }) => value !== undefined)) throw error
+      if (!isQuotaExceeded(error) || !isDeleting) throw error
       await this.#releaseReserve()
       await this.#apply({ rows: freed > 0 ? rows : undefined, large, total, hasRoom: false })
     }
@@ -202,6 +203,7 @@ export class IndexedDbDatabase {
   }
 
   async #apply({ rows, large, total, hasRoom }: Commit): Promise<void> {
+    if (this.#isDamaged) throw damagedPageError(this.#location)
     this.#hasLargeRows ||= large.length > 0
     let logged: (() => void) | undefined
     const work = (transaction: IDBTransaction): void => {
@@ -382,7 +384,8 @@ async function enterWith(connection: Connection, { name, epoch: own }: DatabaseO
   const last = typeof stored === 'number' ? stored : undefined
   const epoch = own ?? (last ?? 0) + (hasRoom ? 1 : 0)
   if (own === undefined && hasRoom) {
-    const fence = open === undefined ? [] : [meta.put(0, epoch - 1), meta.delete(IDBKeyRange.upperBound(epoch - FENCES_MAX))]
+    // Also after a clean close: an opener at the quota could not say that it is open.
+    const fence = [meta.put(0, epoch - 1), meta.delete(IDBKeyRange.upperBound(epoch - FENCES_MAX))]
     await Promise.all([meta.put(epoch, 'epoch'), meta.put(epoch, 'open'), ...fence, seal(unwrap(transaction.objectStore('log')))])
   }
   await transaction.done

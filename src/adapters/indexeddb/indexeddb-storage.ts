@@ -160,9 +160,9 @@ class IndexedDbStorage implements Storage {
 
   async *scan(range: ScanRange): AsyncGenerator<StorageRow, void, undefined> {
     this.#lifecycle.assertOpen()
-    const next: ReadStretch = (rest, records) => {
+    const next: ReadStretch = wanted => {
       this.#lifecycle.assertOpen()
-      return this.#whileOpen('read', database => database.stretch(rest, records))
+      return this.#whileOpen('read', database => database.stretch(wanted))
     }
     for await (const rows of stretches(range, next)) {
       for (const [key, row] of rows) {
@@ -221,7 +221,7 @@ class IndexedDbStorage implements Storage {
         const value = operation.type === 'put' ? operation.value : undefined
         changes.set(text, { key: operation.key, value, bytesBefore: sizes.get(text) ?? 0, damaged: this.#damaged.get(text) })
       }
-      await database.commit(changes, plan.bytes)
+      if (changes.size > 0) await database.commit(changes, plan.bytes)
       this.#bytes = plan.bytes
       this.#sizes.committed(plan.changed)
       for (const commits of this.#overtaken) commits.push(changes)

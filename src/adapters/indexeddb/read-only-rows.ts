@@ -4,7 +4,7 @@ import { decodeRow } from '../rows/row-checksum.ts'
 import { damagedError, unavailableError } from './indexeddb-error.ts'
 import { readLog, readRows, readStretch, resultOf, stretches, type LoggedRows, type ReadStretch } from './stored-rows.ts'
 
-/** A database that does not exist has no rows. */
+/** A database that does not exist has no rows. A read fails if a peer writes meanwhile: then that peer can be asked. */
 export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {
   let log = Promise.resolve(NO_LOG)
   const using = async <Result>(read: (connection: IDBDatabase, logged: LoggedRows) => Promise<Result>): Promise<Result | undefined> => {
@@ -14,7 +14,10 @@ export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {
       // One after the other, so that a page that begins with many reads loads the log once.
       const followed = log.then(known => follow(connection, known))
       log = followed.catch(() => NO_LOG)
-      return await read(connection, (await followed).rows)
+      const { rows, last } = await followed
+      const result = await read(connection, rows)
+      if ((await readLog(connection, last + 1)).length > 0) throw new Error('Rows have changed while they were read.')
+      return result
     } catch (error) {
       throw unavailableError(location, error)
     } finally {
@@ -32,7 +35,8 @@ export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {
       return keys.map((key, index) => rows?.[index] && checked(key, rows[index]))
     },
     async *scan(range) {
-      const next: ReadStretch = (rest, records) => using((connection, logged) => readStretch(connection, logged, rest, records))
+      const next: ReadStretch = wanted =>
+        using((connection, logged) => readStretch(connection, logged, wanted, keys => readRows(connection, logged, keys)))
       for await (const rows of stretches(range, next)) for (const [key, row] of rows) yield { key, value: checked(key, row) }
     }
   }

@@ -6,7 +6,7 @@
  */
 import { valueBytesOf } from '../rows/row-checksum.ts'
 import { unpack, type PackedRow } from './packed-rows.ts'
-import { completion, firstRecords, largeRow, reading, readLog, resultOf, textOf, type Found } from './stored-rows.ts'
+import { completion, reading, readLog, recordOf, resultOf, textOf } from './stored-rows.ts'
 import { WriteAheadLog } from './write-ahead-log.ts'
 
 /** Records that are counted at a time. Large rows may have megabytes. */
@@ -40,40 +40,67 @@ export async function recover(connection: IDBDatabase): Promise<Recovered> {
     if (entry === undefined) damaged.push(['log', number])
   }
   const logged = hasReserve && !wasLost && damaged.length === 0 ? entries.at(-1)?.[1]?.total : undefined
-  const total = logged ?? (await count(connection, log, damaged))
-  if (damaged.length > 0) await drop(connection, damaged)
-  return { log, total, hasReserve, hasLargeRows, hasLostRows: wasLost || damaged.length > 0 }
+  if (logged !== undefined) return { log, total: logged, hasReserve, hasLargeRows, hasLostRows: false }
+  const counted = await count(connection, log, damaged)
+  const isSound = damaged.length === 0
+  if (!isSound) await drop(connection, log, damaged, counted)
+  return { log, total: counted.total, hasReserve: hasReserve && isSound, hasLargeRows, hasLostRows: wasLost || !isSound }
 }
 
-/** The accounted bytes of all rows. Adds the damaged pages to `damaged`. */
-async function count(connection: IDBDatabase, log: WriteAheadLog, damaged: Place[]): Promise<number> {
+interface Counted {
+  readonly total: number
+  /** Keys with a small row beside a large one. The entry that hid the small one was lost. */
+  readonly outdated: readonly string[]
+}
+
+/** Counts the accounted bytes of all rows. Adds the damaged pages to `damaged`. */
+async function count(connection: IDBDatabase, log: WriteAheadLog, damaged: Place[]): Promise<Counted> {
   let total = 0
+  const large = new Set<string>()
+  const outdated: string[] = []
   const add = ([text, row]: PackedRow): void => {
-    if (row !== undefined) total += text.length + valueBytesOf(row)
+    if (row === undefined) return
+    if (large.has(text)) outdated.push(text)
+    else total += text.length + valueBytesOf(row)
+  }
+  for await (const [key, row] of recordsOf(connection, 'large')) {
+    add([textOf(key), row])
+    large.add(textOf(key))
   }
   for (const row of log.rows) add(row)
-  for await (const [key, row] of recordsOf(connection, 'large')) add([textOf(key), largeRow(row)])
   for await (const [key, page] of recordsOf(connection, 'pages')) {
     const rows = unpack(page)?.rows
     if (rows === undefined) damaged.push(['pages', key])
     for (const row of rows ?? []) if (!log.rows.has(row[0])) add(row)
   }
-  return total
+  return { total, outdated }
 }
 
-async function* recordsOf(connection: IDBDatabase, store: string): AsyncGenerator<Found, void, undefined> {
-  for (let last: Found | undefined; ;) {
-    const ahead = last && IDBKeyRange.lowerBound(last[0], true)
-    const records = await reading(connection, store, of => firstRecords(of.objectStore(store), ahead, RECORDS_AT_ONCE))
-    yield* records
-    last = records[RECORDS_AT_ONCE - 1]
-    if (last === undefined) return
+/** One request for each record, so that one that cannot be read hides no other. */
+async function* recordsOf(connection: IDBDatabase, store: string): AsyncGenerator<readonly [IDBValidKey, Uint8Array | undefined]> {
+  for (let last: IDBValidKey | undefined = 0; last !== undefined;) {
+    const ahead: IDBKeyRange = IDBKeyRange.lowerBound(last, true)
+    const keys = await reading(connection, store, of => resultOf(of.objectStore(store).getAllKeys(ahead, RECORDS_AT_ONCE)))
+    yield* await reading(connection, store, of =>
+      Promise.all(keys.map(async key => [key, await recordOf(of.objectStore(store), key)] as const))
+    )
+    last = keys[RECORDS_AT_ONCE - 1]
   }
 }
 
-async function drop(connection: IDBDatabase, damaged: readonly Place[]): Promise<void> {
+async function drop(connection: IDBDatabase, log: WriteAheadLog, damaged: readonly Place[], { total, outdated }: Counted): Promise<void> {
+  // At the quota this makes room for the rest.
+  const releasing = connection.transaction('meta', 'readwrite')
+  releasing.objectStore('meta').delete('reserve')
+  await completion(releasing)
   const transaction = connection.transaction(['log', 'pages', 'meta'], 'readwrite', { durability: 'strict' })
   for (const [store, key] of damaged) transaction.objectStore(store).delete(key)
   transaction.objectStore('meta').put(0, 'lost')
+  const logged = log.append(
+    transaction,
+    outdated.map(text => [text, undefined]),
+    total
+  )
   await completion(transaction)
+  logged()
 }

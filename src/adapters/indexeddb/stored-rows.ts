@@ -28,13 +28,18 @@ export interface Stretch {
   readonly rest: ScanRange | undefined
 }
 
+export interface Wanted {
+  readonly range: ScanRange
+  readonly records: number
+}
+
 /** `undefined` where there is no database. */
-export type ReadStretch = (range: ScanRange, records: number) => Promise<Stretch | undefined>
+export type ReadStretch = (wanted: Wanted) => Promise<Stretch | undefined>
 
 /** Thrown at a page whose head is damaged: nobody can tell which rows it had. */
 export class DamagedPage extends Error {}
 
-/** Stands for a large row that the browser cannot read back. It fails the check of a row. */
+/** Stands for a record that the browser cannot read back. It fails the check of a row, and of a page. */
 export const unreadableRow: Uint8Array = new Uint8Array(0)
 
 /** Records that a scan asks each store for at a time. */
@@ -73,12 +78,14 @@ export function reading<Result>(
 /** The entries of the log from a number on; `undefined` for a damaged one. */
 export function readLog(connection: IDBDatabase, from: number): Promise<readonly (readonly [number, Packed | undefined])[]> {
   return reading(connection, ['log', 'meta'], async transaction => {
-    const [entries, first = 0] = await Promise.all([
-      firstRecords(transaction.objectStore('log'), IDBKeyRange.lowerBound(from)),
+    const [log, ahead] = [transaction.objectStore('log'), IDBKeyRange.lowerBound(from)]
+    const [numbers, entries, first = 0] = await Promise.all([
+      resultOf(log.getAllKeys(ahead)),
+      resultOf<unknown[]>(log.getAll(ahead)),
       resultOf<unknown>(transaction.objectStore('meta').get('first'))
     ])
     // An entry in front of the first is from an opener that had been replaced. It was never acknowledged.
-    return entries.filter(([number]) => Number(number) >= Number(first)).map(([number, entry]) => [Number(number), unpack(entry)])
+    return numbers.map((number, index) => [Number(number), unpack(entries[index])] as const).filter(([number]) => number >= Number(first))
   })
 }
 
@@ -97,24 +104,38 @@ export async function readRows(
     const rowOf = async (text: string): Promise<Uint8Array | undefined> => {
       const key = binaryKey(text)
       const [page, own] = await Promise.all([
-        logged.has(text) ? undefined : resultOf<unknown>(pages.get(IDBKeyRange.lowerBound(key))),
-        hasLargeRows ? resultOf<unknown>(large.get(key)).catch(asUnreadable) : undefined
+        logged.has(text) ? undefined : recordOf(pages, IDBKeyRange.lowerBound(key)),
+        hasLargeRows ? recordOf(large, key) : undefined
       ])
       const rows = rowsOfPage(page)
       cache?.add(rows)
-      return rows.find(([other]) => other === text)?.[1]?.slice() ?? (own === undefined ? undefined : largeRow(own))
+      return rows.find(([other]) => other === text)?.[1]?.slice() ?? own
     }
     return Promise.all(texts.map(async (text, index) => known[index] ?? rowOf(text)))
   })
 }
 
-function asUnreadable(error: unknown): Uint8Array {
-  if (isUnreadable(error)) return unreadableRow
-  throw error
+/** The first record at `keys`, or {@link unreadableRow}. */
+export async function recordOf(store: IDBObjectStore, keys: IDBValidKey | IDBKeyRange): Promise<Uint8Array | undefined> {
+  try {
+    const record = await resultOf<unknown>(store.get(keys))
+    return record === undefined || record instanceof Uint8Array ? record : unreadableRow
+  } catch (error) {
+    if (isUnreadable(error)) return unreadableRow
+    throw error
+  }
 }
 
-/** The first rows of a scan, out of at most so many `records` of each store. They are copies. Ignores the scan's limit. */
-export async function readStretch(connection: IDBDatabase, logged: LoggedRows, range: ScanRange, records: number): Promise<Stretch> {
+/**
+ * The first rows of a scan, out of at most so many `records` of each store. They are copies. Ignores the scan's limit. Large rows are left
+ * to `read`, once it is known which of them are needed.
+ */
+export async function readStretch(
+  connection: IDBDatabase,
+  logged: LoggedRows,
+  { range, records }: Wanted,
+  read: (keys: readonly Uint8Array[]) => Promise<readonly (Uint8Array | undefined)[]>
+): Promise<Stretch> {
   const bounds = scanBounds(range)
   if (bounds === undefined) return { rows: [], rest: undefined }
   const { isBackwards = false } = range
@@ -125,27 +146,29 @@ export async function readStretch(connection: IDBDatabase, logged: LoggedRows, r
   // An array sorts after every binary key.
   const keys = IDBKeyRange.bound(bounds.from, bounds.end ?? [], bounds.isBehind, true)
   const transaction = connection.transaction(['pages', 'large'])
-  const found = (store: string): Promise<readonly Found[]> =>
-    (isBackwards ? lastRecords : firstRecords)(transaction.objectStore(store), keys, records)
-  // The page after the range may begin within it.
+  const [pageStore, largeStore] = [transaction.objectStore('pages'), transaction.objectStore('large')]
   const asked = [
-    found('pages'),
-    found('large'),
-    resultOf<unknown>(transaction.objectStore('pages').get(IDBKeyRange.lowerBound(bounds.end ?? [])))
+    isBackwards ? walk(pageStore.openCursor(keys, 'prev'), records) : resultOf<unknown[]>(pageStore.getAll(keys, records)),
+    isBackwards ? walk(largeStore.openKeyCursor(keys, 'prev'), records) : resultOf(largeStore.getAllKeys(keys, records)),
+    // The page after the range may begin within it.
+    recordOf(pageStore, IDBKeyRange.lowerBound(bounds.end ?? []))
   ] as const
   if (!isBackwards) transaction.commit()
-  const [pages, large, lastPage] = await Promise.all(asked)
+  const [packedPages, largeKeys, lastPage] = await Promise.all(asked)
+  const [pages, large] = [packedPages.map(rowsOfPage), largeKeys.map(textOf)]
 
   const order = (a: string, b: string): number => (a < b === isBackwards ? 1 : -1)
   // Past the last record of a store that has more, rows may be missing.
-  let [horizon] = [pages, large].flatMap(some => some.slice(records - 1).map(([key]) => textOf(key))).sort(order)
-  const packed = new Map([...pages.flatMap(([, page]) => rowsOfPage(page)), ...rowsOfPage(lastPage), ...recent])
-  const stored = new Map(large.map(([key, row]) => [textOf(key), largeRow(row)]))
+  let [horizon] = [pages[records - 1]?.at(-1)?.[0], large[records - 1]].filter(text => text !== undefined).sort(order)
   const isNear = (text: string): boolean => horizon === undefined || text === horizon || order(text, horizon) < 0
-  packed.forEach((row, text) => row !== undefined && isInRange(text) && stored.set(text, row))
-  const texts = [...stored.keys()].filter(isNear).sort(order)
+  const small = new Map([...pages.flat(), ...rowsOfPage(lastPage), ...recent])
+  const texts = [...[...small.keys()].filter(text => small.get(text) !== undefined && isInRange(text)), ...large].filter(isNear).sort(order)
   if (texts.splice(scanPageRows).length > 0) horizon = texts.at(-1)
-  const rows = texts.map((text): StoredRow => [keyBytes(text), (stored.get(text) as Uint8Array).slice()])
+  const largeRows = [...(await read(texts.filter(text => small.get(text) === undefined).map(keyBytes)))]
+  const rows = texts.flatMap((text): StoredRow[] => {
+    const row = small.get(text)?.slice() ?? largeRows.shift()
+    return row === undefined ? [] : [[keyBytes(text), row]]
+  })
   return { rows, rest: horizon === undefined ? undefined : { ...range, [isBackwards ? 'before' : 'after']: keyBytes(horizon) } }
 }
 
@@ -154,7 +177,7 @@ export async function* stretches(range: ScanRange, read: ReadStretch): AsyncGene
   let left = range.limit ?? Number.POSITIVE_INFINITY
   let records = RECORDS.first
   for (let rest: ScanRange | undefined = range; rest !== undefined && left > 0;) {
-    const stretch: Stretch | undefined = await read(rest, records)
+    const stretch: Stretch | undefined = await read({ range: rest, records })
     const rows = stretch?.rows.slice(0, left) ?? []
     const bytes = rows.reduce((sum, [, row]) => sum + row.length, 0)
     const growth = Math.min(4, scanPageRows / rows.length, scanPageBytes / 4 / bytes)
@@ -177,27 +200,15 @@ export function binaryKey(text: string): Uint8Array<ArrayBuffer> {
   return keyBytes(text) as Uint8Array<ArrayBuffer>
 }
 
-export type Found = readonly [key: IDBValidKey, value: unknown]
-
-export function textOf(key: IDBValidKey): string {
+export function textOf(key: unknown): string {
   return keyText(new Uint8Array(key as ArrayBuffer))
 }
 
-export function largeRow(value: unknown): Uint8Array {
-  return value instanceof Uint8Array ? value : unreadableRow
-}
-
-export async function firstRecords(store: IDBObjectStore, keys: IDBKeyRange | undefined, count?: number): Promise<readonly Found[]> {
-  const [found, values] = await Promise.all([resultOf(store.getAllKeys(keys, count)), resultOf<unknown[]>(store.getAll(keys, count))])
-  return found.map((key, index) => [key, values[index]])
-}
-
-/** Browsers read many records at once in one direction only. */
-async function lastRecords(store: IDBObjectStore, keys: IDBKeyRange, count: number): Promise<readonly Found[]> {
-  const found: Found[] = []
-  const request = store.openCursor(keys, 'prev')
+/** The first values of a cursor, or its keys if it has no values. Browsers read many records at once in one direction only. */
+async function walk<Cursor extends IDBCursor>(request: IDBRequest<Cursor | null>, count: number): Promise<readonly unknown[]> {
+  const found: unknown[] = []
   for (let cursor = await resultOf(request); cursor !== null; cursor = await resultOf(request)) {
-    if (found.push([cursor.key, cursor.value]) === count) break
+    if (found.push(cursor instanceof IDBCursorWithValue ? cursor.value : cursor.key) === count) break
     cursor.continue()
   }
   return found
