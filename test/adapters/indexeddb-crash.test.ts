@@ -34,7 +34,7 @@ beforeAll(async () => {
     logLevel: 'error',
     appType: 'custom',
     cacheDir: join(place, 'vite'),
-    optimizeDeps: { include: ['idb'], entries: [] },
+    optimizeDeps: { entries: [] },
     server: { host: '127.0.0.1', port: 0, hmr: false, ws: false, watch: null },
     plugins: [{ name: 'crash-page', configureServer: ({ middlewares }) => void middlewares.use('/crash', servePage) }]
   })

@@ -7,7 +7,6 @@
  * A transaction commits by itself as soon as it has nothing to do, so nothing but its own requests is awaited inside one. In Chromium a
  * write is committed in the task that begins it. One that waits for its tab locks out the next opener if that tab hangs.
  */
-import { deleteDB, openDB, unwrap, type IDBPDatabase, type OpenDBCallbacks } from 'idb'
 import { pooledBytes } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { browserReserveBytes } from '../../core/limits.ts'
@@ -17,7 +16,8 @@ import { encodeRow } from '../rows/row-checksum.ts'
 import { isConnectionLost, isQuotaExceeded, unavailableError } from './indexeddb-error.ts'
 import { packedBytes, type PackedRow } from './packed-rows.ts'
 import { recover, type Recovered } from './recovery.ts'
-import { binaryKey, completion, DamagedPage, readRows, readStretch, resultOf, type Stretch, type Wanted } from './stored-rows.ts'
+import { completion, reading, resultOf } from './requests.ts'
+import { binaryKey, DamagedPage, readRows, readStretch, type Stretch, type Wanted } from './stored-rows.ts'
 import { seal, type Write, type WriteAheadLog } from './write-ahead-log.ts'
 
 /** Format of the database's contents that this code writes and reads. */
@@ -36,8 +36,6 @@ const FENCES_MAX = 1024
 export const SMALL_ROW_BYTES_MAX = 2048
 
 const STORES = ['log', 'pages', 'large', 'meta']
-
-type Connection = IDBPDatabase
 
 /**
  * What stops the write of an opener that was replaced. `key`: see {@link passFence}; it nearly doubles the time of a commit. `seal`: the
@@ -66,7 +64,7 @@ export interface DatabaseOptions {
 
 /** One connection of one opener. */
 export class IndexedDbDatabase {
-  readonly #connection: Connection
+  readonly #connection: IDBDatabase
   readonly #location: string
   readonly #log: WriteAheadLog
   readonly #waiting = new Set<(error: DOMException) => void>()
@@ -85,7 +83,7 @@ export class IndexedDbDatabase {
   /** A commit of large rows. Reads wait for it, or they would see those before its small rows. */
   #largeCommit: Promise<unknown> | undefined
 
-  private constructor(connection: Connection, location: string, entered: Entered, recovered: Recovered) {
+  private constructor(connection: IDBDatabase, location: string, entered: Entered, recovered: Recovered) {
     this.#connection = connection
     this.#location = location
     this.#log = recovered.log
@@ -119,7 +117,7 @@ export class IndexedDbDatabase {
     try {
       if (!STORES.every(store => connection.objectStoreNames.contains(store))) throw foreignError(options.name)
       const entered = await enter(connection, options)
-      const recovered = await recover(unwrap(connection))
+      const recovered = await recover(connection)
       // Only a peer that starts asks whether rows were lost.
       if (recovered.hasLostRows && options.epoch !== undefined) throw damagedPageError(options.name)
       database = new IndexedDbDatabase(connection, options.name, entered, recovered)
@@ -133,9 +131,9 @@ export class IndexedDbDatabase {
   /** Records a clean close, unless a later opener has taken over. */
   async leave(): Promise<void> {
     const transaction = this.#connection.transaction('meta', 'readwrite', { durability: 'relaxed' })
-    unwatched(transaction.done)
-    if ((await transaction.store.get('open')) === this.epoch) await transaction.store.delete('open')
-    await transaction.done
+    const [meta, done] = [transaction.objectStore('meta'), unwatched(completion(transaction))]
+    if ((await resultOf(meta.get('open'))) === this.epoch) meta.delete('open')
+    await done
   }
 
   /**
@@ -144,15 +142,14 @@ export class IndexedDbDatabase {
    */
   async erase(): Promise<void> {
     const transaction = this.#connection.transaction(STORES, 'readwrite', { durability: 'strict' })
-    unwatched(transaction.done)
-    const epoch: unknown = await transaction.objectStore('meta').get('epoch')
+    const done = unwatched(completion(transaction))
+    const epoch = await resultOf<unknown>(transaction.objectStore('meta').get('epoch'))
     if (epoch !== this.epoch) throw this.#fenced(epoch === undefined)
-    for (const store of transaction.objectStoreNames) unwatched(transaction.objectStore(store).clear())
+    for (const store of STORES) transaction.objectStore(store).clear()
     // Asked for in the task of the check, so that a later opener queues behind it.
-    const deleted = deleteDB(this.#location)
-    unwatched(deleted)
+    const deleted = unwatched(resultOf(indexedDB.deleteDatabase(this.#location)))
     this.close()
-    await transaction.done
+    await done
     await Promise.race([deleted, new Promise(resolve => setTimeout(resolve, DELETE_WAIT_MS))])
   }
 
@@ -189,8 +186,7 @@ export class IndexedDbDatabase {
     try {
       const bytes = rows.reduce((sum, row) => sum + packedBytes(row), freed)
       // Without the reserve, deletes need the room that is left. A put needs all the room that a checkpoint can free.
-      if (this.#hasReserve || !isDeleting)
-        await this.#log.makeRoom(unwrap(this.#connection), this.#write, this.#hasReserve ? bytes : Infinity)
+      if (this.#hasReserve || !isDeleting) await this.#log.makeRoom(this.#connection, this.#write, this.#hasReserve ? bytes : Infinity)
       await this.#apply({ rows, large, total, hasRoom: true })
       this.#hasReserve = true
       this.hasLostRows = false
@@ -231,14 +227,12 @@ export class IndexedDbDatabase {
     this.#hasReserve = false
   }
 
-  /** Fails if a later opener has taken over. Its requests are raw: a failure aborts the transaction, and a promise for each is slow. */
+  /** Fails if a later opener has taken over. Nobody watches the requests of `work`: a failure aborts the transaction. */
   readonly #write = async (stores: readonly string[], work: Parameters<Write>[1], fence: Fence = 'key'): Promise<void> => {
-    const transaction = unwrap(this.#connection).transaction([...stores, 'meta'], 'readwrite', { durability: 'strict' })
-    const done = completion(transaction)
-    unwatched(done)
+    const transaction = this.#connection.transaction([...stores, 'meta'], 'readwrite', { durability: 'strict' })
+    const done = unwatched(completion(transaction))
     try {
-      const stored = resultOf<unknown>(transaction.objectStore('meta').get('epoch'))
-      unwatched(stored)
+      const stored = unwatched(resultOf<unknown>(transaction.objectStore('meta').get('epoch')))
       // Firefox goes through with a commit in which a request fails.
       const isFenced = fence !== 'epoch' && 'userAgentData' in navigator
       if (isFenced && fence === 'key') passFence(transaction.objectStore('meta'), this.epoch)
@@ -258,7 +252,7 @@ export class IndexedDbDatabase {
   async #reading<Result>(read: (connection: IDBDatabase) => Promise<Result>): Promise<Result> {
     while (this.#largeCommit !== undefined) await this.#largeCommit
     if (this.#isDamaged) throw damagedPageError(this.#location)
-    return read(unwrap(this.#connection))
+    return read(this.#connection)
   }
 
   /** After a damaged page any row may be missing. Nothing is served until the next opener has dropped the page and reported the loss. */
@@ -306,8 +300,9 @@ function passFence(meta: IDBObjectStore, epoch: number): void {
 }
 
 /** Keeps a failure from being reported as unhandled; whoever awaits the promise still gets it. */
-function unwatched(done: Promise<unknown>): void {
+function unwatched<Result>(done: Promise<Result>): Promise<Result> {
   done.catch(() => undefined)
+  return done
 }
 
 /** Does nothing for a transaction that has ended already. */
@@ -324,20 +319,19 @@ export function assertIndexedDb(location: string): void {
   if (typeof indexedDB === 'undefined') throw unavailableError(location, new Error('there is none here'))
 }
 
-async function connect({ name, epoch }: DatabaseOptions, onLost: () => void): Promise<Connection> {
+async function connect({ name, epoch }: DatabaseOptions, onLost: () => void): Promise<IDBDatabase> {
   let isGone = false
-  const upgrade: OpenDBCallbacks<unknown>['upgrade'] = (database, _oldVersion, _newVersion, transaction) => {
-    isGone = epoch !== undefined
-    if (isGone) {
-      unwatched(transaction.done)
-      transaction.abort()
-      return
-    }
-    for (const store of STORES) database.createObjectStore(store)
-    void transaction.objectStore('meta').put(READABLE_SINCE, 'needs')
-  }
   try {
-    return await withTimeout(openDB(name, FORMAT_VERSION, { upgrade, blocking: onLost, terminated: onLost }), name)
+    const opening = indexedDB.open(name, FORMAT_VERSION)
+    opening.onupgradeneeded = () => {
+      isGone = epoch !== undefined
+      if (isGone) return opening.transaction?.abort()
+      for (const store of STORES) opening.result.createObjectStore(store)
+      opening.transaction?.objectStore('meta').put(READABLE_SINCE, 'needs')
+    }
+    const connection = await withTimeout(resultOf(opening), name)
+    for (const event of ['versionchange', 'close']) connection.addEventListener(event, onLost)
+    return connection
   } catch (error) {
     if (isGone) throw evictedError(name)
     if (error instanceof DOMException && error.name === 'VersionError') throw await versionError(name)
@@ -346,7 +340,7 @@ async function connect({ name, epoch }: DatabaseOptions, onLost: () => void): Pr
   }
 }
 
-async function withTimeout(opening: Promise<Connection>, location: string): Promise<Connection> {
+async function withTimeout(opening: Promise<IDBDatabase>, location: string): Promise<IDBDatabase> {
   let timer: ReturnType<typeof setTimeout> | undefined
   const timeout = new Promise<never>((_resolve, reject) => {
     timer = setTimeout(() => {
@@ -366,7 +360,7 @@ interface Entered {
 }
 
 /** A new opener takes the next epoch; a reconnecting opener must find its own epoch unchanged. */
-async function enter(connection: Connection, options: DatabaseOptions): Promise<Entered> {
+async function enter(connection: IDBDatabase, options: DatabaseOptions): Promise<Entered> {
   try {
     return await enterWith(connection, options, true)
   } catch (error) {
@@ -376,28 +370,35 @@ async function enter(connection: Connection, options: DatabaseOptions): Promise<
 }
 
 /** Where there is no room for the next epoch, a new opener shares that of the last one: then the lock alone keeps others out. */
-async function enterWith(connection: Connection, { name, epoch: own }: DatabaseOptions, hasRoom: boolean): Promise<Entered> {
+async function enterWith(connection: IDBDatabase, { name, epoch: own }: DatabaseOptions, hasRoom: boolean): Promise<Entered> {
   const transaction = connection.transaction(['meta', 'log'], 'readwrite', { durability: 'strict' })
-  unwatched(transaction.done)
-  const meta = transaction.objectStore('meta')
-  const [stored, open] = await Promise.all<unknown>([meta.get('epoch'), meta.get('open')])
+  const [meta, done] = [transaction.objectStore('meta'), unwatched(completion(transaction))]
+  const [stored, open] = await Promise.all(['epoch', 'open'].map(key => resultOf<unknown>(meta.get(key))))
   const last = typeof stored === 'number' ? stored : undefined
   const epoch = own ?? (last ?? 0) + (hasRoom ? 1 : 0)
   if (own === undefined && hasRoom) {
     // Also after a clean close: an opener at the quota could not say that it is open.
-    const fence = [meta.put(0, epoch - 1), meta.delete(IDBKeyRange.upperBound(epoch - FENCES_MAX))]
-    await Promise.all([meta.put(epoch, 'epoch'), meta.put(epoch, 'open'), ...fence, seal(unwrap(transaction.objectStore('log')))])
+    meta.put(0, epoch - 1)
+    meta.delete(IDBKeyRange.upperBound(epoch - FENCES_MAX))
+    for (const key of ['epoch', 'open']) meta.put(epoch, key)
+    // If the transaction fails, its own error says why.
+    await seal(transaction.objectStore('log')).catch(async (error: unknown) => {
+      abort(transaction)
+      throw transaction.error ?? error
+    })
   }
-  await transaction.done
+  await done
   if (own !== undefined && last === undefined) throw evictedError(name)
   if (own !== undefined && last !== own) throw lockedError(name, 'another tab has taken it over')
   return { epoch, wasLeftOpen: open !== undefined }
 }
 
 async function versionError(location: string): Promise<StoreError> {
-  const connection = await openDB(location)
+  const connection = await resultOf(indexedDB.open(location))
   const found = connection.version
-  const needs: unknown = connection.objectStoreNames.contains('meta') ? await connection.get('meta', 'needs') : undefined
+  const needs: unknown = connection.objectStoreNames.contains('meta')
+    ? await reading(connection, 'meta', of => resultOf(of.objectStore('meta').get('needs')))
+    : undefined
   connection.close()
   const release = typeof needs === 'string' ? `dynamesh ${needs} or newer` : 'a newer dynamesh'
   const message = `The storage ${location} has format ${found}, and this dynamesh reads up to ${FORMAT_VERSION}. Install ${release}; nothing was changed.`

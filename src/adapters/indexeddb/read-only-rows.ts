@@ -2,7 +2,8 @@
 import type { Storage } from '../../ports/storage.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
 import { damagedError, unavailableError } from './indexeddb-error.ts'
-import { readLog, readRows, readStretch, resultOf, stretches, type LoggedRows, type ReadStretch } from './stored-rows.ts'
+import { resultOf } from './requests.ts'
+import { readLog, readRows, readStretch, stretches, type LoggedRows, type ReadStretch } from './stored-rows.ts'
 
 /** A database that does not exist has no rows. A read fails if a peer writes meanwhile: then that peer can be asked. */
 export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {

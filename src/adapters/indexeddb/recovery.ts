@@ -6,7 +6,8 @@
  */
 import { valueBytesOf } from '../rows/row-checksum.ts'
 import { unpack, type PackedRow } from './packed-rows.ts'
-import { completion, reading, readLog, recordOf, resultOf, textOf } from './stored-rows.ts'
+import { completion, reading, resultOf } from './requests.ts'
+import { readLog, recordOf, textOf } from './stored-rows.ts'
 import { WriteAheadLog } from './write-ahead-log.ts'
 
 /** Records that are counted at a time. Large rows may have megabytes. */

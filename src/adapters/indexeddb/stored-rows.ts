@@ -14,6 +14,7 @@ import { keyBytes, keyText, scanBounds } from '../rows/key-text.ts'
 import { isUnreadable } from './indexeddb-error.ts'
 import type { PageCache } from './page-cache.ts'
 import { unpack, type Packed, type PackedRow } from './packed-rows.ts'
+import { reading, resultOf } from './requests.ts'
 
 /** The latest change of each key in the log, by its text. */
 export type LoggedRows = ReadonlyMap<string, Uint8Array | undefined>
@@ -44,36 +45,6 @@ export const unreadableRow: Uint8Array = new Uint8Array(0)
 
 /** Records that a scan asks each store for at a time. */
 const RECORDS = { first: 4, max: 128 }
-
-export function resultOf<Result>(request: IDBRequest<Result>): Promise<Result> {
-  return new Promise((resolve, reject) => {
-    request.onsuccess = () => resolve(request.result)
-    request.onerror = event => {
-      // The other requests of the transaction go on.
-      event.preventDefault()
-      reject(request.error ?? new Error('A request to IndexedDB failed.'))
-    }
-  })
-}
-
-export function completion(transaction: IDBTransaction): Promise<unknown> {
-  return new Promise((resolve, reject) => {
-    transaction.oncomplete = resolve
-    transaction.onabort = () => reject(transaction.error ?? new DOMException('The transaction was aborted.', 'AbortError'))
-  })
-}
-
-/** A transaction for reading. It is committed at once, because one that waits for a hanging tab locks out the next opener. */
-export function reading<Result>(
-  connection: IDBDatabase,
-  stores: string | string[],
-  ask: (transaction: IDBTransaction) => Promise<Result>
-): Promise<Result> {
-  const transaction = connection.transaction(stores)
-  const result = ask(transaction)
-  transaction.commit()
-  return result
-}
 
 /** The entries of the log from a number on; `undefined` for a damaged one. */
 export function readLog(connection: IDBDatabase, from: number): Promise<readonly (readonly [number, Packed | undefined])[]> {

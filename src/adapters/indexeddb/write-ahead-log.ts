@@ -7,7 +7,8 @@
 import { checkpointBytes, checkpointEntries } from '../../core/limits.ts'
 import { PageCache } from './page-cache.ts'
 import { pack, packedBytes, split, unpack, type Packed, type PackedRow } from './packed-rows.ts'
-import { binaryKey, reading, resultOf, rowsOfPage, textOf } from './stored-rows.ts'
+import { reading, resultOf } from './requests.ts'
+import { binaryKey, rowsOfPage, textOf } from './stored-rows.ts'
 
 /** Larger pages save requests. But where writes are spread over a large storage, each rewrites a whole page. */
 const PAGE_BYTES = 16 * 1024
