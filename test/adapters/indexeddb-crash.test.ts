@@ -211,12 +211,12 @@ test('B085: an exhausted quota refuses a write entirely; reads and deletes conti
   await kill(started)
 }, 60_000)
 
-test('B085: small rows are deleted at the quota, too', async () => {
+test('B085: at the quota, the reserve makes room to delete small rows', async () => {
   const started = await start(join(place, 'quota of small rows'))
   const session = await started.page.context().newCDPSession(started.page)
-  await session.send('Storage.overrideQuotaForOrigin', { origin: new URL(address).origin, quotaSize: 3 * 1024 * 1024 })
+  await session.send('Storage.overrideQuotaForOrigin', { origin: new URL(address).origin, quotaSize: 2 * 1024 * 1024 })
   const [before, after] = await started.page.evaluate(async () => crashPage.fillAndDelete())
-  expect(before).toBeGreaterThan(2000)
+  expect(before).toBeGreaterThan(1000)
   expect(after).toBe(0)
   await kill(started)
 }, 60_000)

@@ -22,7 +22,7 @@ export function indexedDbError(error: unknown, action: string, location: string,
   const name = nameOf(error)
   const options = { details: { location, action, name }, cause: error }
   if (isQuotaExceeded(error)) {
-    const message = `The browser has no room left for the storage ${location}. Delete something or free some space; nothing acknowledged is lost.`
+    const message = `The browser has no room left for the storage ${location}. Free some space on the disk; nothing acknowledged is lost.`
     return new StoreError('ERR_QUOTA', message, options)
   }
   if (LOST.has(name)) {
