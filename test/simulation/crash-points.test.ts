@@ -3,13 +3,12 @@ import { describe, expect, test } from 'vitest'
 import { faultKinds, nameOf, pointNamed, pointsOf, runPoint, type FaultKind } from '../crash/crash-point.ts'
 import { workloads, type WorkloadName } from '../crash/workloads.ts'
 import { inTurn } from '../setup/in-turn.ts'
-import { isLong } from '../setup/sample.ts'
 
 const seed = 1
 /** Only one in `stride` points is run. It is a prime, so that every kind of fault and operation is covered. */
-const stride = isLong ? 11 : 23
+const stride = 11
 
-describe(`one disk fault at one operation, one point in ${stride}: nothing acknowledged is missing, nothing is invented, all converges`, () => {
+describe(`one disk fault at one operation, every ${stride}th point: nothing acknowledged is missing, nothing is invented, all converges`, () => {
   const seen = new Set<FaultKind>()
 
   test.each(Object.keys(workloads) as WorkloadName[])('%s', async workload => {
