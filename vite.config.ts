@@ -47,6 +47,7 @@ export default defineConfig({
   server: { host: '127.0.0.1' },
   test: {
     sequence: { sequencer: WaitingFirst },
+    tags: [{ name: 'long', description: 'Left out by `npm test`; `npm run test:long` runs it.' }],
     projects: [
       {
         extends: true,

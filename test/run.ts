@@ -1,8 +1,9 @@
 /**
- * `npm test`: every check there is, and one line at the end that adds up what the runners reported.
+ * `npm test`: the checks of every commit, and one line at the end that adds up what the runners reported.
  *
- *   npm test                    everything
+ *   npm test                    every step
  *   npm test -- lint nodejs     only these steps
+ *   npm run test:long           with the long tests, and the whole of each sample
  *
  * A tool (compiler, linter, ...) is one check: it passes or fails. A test project counts its tests one by one, as Vitest's
  * own report gives them; a file that cannot be loaded and an error outside of any test count as one failure each. The simulator counts its own
@@ -15,6 +16,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { addTallies, commandTally, failuresOf, type Report, type Tally, toolTally, vitestTally } from './setup/tally.ts'
 import { ensureBrowser } from './setup/browser.ts'
+import { isLong, withoutLongTests } from './setup/sample.ts'
 
 /** A `spare` step takes only the processor time that others leave, so nothing in it may have a timeout. */
 type Pace = 'normal' | 'spare'
@@ -62,7 +64,7 @@ const project = (name: string): Step => ({ name, run: () => runProject(name) })
 function runProject(name: string): Promise<Tally> {
   return withReport(async reportFile => {
     const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${reportFile}`]
-    const exitCode = await run('vitest', ['run', '--project', name, ...reporters])
+    const exitCode = await run('vitest', ['run', '--project', name, ...(isLong ? [] : [withoutLongTests]), ...reporters])
     const report = (await readReport(reportFile)) as Report | undefined
     failures.push(...failuresOf(report))
     return vitestTally(exitCode, report)
@@ -172,7 +174,7 @@ async function runAll(names: readonly string[]): Promise<void> {
   await take([...left].map(({ name }) => name).filter(name => names.length === 0 || names.includes(name)))
   if (failedSteps.length > 0) console.log(`\nFailed: ${failedSteps.join(', ')}`)
   for (const failure of failures) console.log(`  ${failure.replace(projectFolder, '')}`)
-  if (total.skipped > 0) console.log(`\nSkipped tests: ${total.skipped}`)
+  if (total.skipped > 0) console.log(`\nSkipped tests: ${total.skipped}${isLong ? '' : '. `npm run test:long` runs the long ones.'}`)
   const summary = `${total.passed} passed, ${total.failed} failed`
   await mkdir(join(projectFolder, 'test-results'), { recursive: true })
   await writeFile(join(projectFolder, 'test-results', 'summary.txt'), `${summary}\n`)

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { controlClient } from '../../src/cli/access/control/client.ts'
+import { long } from '../setup/sample.ts'
 import { RunningPeer } from './program-process.ts'
 
 vi.setConfig({ testTimeout: 180_000, hookTimeout: 180_000 })
@@ -61,7 +62,7 @@ async function writeOn(key: Buffer, number: number, rounds: Rounds): Promise<voi
   }
 }
 
-test('no read misses an acknowledged write while three peers join', async () => {
+test('no read misses an acknowledged write while three peers join', long, async () => {
   const rounds: Rounds = { missed: [], acknowledged: 0, isOver: false }
   const writing = keys.map((key, number) => writeOn(key, number, rounds))
   const joining = (async () => {

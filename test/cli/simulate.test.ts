@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { long } from '../setup/sample.ts'
 import { runCommand } from './test-terminal.ts'
 
 describe('dynamesh simulate', () => {
@@ -11,7 +12,7 @@ describe('dynamesh simulate', () => {
     expect(text).toMatch(/put ok +\d+/)
   })
 
-  test('prints the same trace for the same seed', async () => {
+  test('prints the same trace for the same seed', long, async () => {
     const words = ['simulate', '--seed', '42', '--peers', '4', '--ops', '15', '--trace']
     const [once, again] = [await runCommand(words), await runCommand(words)]
     const trace = (text: string): string => text.slice(0, text.indexOf('\n\nseeds '))
@@ -25,13 +26,13 @@ describe('dynamesh simulate', () => {
     expect(printed).toMatchObject({ seeds: 2, failures: [], faults: { 'disk-loss': 0 } })
   })
 
-  test('runs for a time', async () => {
+  test('runs for a time', long, async () => {
     const { code, text } = await runCommand(['simulate', '--hours', '0.0001', '--ops', '5', '--workers', '1'])
     expect(code).toBe(0)
     expect(text).toContain('of which 0 failed')
   })
 
-  test('injects no faults with --only none', async () => {
+  test('injects no faults with --only none', long, async () => {
     const { text } = await runCommand(['simulate', '--seed', '3', '--ops', '40', '--only', 'none', '--json'])
     const { faults } = JSON.parse(text) as { faults: Record<string, number> }
     expect(Object.values(faults).reduce((sum, count) => sum + count, 0)).toBe(0)

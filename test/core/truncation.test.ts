@@ -11,7 +11,7 @@ import { contextActorsMax, siblingsMax } from '../../src/core/limits.ts'
 import { prng } from '../../src/core/prng.ts'
 import { contextSeal, sealContext } from '../../src/core/versions/context-token.ts'
 import { deltaOf, emptyRecord, mergeRecords, recordHash, seenOf, type StoredRecord } from '../../src/core/versions/record.ts'
-import { sample } from '../setup/sample.ts'
+import { long, sample } from '../setup/sample.ts'
 import { operations, ReplicatedKey, requestId } from './causal-history-model.ts'
 
 /** Replicas, and actors remembered. */
@@ -68,7 +68,7 @@ const writesOf = (record: StoredRecord): readonly number[] => record.siblings.ma
 describe('a key written by a new actor each time, each superseding the last', () => {
   test(
     `has one value after ${sample(100_000)} of them, and a context under 1.5 kB, though replicas miss half of the writes`,
-    { timeout: 120_000 },
+    { ...long, timeout: 120_000 },
     () => {
       const random = prng(1)
       const copies: StoredRecord[] = [emptyRecord, emptyRecord, emptyRecord]

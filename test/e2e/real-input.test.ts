@@ -7,7 +7,7 @@ import { partitionOf, position } from '../../src/core/ring/position.ts'
 import { maximalSiblings } from '../../src/core/versions/record.ts'
 import { decodeRecord, encodeRecord } from '../../src/core/versions/record-codec.ts'
 import { decodeRow, keyOfRow, prefixes } from '../../src/protocol/machine/storage-layout.ts'
-import { sample } from '../setup/sample.ts'
+import { long, sample } from '../setup/sample.ts'
 import { cartCodec, itemNamed, mergeCarts, sampleCarts, withItem, type Cart } from './fixture/cart.ts'
 import { startCluster, type TestCluster } from './fixture/cluster.ts'
 import type { TestPeer } from './fixture/test-peer.ts'
@@ -232,7 +232,7 @@ describe('faults in the middle of writes', () => {
     await expectNothingMissing(workload)
   })
 
-  test('pausing and resuming an edge peer fails no request at the other peers', async () => {
+  test('pausing and resuming an edge peer fails no request at the other peers', long, async () => {
     const victim = cluster.edges[0]
     const others = cluster.peers.filter(peer => peer !== victim)
     const workload = startWorkload('pause')
@@ -248,7 +248,7 @@ describe('faults in the middle of writes', () => {
     await expectNothingMissing(workload)
   })
 
-  test('a tab that is reloaded is the same peer with its data', async () => {
+  test('a tab that is reloaded is the same peer with its data', long, async () => {
     const [left] = cluster.tabs
     const others = cluster.peers.filter(peer => peer !== left)
     const workload = startWorkload('reload')
@@ -268,7 +268,7 @@ describe('faults in the middle of writes', () => {
     await expectNothingMissing(workload)
   })
 
-  test('a tab that crashes blocks no other peer, and finds its data when it is opened again', async () => {
+  test('a tab that crashes blocks no other peer, and finds its data when it is opened again', long, async () => {
     const [, right] = cluster.tabs
     const others = cluster.peers.filter(peer => peer !== right)
     const workload = startWorkload('vanish')

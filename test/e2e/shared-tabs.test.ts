@@ -17,7 +17,7 @@ async function closeAll(): Promise<void> {
   site.tabs.clear()
 }
 
-test.each(['closed', 'crashed', 'navigated', 'frozen', 'hanging'] as const)(
+test.each(['closed', 'crashed', 'frozen', ...(isLong ? (['navigated', 'hanging'] as const) : [])] as const)(
   'B116: four tabs write while their leader is %s, and every write counts once',
   async way => {
     while (site.tabs.size < 4) await site.open()

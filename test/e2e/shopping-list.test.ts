@@ -8,6 +8,7 @@ import { build, preview } from 'vite'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { startBrowser } from '../setup/launch.ts'
+import { long } from '../setup/sample.ts'
 import { EdgePeer } from './fixture/edge-peer.ts'
 
 const at = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url))
@@ -150,7 +151,7 @@ test('the offline edits outlast the closing of all tabs, and merge when the edge
   await say([ada, ben, cyd], 'on the server')
 })
 
-test('a closed tab is gone from the room, and a new device gets everything from the edge peer alone', async () => {
+test('a closed tab is gone from the room, and a new device gets everything from the edge peer alone', long, async () => {
   await say([ada], 'Here: Ada, Ben, Cyd')
   for (const page of [ben, cyd]) await page.close()
   await say([ada], 'Here: Ada')

@@ -1,6 +1,6 @@
 /** What the published experiments show, asserted; `npm run experiments` prints the numbers. */
 import { describe, expect, test } from 'vitest'
-import { sampleOf } from '../setup/sample.ts'
+import { long, sampleOf } from '../setup/sample.ts'
 import { joinsAndLeaves, updatesPerSecond } from './joins-and-leaves.ts'
 import { oneKeySet } from './one-key-set.ts'
 import { shoppingCart } from './shopping-cart.ts'
@@ -10,7 +10,7 @@ import { shareOf, versionDivergence } from './version-divergence.ts'
 /** Simulations are cheap, but can be slow on a busy machine. */
 const timeout = 120_000
 
-describe("Jepsen's one-key set", { timeout }, () => {
+describe("Jepsen's one-key set", { ...long, timeout }, () => {
   test.each(
     sampleOf([
       { quorum: 1, partition: true },
@@ -37,7 +37,7 @@ describe("Jepsen's one-key set", { timeout }, () => {
   })
 })
 
-describe('joins and leaves under causal read-modify-write load', { timeout }, () => {
+describe('joins and leaves under causal read-modify-write load', { ...long, timeout }, () => {
   test.each(
     sampleOf([
       { rounds: 10, calmMs: 300, clients: 40 },
@@ -63,7 +63,7 @@ describe('two clients that write in turn', { timeout }, () => {
   })
 })
 
-describe('the shopping cart', { timeout }, () => {
+describe('the shopping cart', { ...long, timeout }, () => {
   test.each(sampleOf([{ quorum: 1 }, { quorum: 2 }]))(
     'loses no added item through partitions, and removed ones resurface, R = W = $quorum',
     async setting => {
@@ -76,7 +76,7 @@ describe('the shopping cart', { timeout }, () => {
   )
 })
 
-describe('versions that a request sees', { timeout }, () => {
+describe('versions that a request sees', { ...long, timeout }, () => {
   const people = { people: 30, requests: 30 }
 
   test('are one where nobody else writes and nothing fails', async () => {

@@ -11,6 +11,7 @@ import { build, preview, type PreviewServer } from 'vite'
 import { afterAll, beforeAll, describe, expect, onTestFailed, test } from 'vitest'
 import { deployFile } from '../operating/scrape.ts'
 import { startBrowser } from '../setup/launch.ts'
+import { long } from '../setup/sample.ts'
 import { cleanEnvironment, installProject, type InstalledProject, run, tool } from './installed.ts'
 import { projectFolder } from './project.ts'
 import { pages, readmeBlocks } from './readme-blocks.ts'
@@ -53,7 +54,7 @@ describe('the tarball', () => {
     expect(run(projectFolder, tool('publint'), ['run', '--strict', project.tarball])).toMatchObject({ exitCode: 0 })
   })
 
-  test('types resolve for every importer', () => {
+  test('types resolve for every importer', long, () => {
     const { exitCode, stdout } = run(projectFolder, tool('attw'), [project.tarball, '--profile', 'esm-only', '--no-emoji'])
     expect(exitCode, stdout).toBe(0)
   })

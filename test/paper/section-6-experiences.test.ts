@@ -25,6 +25,7 @@ import { clockwiseWalks, firstOf, strategyOne, strategyThree } from '../bench/ri
 import { ada, ben, clusterOf, cyd, dee, eve, fay, keyOwnedBy } from '../scenarios/cast.ts'
 import { startCluster } from '../store/peers.ts'
 import { inTurn } from '../setup/in-turn.ts'
+import { long } from '../setup/sample.ts'
 
 async function timed(cluster: Cluster, call: () => Promise<unknown>): Promise<number> {
   const startMs = cluster.time.nowMs
@@ -378,7 +379,7 @@ describe('6.5 Balancing background vs. foreground tasks', () => {
     }
   })
 
-  test('a background task has one bounded slice in flight to each node, and takes the next when that one is done', async () => {
+  test('a background task has one bounded slice in flight to each node, and takes the next when that one is done', long, async () => {
     const cluster = await loadedCluster()
     const underWay = new Map<string, number>()
     const most = { slices: 0, entries: 0, bytes: 0 }
@@ -402,50 +403,58 @@ describe('6.5 Balancing background vs. foreground tasks', () => {
     expect(most.bytes).toBeLessThanOrEqual(handoffBytesMax)
   })
 
-  test('an admission controller gives background tasks less while foreground operations are slow, and more again when they are not; they still end', async () => {
-    const cluster = await loadedCluster()
-    const rate = (peer: PeerId): number => cluster.peer(peer).ringPeer?.admission.recordsPerSecond ?? Number.NaN
-    const atWork = async (rounds: number): Promise<void> => {
-      for (let round = 0; round < rounds; round++) {
-        for (const peer of [ada, ben, cyd, dee]) cluster.startPut(peer, `key-${round}`, 'v', { quorum: 2 }, () => undefined)
-        await cluster.run(100)
+  test(
+    'an admission controller gives background tasks less while foreground operations are slow, and more again when they are not; they still end',
+    long,
+    async () => {
+      const cluster = await loadedCluster()
+      const rate = (peer: PeerId): number => cluster.peer(peer).ringPeer?.admission.recordsPerSecond ?? Number.NaN
+      const atWork = async (rounds: number): Promise<void> => {
+        for (let round = 0; round < rounds; round++) {
+          for (const peer of [ada, ben, cyd, dee]) cluster.startPut(peer, `key-${round}`, 'v', { quorum: 2 }, () => undefined)
+          await cluster.run(100)
+        }
       }
+      const givers = [ada, ben, cyd, dee]
+      await atWork(20)
+      expect(Math.min(...givers.map(rate))).toBe(backgroundRecordsPerSecondMax)
+      for (const peer of givers) cluster.peer(peer).storage.slowness = 40
+      const newcomer = cluster.add()
+      await atWork(60)
+      expect(Math.max(...givers.map(rate))).toBeLessThan(backgroundRecordsPerSecondMax / 8)
+      expect(Math.min(...givers.map(rate))).toBeGreaterThanOrEqual(backgroundRecordsPerSecondMin)
+      await cluster.settle()
+      expect(cluster.keys(newcomer).length).toBeGreaterThan(0)
+      for (const peer of givers) cluster.peer(peer).storage.slowness = 1
+      await atWork(10)
+      const recovering = givers.map(rate)
+      await atWork(20)
+      for (const [number, peer] of givers.entries()) expect(rate(peer)).toBeGreaterThanOrEqual(recovering[number] ?? 0)
+      await cluster.run(10_000)
+      await cluster.put(ada, 'key-0', 'v')
+      expect(Math.max(...givers.map(rate))).toBe(backgroundRecordsPerSecondMax)
     }
-    const givers = [ada, ben, cyd, dee]
-    await atWork(20)
-    expect(Math.min(...givers.map(rate))).toBe(backgroundRecordsPerSecondMax)
-    for (const peer of givers) cluster.peer(peer).storage.slowness = 40
-    const newcomer = cluster.add()
-    await atWork(60)
-    expect(Math.max(...givers.map(rate))).toBeLessThan(backgroundRecordsPerSecondMax / 8)
-    expect(Math.min(...givers.map(rate))).toBeGreaterThanOrEqual(backgroundRecordsPerSecondMin)
-    await cluster.settle()
-    expect(cluster.keys(newcomer).length).toBeGreaterThan(0)
-    for (const peer of givers) cluster.peer(peer).storage.slowness = 1
-    await atWork(10)
-    const recovering = givers.map(rate)
-    await atWork(20)
-    for (const [number, peer] of givers.entries()) expect(rate(peer)).toBeGreaterThanOrEqual(recovering[number] ?? 0)
-    await cluster.run(10_000)
-    await cluster.put(ada, 'key-0', 'v')
-    expect(Math.max(...givers.map(rate))).toBe(backgroundRecordsPerSecondMax)
-  })
+  )
 
-  test('a background task does not take on more than it can get done: a node that hands off everything stays close to its deliveries', async () => {
-    const cluster = await loadedCluster()
-    const rows = cluster.keys(dee).length
-    let most = 0
-    cluster.observer = { becameDurable: peer => (peer === dee ? void (most = Math.max(most, cluster.hintCount(dee))) : undefined) }
-    cluster.peer(dee).leave()
-    expect(await cluster.runUntil(() => cluster.departed.has(dee))).toBe(true)
-    expect(rows * 3).toBeGreaterThan(transferHintsMax * 3)
-    // The bound, plus one page, plus the hints in flight when the scan began.
-    expect(most).toBeLessThanOrEqual(transferHintsMax + transferPageRows * 3 * 2)
-    expect(cluster.keys(dee)).toEqual([])
-  })
+  test(
+    'a background task does not take on more than it can get done: a node that hands off everything stays close to its deliveries',
+    long,
+    async () => {
+      const cluster = await loadedCluster()
+      const rows = cluster.keys(dee).length
+      let most = 0
+      cluster.observer = { becameDurable: peer => (peer === dee ? void (most = Math.max(most, cluster.hintCount(dee))) : undefined) }
+      cluster.peer(dee).leave()
+      expect(await cluster.runUntil(() => cluster.departed.has(dee))).toBe(true)
+      expect(rows * 3).toBeGreaterThan(transferHintsMax * 3)
+      // The bound, plus one page, plus the hints in flight when the scan began.
+      expect(most).toBeLessThanOrEqual(transferHintsMax + transferPageRows * 3 * 2)
+      expect(cluster.keys(dee)).toEqual([])
+    }
+  )
 
   // Virtual disks do not slow each other down, so this shows that no request waits behind background work by the protocol's own doing.
-  test('regular puts and gets are not affected significantly while everything moves', async () => {
+  test('regular puts and gets are not affected significantly while everything moves', long, async () => {
     const cluster = await loadedCluster()
     const worst = async (): Promise<number> => {
       const latencies: number[] = []

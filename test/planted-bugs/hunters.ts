@@ -3,6 +3,7 @@ import { fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { withoutLongTests } from '../setup/sample.ts'
 import type { HuntMessage } from './hunt.ts'
 import type { Planting } from './planting.ts'
 
@@ -18,10 +19,10 @@ export interface Catch {
   readonly ms: number
 }
 
-/** True when a test fails with the sources of `planting`. */
+/** True when a test of `npm test` fails with the sources of `planting`. */
 export function isFoundBy({ folder }: Planting, test: string): Promise<boolean> {
   const vitest = join(folder, 'node_modules', 'vitest', 'vitest.mjs')
-  const child = spawn(process.execPath, [vitest, 'run', '--bail', '1', '--project', 'nodejs', join('test', test)], {
+  const child = spawn(process.execPath, [vitest, 'run', '--bail', '1', '--project', 'nodejs', withoutLongTests, join('test', test)], {
     cwd: folder,
     stdio: 'ignore'
   })

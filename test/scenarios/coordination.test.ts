@@ -3,6 +3,7 @@ import type { PeerId } from '../../src/core/identifiers.ts'
 import { requestsInFlightMax } from '../../src/core/limits.ts'
 import { divergences } from '../../src/simulation/checks/convergence.ts'
 import type { PutAnswer } from '../../src/simulation/run/client-call.ts'
+import { long } from '../setup/sample.ts'
 import { ada, aRequest, ben, clusterOf, cyd, dee, eve, hintsLeft, keyOwnedBy } from './cast.ts'
 
 describe('a put that is forwarded twice', () => {
@@ -261,18 +262,22 @@ test('a retry that joins a put in flight gets at least the W copies that its ans
   expect(answers.map(({ status }) => status)).toEqual(['ok', 'ok'])
 })
 
-test('at least a third of 12,000 concurrent puts through three peers succeed, none is indeterminate, and a separate put stays fast', async () => {
-  const cluster = await clusterOf(3)
-  const answers: PutAnswer[] = []
-  for (let number = 0; number < 4000; number++)
-    for (const peer of [ada, ben, cyd]) cluster.startPut(peer, `${peer} ${number}`, 'v', { quorum: 2 }, answer => answers.push(answer))
-  const startMs = cluster.time.nowMs
-  expect((await cluster.put(ada, 'single', 'v', { quorum: 2 })).status).toBe('ok')
-  expect(cluster.time.nowMs - startMs).toBeLessThan(1000)
-  expect(await cluster.runUntil(() => answers.length === 12_000)).toBe(true)
-  expect(answers.filter(({ status }) => status === 'ok').length).toBeGreaterThan(4000)
-  expect(answers.filter(({ status }) => status !== 'ok').every(answer => answer.status === 'overloaded' && !answer.mayHaveHappened)).toBe(
-    true
-  )
-  expect((await cluster.put(ada, 'single', 'again', { quorum: 2 })).status).toBe('ok')
-})
+test(
+  'at least a third of 12,000 concurrent puts through three peers succeed, none is indeterminate, and a separate put stays fast',
+  long,
+  async () => {
+    const cluster = await clusterOf(3)
+    const answers: PutAnswer[] = []
+    for (let number = 0; number < 4000; number++)
+      for (const peer of [ada, ben, cyd]) cluster.startPut(peer, `${peer} ${number}`, 'v', { quorum: 2 }, answer => answers.push(answer))
+    const startMs = cluster.time.nowMs
+    expect((await cluster.put(ada, 'single', 'v', { quorum: 2 })).status).toBe('ok')
+    expect(cluster.time.nowMs - startMs).toBeLessThan(1000)
+    expect(await cluster.runUntil(() => answers.length === 12_000)).toBe(true)
+    expect(answers.filter(({ status }) => status === 'ok').length).toBeGreaterThan(4000)
+    expect(answers.filter(({ status }) => status !== 'ok').every(answer => answer.status === 'overloaded' && !answer.mayHaveHappened)).toBe(
+      true
+    )
+    expect((await cluster.put(ada, 'single', 'again', { quorum: 2 })).status).toBe('ok')
+  }
+)

@@ -8,6 +8,7 @@ import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import type { PutAnswer } from '../../src/simulation/run/client-call.ts'
 import { divergences } from '../../src/simulation/checks/convergence.ts'
 import { bytesOf } from '../protocol/message-arbitraries.ts'
+import { sample, sweep } from '../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, holders, keyOwnedBy } from './cast.ts'
 
 const graceMs = 60_000
@@ -255,7 +256,7 @@ describe('a write that races with reaping', () => {
 describe('a crash in the middle of reaping', () => {
   test.each([0, 1, 2])('at every effect, of owner number %i, loses and resurrects nothing', async number => {
     let crashes = 0
-    for (let effect = 0; effect < 40; effect++) {
+    for (const effect of sweep(40)) {
       const cluster = await forgetful(3)
       await cluster.put(ada, 'k', 'v', { quorum: 3 })
       await deleteAll(cluster, 'k')
@@ -281,7 +282,7 @@ describe('a crash in the middle of reaping', () => {
       for (const peer of cluster.peers) expect(traces(cluster, peer, 'k')).toEqual([])
       expect((await cluster.get(ben, 'other', { quorum: 3 })).values).toEqual(['stays'])
     }
-    expect(crashes).toBeGreaterThan(10)
+    expect(crashes).toBeGreaterThan(sample(10))
   })
 })
 

@@ -6,6 +6,7 @@ import { emptyRecord, recordHash, valueBytes } from '../../src/core/versions/rec
 import { prefixes } from '../../src/protocol/machine/storage-layout.ts'
 import type { Message } from '../../src/protocol/wire/messages.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
+import { long } from '../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, fay, hintsLeft } from './cast.ts'
 
 const sides = [
@@ -62,7 +63,7 @@ function valueRows(cluster: Cluster, peer: PeerId): number {
 }
 
 describe('a record that merging has made larger than a message', () => {
-  test('is whole on every owner, over a restart, at a newcomer and after an owner has left', async () => {
+  test('is whole on every owner, over a restart, at a newcomer and after an owner has left', long, async () => {
     const cluster = await clusterOf(6)
     const seen = watchMessages(cluster)
     const values = await writeApart(cluster, 'album')
@@ -94,7 +95,7 @@ describe('a record that merging has made larger than a message', () => {
     expect(cluster.peers.reduce((rows, peer) => rows + valueRows(cluster, peer), 0)).toBe(0)
   })
 
-  test('reaches an owner that lost its disk, and one that lost some of its values, without a read', async () => {
+  test('reaches an owner that lost its disk, and one that lost some of its values, without a read', long, async () => {
     const cluster = await clusterOf(6)
     const values = await writeApart(cluster, 'album')
     await cluster.settle()

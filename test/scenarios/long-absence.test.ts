@@ -10,6 +10,7 @@ import type { PeerProfile } from '../../src/simulation/cluster/peer-parts.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import { valuesOf } from '../../src/simulation/run/client-call.ts'
 import { divergences } from '../../src/simulation/checks/convergence.ts'
+import { sweep } from '../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, fay, hintsLeft, holders } from './cast.ts'
 import { inTurn } from '../setup/in-turn.ts'
 
@@ -267,7 +268,7 @@ describe('a peer that returns after more than the grace period', () => {
   )
 
   test('takes writes of its own callers at every moment of its return, and loses none', async () => {
-    for (let afterMs = 0; afterMs < 3000; afterMs += 150) {
+    for (const afterMs of sweep(20).map(step => step * 150)) {
       const cluster = await withTab()
       const key = await ownedByTab(cluster)
       await cluster.run(20_000)
@@ -294,7 +295,7 @@ describe('a peer that returns after more than the grace period', () => {
   })
 
   test('that crashes at any effect of its return resurrects nothing', async () => {
-    for (let effect = 0; effect < 60; effect++) {
+    for (const effect of sweep(60)) {
       const cluster = await withTab()
       const key = await ownedByTab(cluster)
       await cluster.run(20_000)

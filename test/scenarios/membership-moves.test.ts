@@ -4,6 +4,7 @@ import type { PeerId } from '../../src/core/identifiers.ts'
 import type { MoveProgress } from '../../src/protocol/machine/move-progress.ts'
 import { settledRingKey } from '../../src/protocol/handoff/transfer.ts'
 import type { Cluster, ClusterOptions } from '../../src/simulation/cluster/cluster.ts'
+import { long } from '../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, eve } from './cast.ts'
 import { expectRest, filledCluster, watchMovement, type Movement } from './movement.ts'
 
@@ -48,7 +49,7 @@ describe('each record travels once', () => {
     expectOnce(moves)
   })
 
-  test('and from several peers, none of which carries two thirds of it', async () => {
+  test('and from several peers, none of which carries two thirds of it', long, async () => {
     const seeds = [1, 2, 3, 4]
     let givers = 0
     for (const seed of seeds) {

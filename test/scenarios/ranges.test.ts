@@ -6,6 +6,7 @@ import { rowKey } from '../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import { bytesOfKey } from '../../src/simulation/run/client-keys.ts'
 import type { RangeOptions, RangeResult } from '../../src/store/api.ts'
+import { long } from '../setup/sample.ts'
 import { ada, addTab, ben, clusterOf, cyd, dee } from './cast.ts'
 
 const numbered = (count: number): readonly string[] => Array.from({ length: count }, (_, index) => String(index).padStart(4, '0'))
@@ -151,7 +152,7 @@ describe('a range', () => {
     expect((await cluster.ask(ada, peer => peer.range('l'.repeat(keyBytesMax)))).entries).toEqual([])
   })
 
-  test('finds the first job of a queue from which very many were taken', async () => {
+  test('finds the first job of a queue from which very many were taken', long, async () => {
     const cluster = await clusterOf(3)
     const items = numbered(1000)
     await fill(cluster, items)

@@ -3,29 +3,34 @@ import { contextActorsMax } from '../../src/core/limits.ts'
 import { encodeRecord } from '../../src/core/versions/record-codec.ts'
 import { emptyRecord } from '../../src/core/versions/record.ts'
 import { divergences } from '../../src/simulation/checks/convergence.ts'
+import { long } from '../setup/sample.ts'
 import { ada, ben, clusterOf } from './cast.ts'
 
-test('a key that a stream of new peers writes, each joining, reading, writing and leaving, stays small and can be written by everybody', async () => {
-  const cluster = await clusterOf(2, { partitions: 8, trace: false })
-  const visitors = contextActorsMax + 35
-  for (let number = 0; number < visitors; number++) {
-    const visitor = cluster.add({ durable: false })
+test(
+  'a key that a stream of new peers writes, each joining, reading, writing and leaving, stays small and can be written by everybody',
+  long,
+  async () => {
+    const cluster = await clusterOf(2, { partitions: 8, trace: false })
+    const visitors = contextActorsMax + 35
+    for (let number = 0; number < visitors; number++) {
+      const visitor = cluster.add({ durable: false })
+      await cluster.settle()
+      const { values, context } = await cluster.get(visitor, 'board')
+      expect(values).toEqual(number === 0 ? [] : [`note ${number - 1}`])
+      expect((await cluster.put(visitor, 'board', `note ${number}`, { context })).status).toBe('ok')
+      cluster.peer(visitor).leave()
+      await cluster.runUntil(() => !cluster.peer(visitor).isRunning)
+    }
     await cluster.settle()
-    const { values, context } = await cluster.get(visitor, 'board')
-    expect(values).toEqual(number === 0 ? [] : [`note ${number - 1}`])
-    expect((await cluster.put(visitor, 'board', `note ${number}`, { context })).status).toBe('ok')
-    cluster.peer(visitor).leave()
-    await cluster.runUntil(() => !cluster.peer(visitor).isRunning)
+    expect(divergences(cluster, ['board'])).toEqual([])
+    expect(encodeRecord(cluster.copy(ada, 'board') ?? emptyRecord).length).toBeLessThan(1500)
+    for (const peer of [ada, ben]) {
+      const { context } = await cluster.get(peer, 'board')
+      expect((await cluster.put(peer, 'board', `of ${peer}`, { context })).status).toBe('ok')
+      expect((await cluster.get(peer, 'board')).values).toEqual([`of ${peer}`])
+    }
   }
-  await cluster.settle()
-  expect(divergences(cluster, ['board'])).toEqual([])
-  expect(encodeRecord(cluster.copy(ada, 'board') ?? emptyRecord).length).toBeLessThan(1500)
-  for (const peer of [ada, ben]) {
-    const { context } = await cluster.get(peer, 'board')
-    expect((await cluster.put(peer, 'board', `of ${peer}`, { context })).status).toBe('ok')
-    expect((await cluster.get(peer, 'board')).values).toEqual([`of ${peer}`])
-  }
-})
+)
 
 test('one server whose visitors have closed their tabs serves alone, and answers the next one at once', async () => {
   const cluster = await clusterOf(1)

@@ -1,5 +1,11 @@
-/** `npm test` runs a part of each random sample. `npm run test:long` runs all of it. */
+/** `npm test` runs a part of each sample, and no {@link long} test. `npm run test:long` runs everything. */
 export const isLong: boolean = process.env['npm_lifecycle_event'] === 'test:long'
+
+/** Options of a test or a suite that takes seconds of CPU time to show at a large size what a short test shows at a small one, or measures. */
+export const long: { readonly tags: string[] } = { tags: ['long'] }
+
+/** The argument that makes Vitest leave those out. */
+export const withoutLongTests = '--tags-filter=!long'
 
 /** How many of `count` cases this run tries. */
 export function sample(count: number): number {
@@ -9,4 +15,10 @@ export function sample(count: number): number {
 /** The cases that this run tries: the first ones. */
 export function sampleOf<Case>(cases: readonly Case[]): readonly Case[] {
   return cases.slice(0, sample(cases.length))
+}
+
+/** The points of a sweep from 0 to `count` that this run tries, evenly spread. */
+export function sweep(count: number): readonly number[] {
+  const tried = sample(count)
+  return Array.from({ length: tried }, (_, index) => Math.floor((index * count) / tried))
 }

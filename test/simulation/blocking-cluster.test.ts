@@ -8,6 +8,7 @@ import { StoreError } from '../../src/core/errors.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { Cluster, divergences, simulateCluster } from '../../src/entry/nodejs-simulation.ts'
 import type { GetAnswer } from '../../src/entry/simulation.ts'
+import { long } from '../setup/sample.ts'
 
 const [ada, ben, cyd, dee] = ['ada', 'ben', 'cyd', 'dee'] as [PeerId, PeerId, PeerId, PeerId]
 
@@ -198,7 +199,7 @@ test('clusters do not mix, and one that was closed is gone', () => {
   expect(other.get(ada, 'k').status).toBe('ok')
 })
 
-test('blocking costs little beside what the cluster does', async () => {
+test('blocking costs little beside what the cluster does', long, async () => {
   const options = { seed: 7, trace: false }
   const blocking = new Cluster(options)
   const awaited = await simulateCluster(options)

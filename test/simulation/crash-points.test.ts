@@ -3,17 +3,21 @@ import { describe, expect, test } from 'vitest'
 import { faultKinds, nameOf, pointNamed, pointsOf, runPoint, type FaultKind } from '../crash/crash-point.ts'
 import { workloads, type WorkloadName } from '../crash/workloads.ts'
 import { inTurn } from '../setup/in-turn.ts'
+import { isLong } from '../setup/sample.ts'
 
 const seed = 1
-/** Only one in `stride` points is run. It is a prime, so that every kind of fault and operation is covered. */
-const stride = 11
+/** One point in so many is run: primes, so that every kind of fault and operation is covered. */
+const strides = isLong ? [11] : [47, 37, 29, 23, 17, 11]
+const pointsMin = 11
 
-describe(`one disk fault at one operation, every ${stride}th point: nothing acknowledged is missing, nothing is invented, all converges`, () => {
+describe('one disk fault at one operation: nothing acknowledged is missing, nothing is invented, all converges', () => {
   const seen = new Set<FaultKind>()
 
   test.each(Object.keys(workloads) as WorkloadName[])('%s', async workload => {
-    const points = (await pointsOf(workload, seed)).filter((_point, number) => number % stride === 0)
-    expect(points.length).toBeGreaterThan(10)
+    const all = await pointsOf(workload, seed)
+    const samples = strides.map(stride => all.filter((_point, number) => number % stride === 0))
+    const points = samples.find(({ length }) => length >= pointsMin) ?? []
+    expect(points).not.toEqual([])
     const problems = await inTurn(points, point => runPoint(point))
     const failed = points.filter((_, number) => (problems[number]?.length ?? 0) > 0).map(nameOf)
     for (const { kind } of points) seen.add(kind)

@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { ScaleRun, type ScalePhase } from '../../src/simulation/scale/scale.ts'
+import { long } from '../setup/sample.ts'
 
 interface Phases {
   readonly rest: ScalePhase
@@ -13,7 +14,7 @@ async function phasesOf(peers: number): Promise<Phases> {
   return { rest: await run.phase(1, 0), churn: await run.phase(1, 1) }
 }
 
-describe('a cluster that grows from 30 to 100 peers', () => {
+describe('a cluster that grows from 30 to 100 peers', long, () => {
   let small: Phases
   let large: Phases
 

@@ -6,6 +6,7 @@ import { shrink, type ShrunkRun } from '../../src/simulation/run/shrink.ts'
 import { simulate } from '../../src/simulation/run/simulate.ts'
 import type { SimulationOptions, SimulationResult } from '../../src/simulation/run/simulation-api.ts'
 import { SimulatedStorage } from '../../src/simulation/cluster/simulated-storage.ts'
+import { long } from '../setup/sample.ts'
 
 /** The disk of the first peer says that copies are durable, and forgets them when the power goes. */
 function withLyingDisk(cluster: Cluster): void {
@@ -75,7 +76,7 @@ describe('a failing run', async () => {
   })
 })
 
-describe('a schedule of faults', () => {
+describe('a schedule of faults', long, () => {
   test('gives the same run when all its faults are replayed', async () => {
     const all = await simulate({ seed: 11, operations: 160, trace: true })
     const again = await simulate({ seed: 11, operations: 160, trace: true, only: all.selection })

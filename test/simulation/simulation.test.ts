@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { simulate } from '../../src/simulation/run/simulate.ts'
 import type { SimulationOptions, SimulationResult } from '../../src/simulation/run/simulation-api.ts'
 import { inTurn } from '../setup/in-turn.ts'
+import { long } from '../setup/sample.ts'
 
 /** The number of seeds, and of client calls per seed. */
 const seeds = 5
@@ -25,6 +26,7 @@ describe('under faults no acknowledged write is lost, no sibling is false, and e
 
   test.each(groups)(
     'seeds from %i',
+    long,
     async from => {
       for (let seed = from; seed < from + seedsPerTest; seed++)
         expect(await report({ seed, operations }, await simulate({ seed, operations }))).toBe('')

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Step } from '../../src/simulation/stories/steps.ts'
 import { runStory } from '../../src/simulation/stories/story.ts'
-import { sample } from '../setup/sample.ts'
+import { long, sample } from '../setup/sample.ts'
 
 /** Stories 41 and 44 have found bugs. */
 const firstSeed = 41
@@ -15,6 +15,7 @@ describe('whatever happens to the peers, acknowledged writes stay and deleted on
 
   test.each(groups)(
     'stories from %i',
+    long,
     async from => {
       for (let seed = from; seed < from + seedsPerTest; seed++) {
         const { problems, steps } = await runStory({ seed })

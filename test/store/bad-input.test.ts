@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { crc32 } from '../../src/core/crc32.ts'
 import { requestBytesInFlightMax, requestsInFlightMax, siblingsMax, valueBytesMax } from '../../src/core/limits.ts'
 import { asContext, json, type StoreError } from '../../src/entry/nodejs.ts'
+import { long } from '../setup/sample.ts'
 import { bytes, errorOf, keyTexts, reachableMembers, startCluster, startPeer, until } from './peers.ts'
 import { nothingEscapes } from './traps.ts'
 
@@ -152,7 +153,7 @@ describe('limits', () => {
     expect((await peer.get('k')).texts).toEqual(['merged'])
   })
 
-  test('B040: 100,000 concurrent puts are accepted up to the bound; the rest are refused at once and can be retried', async () => {
+  test('B040: 100,000 concurrent puts are accepted up to the bound; the rest are refused at once and can be retried', long, async () => {
     const peer = await startPeer()
     const settled = await Promise.allSettled(
       Array.from({ length: 100_000 }, (_, index) => peer.put(`k${index}`, undefined, 'v', { timeoutMs: 600_000 }))

@@ -6,17 +6,17 @@ import { siblingsAlone } from '../../src/core/versions/record-values.ts'
 import { asContext, memoryStorage, type Peer, type Storage } from '../../src/entry/nodejs.ts'
 import { withValueRows } from '../../src/protocol/replica/value-rows.ts'
 import { encodeRow, rowKey, type LocalRow } from '../../src/protocol/machine/storage-layout.ts'
-import { isLong } from '../setup/sample.ts'
+import { long } from '../setup/sample.ts'
 import { bytes, errorOf, startCluster, startPeer, temporaryFolder, until } from './peers.ts'
 
-const valuesOfPeer = isLong ? 7 : 1
+const valuesOfPeer = 7
 const names = (values: readonly Uint8Array[]): readonly string[] => values.map(value => `${value[0]}.${value[1]} ${value.length}`).sort()
 const owes = (peer: Peer): boolean => peer.status().hints.length > 0
 
-/** Siblings over libp2p and from LevelDB folders: more than a message and a row take, and in the long run (35 MiB) a queue. */
+/** Siblings over libp2p and from LevelDB folders: 35 MiB, which is more than a message, a row and a queue take. */
 test(
   'siblings that peers wrote while partitioned are all read after they meet, and by an owner alone after its restart',
-  { timeout: 180_000 },
+  { ...long, timeout: 180_000 },
   async () => {
     const folders = await Promise.all(Array.from({ length: 5 }, () => temporaryFolder()))
     const peers = await startCluster(5, index => ({ storage: folders[index] ?? '' }))
