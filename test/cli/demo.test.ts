@@ -46,7 +46,7 @@ function isAlive(pid: number): boolean {
 
 test(
   'starts three peers that store together, restarts one that dies, stops cleanly, and comes back as it was',
-  long,
+  { ...long, timeout: 120_000 },
   async () => {
     const demo = start()
     const peers = await peersOf(demo)
@@ -74,8 +74,7 @@ test(
     )
     expect((await runProcess(['get', 'hello', '--data', peers[2]?.data ?? ''])).text).toBe('world')
     expect(await again.stop('SIGTERM')).toBe(0)
-  },
-  120_000
+  }
 )
 
 test('leaves no peer behind when it is killed itself', async () => {

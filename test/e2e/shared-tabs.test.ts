@@ -1,6 +1,7 @@
 /** Tabs and workers of one real Chromium share a peer. `npm run tabs` is the long form, with times. */
 import type { Page } from 'playwright'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { isLong } from '../setup/sample.ts'
 import { deaths, Site } from '../tabs/site.ts'
 
 const site = new Site()

@@ -24,15 +24,10 @@ async function report(options: SimulationOptions, result: SimulationResult): Pro
 describe('under faults no acknowledged write is lost, no sibling is false, and everything converges', () => {
   const groups = Array.from({ length: seeds / seedsPerTest }, (_, group) => 1 + group * seedsPerTest)
 
-  test.each(groups)(
-    'seeds from %i',
-    long,
-    async from => {
-      for (let seed = from; seed < from + seedsPerTest; seed++)
-        expect(await report({ seed, operations }, await simulate({ seed, operations }))).toBe('')
-    },
-    timeoutMs
-  )
+  test.each(groups)('seeds from %i', { ...long, timeout: timeoutMs }, async from => {
+    for (let seed = from; seed < from + seedsPerTest; seed++)
+      expect(await report({ seed, operations }, await simulate({ seed, operations }))).toBe('')
+  })
 })
 
 describe('a run is decided by its seed', () => {

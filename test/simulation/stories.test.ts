@@ -13,17 +13,12 @@ const timeoutMs = 120_000
 describe('whatever happens to the peers, acknowledged writes stay and deleted ones do not return', () => {
   const groups = Array.from({ length: seeds / seedsPerTest }, (_, group) => firstSeed + group * seedsPerTest)
 
-  test.each(groups)(
-    'stories from %i',
-    long,
-    async from => {
-      for (let seed = from; seed < from + seedsPerTest; seed++) {
-        const { problems, steps } = await runStory({ seed })
-        expect(problems, `story ${seed}\n${steps.join('\n')}`).toEqual([])
-      }
-    },
-    timeoutMs
-  )
+  test.each(groups)('stories from %i', { ...long, timeout: timeoutMs }, async from => {
+    for (let seed = from; seed < from + seedsPerTest; seed++) {
+      const { problems, steps } = await runStory({ seed })
+      expect(problems, `story ${seed}\n${steps.join('\n')}`).toEqual([])
+    }
+  })
 })
 
 test('the same seed tells the same story', async () => {

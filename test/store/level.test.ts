@@ -15,31 +15,26 @@ type Suite = (options: { test: unknown; factory: (options?: Options) => Dynamesh
 /** Three peers take several times as long, so the default is one. */
 const suitePeers = Number(process.env['LEVEL_PEERS'] ?? 1)
 
-test(
-  'the suite that abstract-level publishes passes',
-  long,
-  async () => {
-    const suite = createRequire(import.meta.url)('abstract-level/test') as Suite
-    const peers = await startCluster(suitePeers, { partitions: 16 })
-    const harness = tape.createHarness()
-    const failures: object[] = []
-    let [databases, passed, title] = [0, 0, '']
-    const rows = harness.createStream({ objectMode: true })
-    rows.on('data', (row: { type: string; name: string; ok: boolean }) => {
-      if (row.type === 'test') title = row.name
-      if (row.type !== 'assert') return
-      if (row.ok) passed += 1
-      else failures.push({ title, ...row })
-    })
-    suite({ test: harness, factory: options => new DynameshLevel(peers[databases % peers.length] as Peer, `db${databases++}`, options) })
-    // The suite tells the type of each compared value by calls that throw.
-    await withoutStacks(() => new Promise(resolve => rows.on('end', resolve)))
-    console.log(`abstract-level: ${passed} assertions passed, ${failures.length} failed`)
-    expect(failures).toEqual([])
-    expect(passed).toBeGreaterThan(4000)
-  },
-  180_000
-)
+test('the suite that abstract-level publishes passes', { ...long, timeout: 180_000 }, async () => {
+  const suite = createRequire(import.meta.url)('abstract-level/test') as Suite
+  const peers = await startCluster(suitePeers, { partitions: 16 })
+  const harness = tape.createHarness()
+  const failures: object[] = []
+  let [databases, passed, title] = [0, 0, '']
+  const rows = harness.createStream({ objectMode: true })
+  rows.on('data', (row: { type: string; name: string; ok: boolean }) => {
+    if (row.type === 'test') title = row.name
+    if (row.type !== 'assert') return
+    if (row.ok) passed += 1
+    else failures.push({ title, ...row })
+  })
+  suite({ test: harness, factory: options => new DynameshLevel(peers[databases % peers.length] as Peer, `db${databases++}`, options) })
+  // The suite tells the type of each compared value by calls that throw.
+  await withoutStacks(() => new Promise(resolve => rows.on('end', resolve)))
+  console.log(`abstract-level: ${passed} assertions passed, ${failures.length} failed`)
+  expect(failures).toEqual([])
+  expect(passed).toBeGreaterThan(4000)
+})
 
 async function simulated(options: ClusterOptions = {}) {
   const cluster = await simulateCluster({ trace: false, ...options })
