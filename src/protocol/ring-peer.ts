@@ -50,11 +50,13 @@ import { ReapedKeys } from './replica/reaped-keys.ts'
 import { ReplicaOperations } from './replica/replica-operation.ts'
 import { Replica } from './replica/replica.ts'
 import { ValueReader } from './replica/value-rows.ts'
+import { Affinity } from './requests/affinity.ts'
 import { OpenReads } from './requests/open-reads.ts'
 import { PutCoordinator } from './requests/put-coordinator.ts'
 import { PutRequest } from './requests/put-request.ts'
 import { RangeServer } from './requests/range-server.ts'
 import { ReplicaServer } from './requests/replica-server.ts'
+import { SpareCopies } from './requests/spare-copies.ts'
 import { WatchRequests } from './requests/watch-requests.ts'
 import { WatchServer } from './requests/watch-server.ts'
 import { isReply, type Message, type PutCall, type Reply } from './wire/messages.ts'
@@ -128,7 +130,9 @@ export class RingPeer implements Routing {
   readonly transfer: Transfer
   readonly completion: Completion
   readonly coordinator: PutCoordinator
+  readonly spares: SpareCopies
   readonly puts: InFlightMap<number, PutRequest> = new InFlightMap()
+  readonly affinity: Affinity = new Affinity()
   readonly reads: OpenReads
   readonly watches: WatchRequests
   readonly discard: Discard
@@ -178,6 +182,7 @@ export class RingPeer implements Routing {
     this.transfer = new Transfer(this, options.settledRing)
     this.completion = new Completion(this)
     this.coordinator = new PutCoordinator(this)
+    this.spares = new SpareCopies(this)
     this.reads = new OpenReads(this)
     this.watches = new WatchRequests(this)
     this.absence = new Absence(this, absenceRows.contact)

@@ -61,7 +61,10 @@ export async function createPeerOn(platform: Platform, options: unknown, { waits
   const issuers = Promise.all(checked.secrets.map(secret => platform.clusterKey(secret, checked.cluster)))
   const lasting: LastingParts = { metrics: counters(), events: new PeerEventEmitter(), watchers: new Map(), issuers }
   let run = await startRun(platform, checked, storage, lasting)
-  const forgetGoodbye = platform.onGoodbye(() => run.network.goodbye())
+  const forgetGoodbye = platform.onGoodbye(() => {
+    run.driver.step(() => run.ringPeer.spares.releaseAll())
+    run.network.goodbye()
+  })
   const peer = new LocalPeer(run, {
     restart: async remembered => {
       run = await startRun(platform, checked, storage, lasting, remembered)

@@ -522,6 +522,7 @@ export class LocalPeer extends EventTarget implements Peer {
     })
     calls.close(reason)
     release()
+    driver.step(() => ringPeer.spares.releaseAll())
     await network.stop()
     driver.step(() => ringPeer.index.sums.rest())
     await driver.stop()

@@ -3,8 +3,8 @@
  * three tabs that reach each other over WebRTC. The baselines are a raw data channel and IndexedDB alone, each in one tab. The limit is a
  * bare program that only stores each value in two tabs of three.
  *
- * The contenders take turns, because the speed of a machine drifts. Rates are over all rounds, so they include checkpoints. Each contender
- * has an origin of its own: Chromium keeps all databases of an origin in one LevelDB.
+ * The contenders take turns, because the speed of a machine drifts. Rates are over all rounds, so they include checkpoints. Each tab has an
+ * origin of its own, as if it were a device: Chromium commits to all databases of an origin in one queue.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -44,10 +44,10 @@ async function until(isSo: () => Promise<boolean>): Promise<void> {
 type Contenders = Readonly<Record<string, (atOnce: number, durationMs: number) => Promise<Rate>>>
 
 async function openTabs(browser: BareBrowser, count: number): Promise<readonly BareTab[]> {
-  const served = await serveTabPage(new URL('browser/page.ts', import.meta.url))
-  ends.push(() => served.close())
   return Promise.all(
     Array.from({ length: count }, async () => {
+      const served = await serveTabPage(new URL('browser/page.ts', import.meta.url))
+      ends.push(() => served.close())
       const page = await browser.open(served.url)
       await until(async () => (await page.evaluate('typeof benchmark')) === 'object')
       return page

@@ -13,7 +13,7 @@ import type { Instant } from '../machine/io.ts'
 /** A sample is capped at this multiple of the timeout, so that one suspension of a peer does not inflate later timeouts. */
 const surpriseMax = 2
 /** The work time that this cap assumes, so that it also applies to the first sample. */
-const usualMs = 1000
+const usualWorkMs = 1000
 /** No link is slower. Later replies come in bursts from a peer that was suspended, and are not measured. */
 const roundTripMsMax = 15_000
 
@@ -36,12 +36,17 @@ export class ReplyTimes {
     return time === undefined ? sentAtMs + workMs : Math.max(sentAtMs, time.movedMs) + workMs + wayMs(time)
   }
 
+  /** The smoothed reply time; 0 until the first reply. */
+  usualMs(peer: PeerId): number {
+    return this.#peers.get(peer)?.smoothedMs || 0
+  }
+
   replied(now: Instant, peer: PeerId, sentAtMs: number): void {
     const time = this.#timeOf(peer)
     // The transfer of a large message is not round-trip time, so only the time after its last part counts.
     const sinceMs = now.ms - Math.max(sentAtMs, time.movedMs)
     if (sinceMs > roundTripMsMax) return
-    const tookMs = Math.min(sinceMs, surpriseMax * (usualMs + wayMs(time)))
+    const tookMs = Math.min(sinceMs, surpriseMax * (usualWorkMs + wayMs(time)))
     if (Number.isNaN(time.smoothedMs)) {
       time.smoothedMs = tookMs
       time.variationMs = tookMs / 2

@@ -102,16 +102,23 @@ export function firstReachable(
 
 /**
  * The coordinator of a put: the first reachable durable peer of the preference list, else the first reachable peer. So few peers mint dots
- * for a key, and an acknowledged write is on a durable disk. Among its equals an owner picks itself, which saves a round trip. `strict`
- * allows only owners.
+ * for a key, and an acknowledged write is on a durable disk. Among its equals an owner picks itself, which saves a round trip, and else
+ * `preferred`. `strict` allows only owners.
  */
-export function nextCoordinator(routing: Routing, partition: number, strict: boolean, except: ReadonlySet<PeerId>): PeerId | undefined {
+export function nextCoordinator(
+  routing: Routing,
+  partition: number,
+  strict: boolean,
+  except: ReadonlySet<PeerId>,
+  preferred?: PeerId
+): PeerId | undefined {
   const ring = routing.ring()
   const isCandidate = (peer: PeerId): boolean => !except.has(peer) && routing.isReachable(peer)
   const isDurable = (peer: PeerId): boolean => routing.isDurable(peer) && isCandidate(peer)
   const owners = ring.owners(partition)
   const here = owners.includes(routing.self) && isCandidate(routing.self) && !routing.isJoining(routing.self) ? routing.self : undefined
   if (here !== undefined && routing.isDurable(here)) return here
+  if (preferred !== undefined && owners.includes(preferred) && isDurable(preferred) && !routing.isJoining(preferred)) return preferred
   // The full preference list is long, and an owner is nearly always durable.
   const owner = owners.find(isDurable)
   if (owner !== undefined) return owner

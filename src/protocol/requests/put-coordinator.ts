@@ -12,6 +12,7 @@ import { rememberedRequestsMax } from '../../core/limits.ts'
 import { ask, wasAsked } from '../../core/quorum-tally.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import type { Ring } from '../../core/ring/ring.ts'
+import { none } from '../../core/short-list.ts'
 import { sizesOnly } from '../../core/versions/record-values.ts'
 import { hintsStored } from '../handoff/hint-book.ts'
 import type { HintedHandoff } from '../handoff/hinted-handoff.ts'
@@ -27,8 +28,10 @@ import { nothingWritten } from '../wire/refusals.ts'
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
 import { sendingPlan, type SendingPlan } from './sending-plan.ts'
 
-/** Largest value that is sent back to the peer that forwarded it. */
-const valueBytesReturnedMax = 4096
+/** Largest value that is sent back to the peer that forwarded it, or that waits for a batch. */
+const smallValueBytesMax = 4096
+/** More open puts than this share messages and commits without waiting. */
+const lingeringPutsMax = 64
 
 export type PutAnswer = Omit<MessageOf<'put-result'>, 'type' | 'id'>
 
@@ -120,7 +123,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     this.#put = put
     this.#name = name
     this.#plan = sendingPlan(parts.routing, partition, put.sloppy)
-    this.#hasOwnValue = from !== parts.routing.self && (put.value?.length ?? 0) > valueBytesReturnedMax
+    this.#hasOwnValue = from !== parts.routing.self && (put.value?.length ?? 0) > smallValueBytesMax
   }
 
   /** True until the copy here is durable. It is replicated even if the caller stops waiting before that. */
@@ -262,10 +265,20 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   #replicate(): void {
     this.#isReplicating = true
-    for (const peer of this.#plan.recipients.keys()) this.#sendTo(peer)
+    const spare = this.#spareOwners()
+    for (const peer of this.#plan.recipients.keys()) this.#sendTo(peer, spare.includes(peer))
   }
 
-  #sendTo(peer: PeerId): void {
+  /** One other peer always gets the write at once. A large value gains nothing from a batch, and a changing ring needs more owners. */
+  #spareOwners(): readonly PeerId[] {
+    const { routing, spares, coordinator } = this.parts
+    const { serving, next } = routing.rings()
+    if (serving !== next || coordinator.open.size > lingeringPutsMax || (this.#put.value?.length ?? 0) > smallValueBytesMax) return none
+    const reached = this.firstOwners.filter(owner => this.#plan.recipients.has(owner))
+    return spares.among(reached, Math.max(this.#put.w - 1, 1))
+  }
+
+  #sendTo(peer: PeerId, isSpare = false): void {
     if (this.#write === undefined || !this.#isReplicating) return
     const { delta } = this.#write
     const hintFor = (this.#plan.recipients.get(peer) ?? []).filter(owner => owner !== peer)
@@ -273,7 +286,10 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     this.tally = ask(this.tally, peer)
     // A retry has no time of its own, and passes on what others wrote.
     const isOwn = this.#from === this.parts.routing.self && this.#write.wallTime > 0
-    this.send(peer, { type: 'replicate', id: this.id, key: this.#put.key, record, hintFor, isOwn })
+    const send = (): void => this.send(peer, { type: 'replicate', id: this.id, key: this.#put.key, record, hintFor, isOwn })
+    if (isSpare) return this.parts.spares.send(peer, send)
+    this.parts.spares.release(peer)
+    send()
   }
 
   /** If this fails, the peers that acknowledged still have the write. Read repair and anti-entropy do the rest. */

@@ -1,11 +1,12 @@
 /**
  * A put at its caller's peer. A durable owner coordinates it itself. Any other peer forwards it to the first reachable durable peer of
- * the preference list.
+ * the preference list, or to the durable owner that serves its stream of puts (`affinity.ts`).
  *
  * A silent coordinator may or may not have written. The next one gets the same request id, so the write counts and is shown once.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { InFlightMap } from '../../core/in-flight-map.ts'
+import type { Affinity } from './affinity.ts'
 import { putOffline } from './offline-put.ts'
 import type { PutOutcome } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
@@ -18,6 +19,7 @@ export interface PutRequestParts extends PutCoordinatorParts {
   readonly settling: { readonly isUnderWay: boolean }
   /** The open puts of this peer's callers, by the number of the call. */
   readonly puts: InFlightMap<number, PutRequest>
+  readonly affinity: Affinity
 }
 
 interface Forward {
@@ -113,14 +115,15 @@ export class PutRequest extends Machine<PutRequestParts> {
 
   /** A peer that doubts its copies prefers any other coordinator. A peer whose disk hangs prefers any other that is as durable. */
   #chooseCoordinator(): PeerId | undefined {
-    const { routing, coordinator } = this.parts
+    const { routing, coordinator, affinity } = this.parts
     const partition = partitionOfKey(routing.ring(), this.put.key)
     const isUnfit = routing.isClosed() || coordinator.isStalled
     const other = isUnfit ? nextCoordinator(routing, partition, !this.put.sloppy, new Set([...this.#tried, routing.self])) : undefined
     if (other !== undefined && (routing.isClosed() || routing.isDurable(other) || !routing.isDurable(routing.self))) return other
     // A settling device is in no preference list, and must still take writes while it is offline.
     const isLastResort = this.parts.settling.isUnderWay && this.put.sloppy && !this.#tried.has(routing.self)
-    return nextCoordinator(routing, partition, !this.put.sloppy, this.#tried) ?? (isLastResort ? routing.self : undefined)
+    const preferred = affinity.preferred(this.nowMs)
+    return nextCoordinator(routing, partition, !this.put.sloppy, this.#tried, preferred) ?? (isLastResort ? routing.self : undefined)
   }
 
   #exhausted(): void {
@@ -133,10 +136,11 @@ export class PutRequest extends Machine<PutRequestParts> {
 
   /** A silent coordinator is checked by the failure detector. Even if it is alive, the next one is asked after half of the time. */
   #forward(to: PeerId): void {
-    const { rpc, detector } = this.parts
+    const { rpc, detector, affinity } = this.parts
     const [sentAtMs, halfTimeMs] = [this.nowMs, (this.nowMs + this.#deadlineMs) / 2]
     const ended = (answer?: PutAnswer): void => {
       this.#close(forward)
+      if (answer?.status === 'ok') affinity.acknowledged(this.nowMs, to)
       if (answer === undefined) this.#next()
       else this.#answered(to, answer)
     }

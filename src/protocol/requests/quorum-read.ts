@@ -236,6 +236,7 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
     const id = this.sentAtMs.has(peer) ? this.expect<ReadReply['type']>(this) : this.#id
     this.tally = askAgain(this.tally, peer)
     this.#open.set(peer, { id, isOwner: this.owners.includes(peer) })
+    this.parts.spares.release(peer)
     this.send(peer, this.request(id, peer))
   }
 
