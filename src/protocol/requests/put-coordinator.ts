@@ -158,9 +158,11 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   /** A replica replied; this peer's own does so too. */
   replied(from: PeerId, { status }: MessageOf<'replicated'>): void {
-    const { routing, admission, coordinator } = this.parts
+    const { routing, admission, coordinator, spares } = this.parts
     if (!wasAsked(this.tally, from)) return
     this.heard(from, status === 'ok')
+    // The caller has waited for this reply, so the peer's copies are not spare: a faster owner may hang or refuse.
+    if (!this.isSettled) spares.release(from)
     if (status === 'failed' && from === this.#from && this.#hasOwnValue) {
       // Its caller has stopped waiting, so it has forgotten the value.
       this.#hasOwnValue = false

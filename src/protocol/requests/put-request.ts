@@ -1,6 +1,6 @@
 /**
  * A put at its caller's peer. A durable owner coordinates it itself. Any other peer forwards it to the first reachable durable peer of
- * the preference list, or to the durable owner that serves its stream of puts (`affinity.ts`).
+ * the preference list, but a tab's concurrent puts go to one durable owner (`affinity.ts`).
  *
  * A silent coordinator may or may not have written. The next one gets the same request id, so the write counts and is shown once.
  */
@@ -115,14 +115,14 @@ export class PutRequest extends Machine<PutRequestParts> {
 
   /** A peer that doubts its copies prefers any other coordinator. A peer whose disk hangs prefers any other that is as durable. */
   #chooseCoordinator(): PeerId | undefined {
-    const { routing, coordinator, affinity } = this.parts
+    const { routing, coordinator, affinity, puts } = this.parts
     const partition = partitionOfKey(routing.ring(), this.put.key)
     const isUnfit = routing.isClosed() || coordinator.isStalled
     const other = isUnfit ? nextCoordinator(routing, partition, !this.put.sloppy, new Set([...this.#tried, routing.self])) : undefined
     if (other !== undefined && (routing.isClosed() || routing.isDurable(other) || !routing.isDurable(routing.self))) return other
     // A settling device is in no preference list, and must still take writes while it is offline.
     const isLastResort = this.parts.settling.isUnderWay && this.put.sloppy && !this.#tried.has(routing.self)
-    const preferred = affinity.preferred(this.nowMs)
+    const preferred = puts.size > 1 && !routing.isDurable(routing.self) ? affinity.preferred(this.nowMs) : undefined
     return nextCoordinator(routing, partition, !this.put.sloppy, this.#tried, preferred) ?? (isLastResort ? routing.self : undefined)
   }
 
@@ -140,7 +140,7 @@ export class PutRequest extends Machine<PutRequestParts> {
     const [sentAtMs, halfTimeMs] = [this.nowMs, (this.nowMs + this.#deadlineMs) / 2]
     const ended = (answer?: PutAnswer): void => {
       this.#close(forward)
-      if (answer?.status === 'ok') affinity.acknowledged(this.nowMs, to)
+      if (answer?.status === 'ok') affinity.acknowledged(this.nowMs, to, sentAtMs)
       if (answer === undefined) this.#next()
       else this.#answered(to, answer)
     }

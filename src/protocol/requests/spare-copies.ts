@@ -25,6 +25,11 @@ export class SpareCopies extends Machine<{ readonly io: Io; readonly detector: F
   /** For each peer that got a spare copy a moment ago, the copies that wait. They belong to open puts, which are bounded. */
   readonly #batches = new InFlightMap<PeerId, Batch>()
 
+  /** True while a copy waits. */
+  get isHolding(): boolean {
+    return [...this.#batches.values()].some(({ sends }) => sends.length > 0)
+  }
+
   /** All but the `needed` fastest of these owners. */
   among(owners: readonly PeerId[], needed: number): readonly PeerId[] {
     const { times } = this.parts.detector

@@ -278,7 +278,10 @@ export class Cluster {
   }
 
   isSettled(): boolean {
-    return !this.running().some(({ ringPeer }) => ringPeer?.settling.isUnderWay === true) && this.#isAtRest()
+    return (
+      !this.running().some(({ ringPeer }) => ringPeer !== undefined && (ringPeer.settling.isUnderWay || ringPeer.spares.isHolding)) &&
+      this.#isAtRest()
+    )
   }
 
   #isAtRest(): boolean {
