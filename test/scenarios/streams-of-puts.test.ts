@@ -119,8 +119,10 @@ describe('concurrent puts', () => {
   test('of a tab leave an owner that has become slow', async () => {
     const cluster = await withCaller(false)
     const [slow = ben] = await coordinators(cluster, 'a', 5)
-    cluster.peer(slow).storage.slowness = 500
-    expect(await coordinators(cluster, 'b', 5)).not.toEqual(new Set([slow]))
+    cluster.peer(slow).storage.slowness = 30
+    const untilMs = cluster.time.nowMs + affinityMs
+    while (cluster.time.nowMs < untilMs) await coordinators(cluster, `b${cluster.time.nowMs}`, 1)
+    expect(await coordinators(cluster, 'c', 3)).not.toContain(slow)
   })
 
   test('of a server are spread over the owners', async () => {

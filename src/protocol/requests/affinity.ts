@@ -1,11 +1,12 @@
 /**
  * Keeps the concurrent puts of a tab with one coordinator, so that they share messages and commits. Any durable owner may coordinate.
  * Single puts follow the preference list, and so do those of durable peers, whose load must be spread.
+ *
+ * The first coordinator to answer is preferred for one term. Then the puts are spread again, so a slow one cannot keep them.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 
-/** How long an acknowledged put keeps its coordinator preferred. It counts from the sending, so a slower coordinator never is. */
-export const affinityMs = 200
+export const affinityMs = 500
 
 export class Affinity {
   #peer: PeerId | undefined
@@ -15,9 +16,10 @@ export class Affinity {
     return nowMs < this.#untilMs ? this.#peer : undefined
   }
 
-  /** Another peer's answer changes nothing. Otherwise each of two coordinators would keep its half of the puts. */
   acknowledged(nowMs: number, by: PeerId, sentAtMs: number): void {
-    this.#peer = this.preferred(nowMs) ?? by
-    if (this.#peer === by) this.#untilMs = Math.max(this.#untilMs, sentAtMs + affinityMs)
+    // A put from the last term had a head start.
+    if (sentAtMs < this.#untilMs) return
+    this.#peer = by
+    this.#untilMs = nowMs + affinityMs
   }
 }
