@@ -132,7 +132,7 @@ export class RingPeer implements Routing {
   readonly coordinator: PutCoordinator
   readonly spares: SpareCopies
   readonly puts: InFlightMap<number, PutRequest> = new InFlightMap()
-  readonly affinity: Affinity = new Affinity()
+  readonly affinity: Affinity | undefined
   readonly reads: OpenReads
   readonly watches: WatchRequests
   readonly discard: Discard
@@ -182,6 +182,7 @@ export class RingPeer implements Routing {
     this.transfer = new Transfer(this, options.settledRing)
     this.completion = new Completion(this)
     this.coordinator = new PutCoordinator(this)
+    this.affinity = own.durable ? undefined : new Affinity()
     this.spares = new SpareCopies(this)
     this.reads = new OpenReads(this)
     this.watches = new WatchRequests(this)

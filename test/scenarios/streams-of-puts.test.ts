@@ -77,6 +77,16 @@ describe('the owner that a quorum does not need', () => {
     expect(Math.max(...laterMs)).toBeLessThan(lingerMsMax / 2)
   })
 
+  test('gets a put with a short timeout at once, because the needed owner may hang', async () => {
+    const cluster = await unequalOwners()
+    await stream(cluster, keysOf('before', 10))
+    cluster.peer(ben).storage.slowness = 100_000
+    const batches = batchesTo(cluster, cyd)
+    const startMs = cluster.time.nowMs
+    expect((await cluster.put(ada, 'k', 'v', { timeoutMs: lingerMsMax })).status).toBe('ok')
+    expect([...batches][0]).toBeLessThan(startMs + 1)
+  })
+
   test('gets its batch before the coordinator stops', async () => {
     const cluster = await unequalOwners()
     const sent = new Set<string>()
@@ -123,6 +133,16 @@ describe('concurrent puts', () => {
     const untilMs = cluster.time.nowMs + affinityMs
     while (cluster.time.nowMs < untilMs) await coordinators(cluster, `b${cluster.time.nowMs}`, 1)
     expect(await coordinators(cluster, 'c', 3)).not.toContain(slow)
+  })
+
+  test('of a tab leave a key with the coordinator of its last put, whose clock orders them for last-write-wins', async () => {
+    const cluster = await withCaller(false)
+    const [preferred] = await coordinators(cluster, 'a', 5)
+    const key = cluster.keyWhere(([first]) => first !== preferred)
+    const { coordinator } = await cluster.put(ada, key, 'first')
+    expect(coordinator).not.toBe(preferred)
+    cluster.startPut(ada, 'other', 'v', {}, () => undefined)
+    expect((await cluster.put(ada, key, 'second')).coordinator).toBe(coordinator)
   })
 
   test('of a server are spread over the owners', async () => {

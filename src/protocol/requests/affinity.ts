@@ -4,22 +4,35 @@
  *
  * The first coordinator to answer is preferred for one term. Then the puts are spread again, so a slow one cannot keep them.
  */
+import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
+import { callsAtOnceMax } from '../../core/limits.ts'
+import { RecentMap } from '../../core/recent-map.ts'
 
 export const affinityMs = 500
 
-export class Affinity {
-  #peer: PeerId | undefined
-  #untilMs = Number.NEGATIVE_INFINITY
+interface Term {
+  readonly peer: PeerId
+  readonly untilMs: number
+}
 
-  preferred(nowMs: number): PeerId | undefined {
-    return nowMs < this.#untilMs ? this.#peer : undefined
+export class Affinity {
+  #term: Term | undefined
+  /** A key stays with the coordinator of its last put. Another may not have that write yet, and could give the next one an earlier time. */
+  readonly #keys = new RecentMap<string, Term>(2 * callsAtOnceMax)
+
+  preferred(nowMs: number, key: Uint8Array, isConcurrent: boolean): PeerId | undefined {
+    const terms = [this.#keys.get(toMapKey(key)), isConcurrent ? this.#term : undefined]
+    return terms.find(term => term !== undefined && nowMs < term.untilMs)?.peer
   }
 
-  acknowledged(nowMs: number, by: PeerId, sentAtMs: number): void {
+  forwarded(nowMs: number, key: Uint8Array, to: PeerId): void {
+    this.#keys.set(toMapKey(key), { peer: to, untilMs: nowMs + affinityMs })
+  }
+
+  acknowledged(nowMs: number, key: Uint8Array, by: PeerId, sentAtMs: number): void {
+    this.forwarded(nowMs, key, by)
     // A put from the last term had a head start.
-    if (sentAtMs < this.#untilMs) return
-    this.#peer = by
-    this.#untilMs = nowMs + affinityMs
+    if (this.#term === undefined || sentAtMs >= this.#term.untilMs) this.#term = { peer: by, untilMs: nowMs + affinityMs }
   }
 }

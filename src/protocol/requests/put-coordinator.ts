@@ -27,11 +27,14 @@ import type { MessageOf, PutCall, PutStatus } from '../wire/messages.ts'
 import { nothingWritten } from '../wire/refusals.ts'
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
 import { sendingPlan, type SendingPlan } from './sending-plan.ts'
+import { lingerMsMax } from './spare-copies.ts'
 
 /** Largest value that is sent back to the peer that forwarded it, or that waits for a batch. */
 const smallValueBytesMax = 4096
 /** More open puts than this share messages and commits without waiting. */
 const lingeringPutsMax = 64
+/** With less time left, a put could not wait for a batch if the needed owner hangs. */
+const lingeringTimeoutMsMin = 10 * lingerMsMax
 
 export type PutAnswer = Omit<MessageOf<'put-result'>, 'type' | 'id'>
 
@@ -275,7 +278,8 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   #spareOwners(): readonly PeerId[] {
     const { routing, spares, coordinator } = this.parts
     const { serving, next } = routing.rings()
-    if (serving !== next || coordinator.open.size > lingeringPutsMax || (this.#put.value?.length ?? 0) > smallValueBytesMax) return none
+    if (coordinator.open.size > lingeringPutsMax || (this.#put.value?.length ?? 0) > smallValueBytesMax) return none
+    if (serving !== next || this.deadlineMs - this.nowMs < lingeringTimeoutMsMin) return none
     const reached = this.firstOwners.filter(owner => this.#plan.recipients.has(owner))
     return spares.among(reached, Math.max(this.#put.w - 1, 1))
   }

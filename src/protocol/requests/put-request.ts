@@ -19,7 +19,8 @@ export interface PutRequestParts extends PutCoordinatorParts {
   readonly settling: { readonly isUnderWay: boolean }
   /** The open puts of this peer's callers, by the number of the call. */
   readonly puts: InFlightMap<number, PutRequest>
-  readonly affinity: Affinity
+  /** Only at a peer that is not durable. */
+  readonly affinity: Affinity | undefined
 }
 
 interface Forward {
@@ -122,7 +123,7 @@ export class PutRequest extends Machine<PutRequestParts> {
     if (other !== undefined && (routing.isClosed() || routing.isDurable(other) || !routing.isDurable(routing.self))) return other
     // A settling device is in no preference list, and must still take writes while it is offline.
     const isLastResort = this.parts.settling.isUnderWay && this.put.sloppy && !this.#tried.has(routing.self)
-    const preferred = puts.size > 1 && !routing.isDurable(routing.self) ? affinity.preferred(this.nowMs) : undefined
+    const preferred = affinity?.preferred(this.nowMs, this.put.key, puts.size > 1)
     return nextCoordinator(routing, partition, !this.put.sloppy, this.#tried, preferred) ?? (isLastResort ? routing.self : undefined)
   }
 
@@ -140,7 +141,7 @@ export class PutRequest extends Machine<PutRequestParts> {
     const [sentAtMs, halfTimeMs] = [this.nowMs, (this.nowMs + this.#deadlineMs) / 2]
     const ended = (answer?: PutAnswer): void => {
       this.#close(forward)
-      if (answer?.status === 'ok') affinity.acknowledged(this.nowMs, to, sentAtMs)
+      if (answer?.status === 'ok') affinity?.acknowledged(this.nowMs, this.put.key, to, sentAtMs)
       if (answer === undefined) this.#next()
       else this.#answered(to, answer)
     }
@@ -153,6 +154,7 @@ export class PutRequest extends Machine<PutRequestParts> {
     })
     const forward = { id, to, timer }
     this.#forwards.push(forward)
+    affinity?.forwarded(sentAtMs, this.put.key, to)
     this.#timer.at(this.#deadlineMs)
     timer.at(Math.min(sentAtMs + waits.replyMs, halfTimeMs))
     const timeoutMs = Math.max(Math.floor(this.#deadlineMs - sentAtMs - waits.replyMarginMs), 1)
