@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { launchOptions, startBrowser } from '../setup/launch.ts'
+import { long } from '../setup/sample.ts'
 import type { DemoRun, Tab } from './page-demo.ts'
 import { buildPage, openTab, startDemo } from './page-demo.ts'
 
@@ -345,14 +346,14 @@ describe('a tab', () => {
     expect([...left.complaints, ...right.complaints].filter(isOurs)).toEqual([])
   })
 
-  test('that was duplicated, and so has a copy of the session, is a peer of its own', async () => {
+  test('that was duplicated, and so has a copy of the session, is a peer of its own', long, async () => {
     const [copy] = await Promise.all([context.waitForEvent('page'), left.page.evaluate(() => void window.open(location.href))])
     await copy.getByRole('heading', { name: 'Members' }).waitFor(patient)
     expect(await copy.locator('.long-code').innerText()).not.toBe(await left.page.locator('.long-code').innerText())
     await copy.close()
   })
 
-  test('B092: whose data was cleared is refilled and says so, and shows whether the browser will keep it', async () => {
+  test('B092: whose data was cleared is refilled and says so, and shows whether the browser will keep it', long, async () => {
     const { page } = left
     const devtools = await context.newCDPSession(page)
     await devtools.send('Storage.clearDataForOrigin', { origin: new URL(page.url()).origin, storageTypes: 'indexeddb' })
@@ -447,7 +448,7 @@ describe('a page that may not be a peer', () => {
     await page.close()
   })
 
-  test('B115: without WebRTC is still a peer, and says how it reaches the others', async () => {
+  test('B115: without WebRTC is still a peer, and says how it reaches the others', long, async () => {
     const blocked = await browser.newContext()
     await blocked.addInitScript(() => {
       Object.defineProperty(globalThis, 'RTCPeerConnection', { value: undefined })

@@ -116,7 +116,7 @@ describe('five peers', () => {
   test.each([
     ['no bytes', 0],
     ['1 KiB', 1024],
-    ['1 MiB', 1024 * 1024]
+    [`${sample(1024)} KiB`, sample(1024) * 1024]
   ])('a file of %s is written through each and read byte for byte through all others', async (_name, length) => {
     for (const writer of cluster.peers) {
       const file = new Uint8Array(randomBytes(length))

@@ -141,7 +141,7 @@ test('reloaded offline, each device shows the list and takes edits', async () =>
 
 const merged = ['7 oat milk done', '2 jam', '1 eggs']
 
-test('the offline edits outlast the closing of all tabs, and merge when the edge peer is back', async () => {
+test('the offline edits outlast the closing of all tabs, and merge when the edge peer is back', long, async () => {
   for (const page of [ada, ben, cyd]) await page.close()
   await edge.restart()
   ada = await open('Ada', ada.context())

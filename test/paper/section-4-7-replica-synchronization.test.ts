@@ -13,6 +13,7 @@ import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../src/simulation/checks/convergence.ts'
 import { bytesOf } from '../protocol/message-arbitraries.ts'
 import { ada, ben, clusterOf, cyd, dee, keyOwnedBy } from '../scenarios/cast.ts'
+import { long } from '../setup/sample.ts'
 
 function keysOf(count: number): readonly string[] {
   return Array.from({ length: count }, (_, index) => `key${index}`)
@@ -102,20 +103,26 @@ describe('4.7 Handling permanent failures: Replica synchronization', () => {
     for (const { message } of sent) expect(bytesOf(message).length).toBeLessThan(64)
   })
 
-  test('little is transferred to find a difference: for one key of two thousand a small part of the tree, and one record', async () => {
-    const keys = keysOf(2000)
-    const cluster = await equalCluster(4, keys)
-    const key = keyOwnedBy(cluster, ada, ben, cyd)
-    await loseHintedWrite(cluster, key)
-    // Only what ada and cyd share is looked at here: dee refills its disk at the same time.
-    const sent = exchanged(cluster).values()
-    await cluster.runUntil(() => cluster.copyValues(cyd, key).join() === 'new')
-    const messages = [...sent].filter(({ from, to }) => from !== dee && to !== dee).map(({ message }) => message)
-    const bytes = messages.reduce((sum, message) => sum + bytesOf(message).length, 0)
-    const records = messages.flatMap(message => (message.type === 'handoff' ? message.entries : [])).filter(({ record }) => isWhole(record))
-    expect(records.length).toBeLessThanOrEqual(2)
-    expect(bytes).toBeLessThan(6000)
-  })
+  test(
+    'little is transferred to find a difference: for one key of two thousand a small part of the tree, and one record',
+    long,
+    async () => {
+      const keys = keysOf(2000)
+      const cluster = await equalCluster(4, keys)
+      const key = keyOwnedBy(cluster, ada, ben, cyd)
+      await loseHintedWrite(cluster, key)
+      // Only what ada and cyd share is looked at here: dee refills its disk at the same time.
+      const sent = exchanged(cluster).values()
+      await cluster.runUntil(() => cluster.copyValues(cyd, key).join() === 'new')
+      const messages = [...sent].filter(({ from, to }) => from !== dee && to !== dee).map(({ message }) => message)
+      const bytes = messages.reduce((sum, message) => sum + bytesOf(message).length, 0)
+      const records = messages
+        .flatMap(message => (message.type === 'handoff' ? message.entries : []))
+        .filter(({ record }) => isWhole(record))
+      expect(records.length).toBeLessThanOrEqual(2)
+      expect(bytes).toBeLessThan(6000)
+    }
+  )
 
   test('few disk reads are needed: none while nothing differs, and then about one for a key that does', async () => {
     const keys = keysOf(500)

@@ -352,7 +352,7 @@ describe('6.5 Balancing background vs. foreground tasks', () => {
     return cluster
   }
 
-  test('replica synchronization and handoff use a lane of their own, with its own flow control; nothing else does', async () => {
+  test('replica synchronization and handoff use a lane of their own, with its own flow control; nothing else does', long, async () => {
     const cluster = await loadedCluster()
     const lanes = new Map<string, Set<string>>()
     cluster.observer = {

@@ -10,7 +10,7 @@ import { indexOperation } from '../../src/protocol/partition/index-rows.ts'
 import { KeyIndex } from '../../src/protocol/partition/key-index.ts'
 import { quietMs, sumKey, sumOfRow } from '../../src/protocol/partition/partition-sums.ts'
 import { prefixes } from '../../src/protocol/machine/storage-layout.ts'
-import { sample } from '../setup/sample.ts'
+import { long, sample } from '../setup/sample.ts'
 import { IndexHarness, nothingStored, rowOf, wordsOf } from './index-harness.ts'
 
 const partitions = 8
@@ -237,7 +237,7 @@ describe('what is kept in memory', () => {
     return index
   }
 
-  test('is bounded, except for entries used by comparisons and by writes in flight', () => {
+  test('is bounded, except for entries used by comparisons and by writes in flight', long, () => {
     const index = crowded()
     const early = keys.find(each => partitionOfKey(each) === 1) ?? key
     const change = index.change(early, undefined, rowOf(1))

@@ -13,6 +13,7 @@ import { prefixes, rowKey } from '../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../src/simulation/checks/convergence.ts'
 import { bytesOf } from '../protocol/message-arbitraries.ts'
+import { long } from '../setup/sample.ts'
 import { ada, ben, clusterOf, cyd } from './cast.ts'
 
 function keysOf(count: number): readonly string[] {
@@ -94,7 +95,7 @@ describe('anti-entropy', () => {
     expect(seen.given.length).toBeLessThanOrEqual(10)
   })
 
-  test('takes no longer among ten peers than among three: every pair of owners is compared about every ten seconds', async () => {
+  test('takes no longer among ten peers than among three: every pair of owners is compared about every ten seconds', long, async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const cluster = await clusterOf(10, { seed })
       const keys = keysOf(100)

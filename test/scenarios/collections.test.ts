@@ -8,6 +8,7 @@ import { counter, flag, json, map, record, register, set, text, type Peer, type 
 import { syncDoc } from '../../src/entry/yjs.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import { decodeStore } from '../../src/store/data-types/dot-store.ts'
+import { long } from '../setup/sample.ts'
 import { ada, addTab, ben, clusterOf, cutOff, cyd } from './cast.ts'
 
 const fields = { title: text(), done: flag() }
@@ -302,7 +303,7 @@ test('a map entry that an old client edits outlasts its removal with all fields;
   expect((await cluster.ask(ben, peer => newer(peer).get('a'))).value).toEqual({ edited: { ...noted, done: true } })
 })
 
-test('visitors that have left do not pile up in their room', async () => {
+test('visitors that have left do not pile up in their room', long, async () => {
   const cluster = await clusterOf(3, { trace: false })
   const enter = async (at: PeerId): Promise<() => void> => {
     const room = await cluster.ask(at, async peer => peer.presence('hall'))

@@ -10,7 +10,7 @@ import type { PeerProfile } from '../../src/simulation/cluster/peer-parts.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import { valuesOf } from '../../src/simulation/run/client-call.ts'
 import { divergences } from '../../src/simulation/checks/convergence.ts'
-import { sweep } from '../setup/sample.ts'
+import { long, sweep } from '../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, fay, hintsLeft, holders } from './cast.ts'
 import { inTurn } from '../setup/in-turn.ts'
 
@@ -538,7 +538,7 @@ test.each(['slept', 'stopped'] as const)(
   }
 )
 
-test('the first tab to return keeps its copies if the others were closed before their handoff finished', async () => {
+test('the first tab to return keeps its copies if the others were closed before their handoff finished', long, async () => {
   const cluster = await clusterOf(8, {
     seed: 2,
     tombstoneGraceMs: 120_000,

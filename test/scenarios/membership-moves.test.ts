@@ -68,7 +68,7 @@ describe('each record travels once', () => {
 const withBatchesInFlight = 1.8
 
 describe('few records are sent needlessly', () => {
-  test('when three peers join at once', async () => {
+  test('when three peers join at once', long, async () => {
     const cluster = await filled(6)
     const moves = watchMovement(cluster, keys)
     for (let newcomer = 0; newcomer < 3; newcomer++) cluster.add()
