@@ -1,17 +1,18 @@
 /** Signatures through OpenSSL, many times as fast as in JavaScript. Ed25519 draws no randomness, so they are the same bytes. */
-import { createPrivateKey, sign } from 'node:crypto'
+import { createPrivateKey, createPublicKey, sign } from 'node:crypto'
 import { concatBytes } from '../../core/bytes.ts'
 import type { Identity } from '../../ports/identity.ts'
-import { ed25519Identity } from './ed25519-identity.ts'
+import { checkedSeed, peerIdOf } from './ed25519-identity.ts'
 
 /** What precedes the 32 bytes of a seed in their DER form (PKCS #8): RFC 8410. */
 const privatePrefix = Buffer.from('302e020100300506032b657004220420', 'hex')
 
 /** The same identity as `ed25519Identity` makes of `seed`. */
 export function nodejsIdentity(seed: Uint8Array): Identity {
-  const { peerId } = ed25519Identity(seed)
   // Not `Buffer.concat`, which would leave the secret in a pool that other buffers share.
-  const der = Buffer.from(concatBytes(privatePrefix, seed).buffer)
+  const der = Buffer.from(concatBytes(privatePrefix, checkedSeed(seed)).buffer)
   const key = createPrivateKey({ key: der, type: 'pkcs8', format: 'der' })
-  return { peerId, sign: bytes => new Uint8Array(sign(null, bytes, key)) }
+  // In JavaScript, the first public key costs a tenth of a peer's start.
+  const { x = '' } = createPublicKey(key).export({ format: 'jwk' })
+  return { peerId: peerIdOf(new Uint8Array(Buffer.from(x, 'base64url'))), sign: bytes => new Uint8Array(sign(null, bytes, key)) }
 }

@@ -18,12 +18,18 @@ const signatureBytes = 64
 
 /** The identity whose key pair is derived from `seed` (32 secret bytes). The same seed is the same peer everywhere. */
 export function ed25519Identity(seed: Uint8Array): Identity {
-  if (seed.length !== seedBytes) {
-    throw new StoreError('ERR_OPTIONS', `An identity is made from ${seedBytes} secret bytes, not ${seed.length}.`)
-  }
-  const secret = seed.slice()
-  const peerId = asPeerId(peerIdFromPublicKey(publicKeyFromRaw(ed25519.getPublicKey(secret))).toString())
-  return { peerId, sign: bytes => ed25519.sign(bytes, secret) }
+  const secret = checkedSeed(seed).slice()
+  return { peerId: peerIdOf(ed25519.getPublicKey(secret)), sign: bytes => ed25519.sign(bytes, secret) }
+}
+
+/** Throws `ERR_OPTIONS` for a seed of the wrong length. */
+export function checkedSeed(seed: Uint8Array): Uint8Array {
+  if (seed.length === seedBytes) return seed
+  throw new StoreError('ERR_OPTIONS', `An identity is made from ${seedBytes} secret bytes, not ${seed.length}.`)
+}
+
+export function peerIdOf(publicKey: Uint8Array): PeerId {
+  return asPeerId(peerIdFromPublicKey(publicKeyFromRaw(publicKey)).toString())
 }
 
 /** LRU cache of public keys by peer id. */
