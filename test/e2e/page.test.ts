@@ -162,7 +162,7 @@ describe('keys and values from strangers', () => {
     }
   })
 
-  test('B112: of a whole mebibyte are truncated with their length shown, and the page stays usable', async () => {
+  test('B112: of a whole mebibyte are truncated with their length shown, and the page stays usable', long, async () => {
     const { page } = left
     await openKey(page, 'long')
     await page.getByText('Nothing is stored under this key.').waitFor(patient)
@@ -317,7 +317,7 @@ describe('a tab', () => {
     await page.getByText('Up, 5 members', { exact: true }).waitFor(patient)
   })
 
-  test('is the same peer when it was stopped and started again', async () => {
+  test('is the same peer when it was stopped and started again', long, async () => {
     const { page } = right
     const before = await page.locator('.long-code').innerText()
     await page.getByRole('button', { name: 'Stop', exact: true }).click()
@@ -408,7 +408,7 @@ describe('an invite', () => {
     await device.close()
   })
 
-  test('copied from the page brings another tab in without confirmation', async () => {
+  test('copied from the page brings another tab in without confirmation', long, async () => {
     const { page } = await openTab(context, demo.url)
     await page.evaluate(() =>
       Object.defineProperty(navigator, 'clipboard', { value: { writeText: () => Promise.reject(new Error('no')) } })

@@ -123,7 +123,7 @@ test('with the edge peer killed, the tabs go on with each other', async () => {
   await say([ada], 'waiting for the network')
 })
 
-test('reloaded offline, each device shows the list and takes edits', async () => {
+test('reloaded offline, each device shows the list and takes edits', long, async () => {
   // Without a relay, reloaded tabs cannot find each other.
   for (const page of [ada, ben, cyd]) await page.reload()
   await rename(ada, 'milk', 'oat milk')

@@ -124,7 +124,7 @@ describe('4.7 Handling permanent failures: Replica synchronization', () => {
     }
   )
 
-  test('few disk reads are needed: none while nothing differs, and then about one for a key that does', async () => {
+  test('few disk reads are needed: none while nothing differs, and then about one for a key that does', long, async () => {
     const keys = keysOf(500)
     const cluster = await equalCluster(4, keys)
     const key = keyOwnedBy(cluster, ada, ben, cyd)

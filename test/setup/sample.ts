@@ -1,7 +1,7 @@
 /** `npm test` runs a part of each sample, and no {@link long} test. `npm run test:long` runs everything. */
 export const isLong: boolean = process.env['npm_lifecycle_event'] === 'test:long'
 
-/** Options of a test or a suite that takes seconds of CPU time to show at a large size what a short test shows at a small one, or measures. */
+/** Options of a test or a suite that takes seconds of CPU time, and that a commit can do without. `test/README.md` has the rule. */
 export const long: { readonly tags: string[] } = { tags: ['long'] }
 
 /** The argument that makes Vitest leave those out. */

@@ -18,11 +18,12 @@ import type { ReportedRun } from '../../src/cli/seeds/worker.ts'
 import { WorkerPool } from '../../src/cli/seeds/worker-pool.ts'
 import { addTotals, noTotals, type SimulationTotals } from '../../src/entry/simulation.ts'
 import findingSeeds from '../planted-bugs/finding-seeds.json' with { type: 'json' }
-import { sample, sampleOf } from '../setup/sample.ts'
+import { isLong, sample } from '../setup/sample.ts'
 import { failedSeeds } from './failed-seeds.ts'
 
 const operations = 300
 const seedsPerCheck = 100
+const latestFailedSeeds = 12
 /** The run stops after this many failures. */
 const failuresMax = 5
 const shrinkRunsMax = 800
@@ -57,8 +58,8 @@ function check(name: string, isGood: boolean): void {
 
 async function runFailedSeeds(pool: WorkerPool): Promise<{ totals: SimulationTotals; failures: readonly ReportedRun[] }> {
   const finding = [...new Set(Object.values(findingSeeds))].map(seed => ({ seed, operations }))
-  // The latest come first: a seed repeats its fault only until the protocol's timing changes.
-  const kept = report === undefined ? failedSeeds : sampleOf(failedSeeds.toReversed())
+  // `npm test` takes the latest: a seed repeats its fault only until the protocol's timing changes.
+  const kept = report === undefined || isLong ? failedSeeds : failedSeeds.slice(-latestFailedSeeds)
   const all = [...kept.map(({ found: _found, ...options }) => options), ...finding]
   const runs = [...new Map(all.map(options => [JSON.stringify(options), options])).values()]
   // One job for each, so that all cores have work.

@@ -21,7 +21,7 @@ describe('whatever happens to the peers, acknowledged writes stay and deleted on
   })
 })
 
-test('the same seed tells the same story', async () => {
+test('the same seed tells the same story', long, async () => {
   expect(await runStory({ seed: 4 })).toEqual(await runStory({ seed: 4 }))
 })
 
