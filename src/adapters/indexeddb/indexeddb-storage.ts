@@ -5,7 +5,7 @@
  *   reads share one too.
  * - One opener per origin and name, by a Web Lock; each commit also checks the opener's epoch, in case the lock was stolen.
  * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and it is kept aside once the caller overwrites it.
- * - Where the browser has no room left, deletes still pass: always for large rows, and for small ones while a reserve lasts.
+ * - Where the browser has no room left, large rows can still be deleted. Small ones often cannot: see `README.md`.
  * - When the browser closes the connection, the storage opens a new one and retries pending operations once.
  *
  * A browser may remove the whole database at any time unless it granted persistence (`status().persistent`); then the storage says
