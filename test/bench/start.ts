@@ -26,7 +26,10 @@ async function commandsOf(build: string, program: string): Promise<readonly Cont
   const data = ['--data', join(folder, build)]
   const peer = spawn(process.execPath, [program, 'start', '--cluster', 'start', '--port', '0', '--ws-port', '0', '--json', ...data])
   const exited = once(peer, 'exit')
-  ends.push(() => Promise.all([peer.kill('SIGKILL'), exited]))
+  ends.push(() => {
+    peer.kill('SIGKILL')
+    return exited
+  })
   for await (const line of createInterface({ input: peer.stdout })) if (line.includes('"ready"')) break
   execFileSync(process.execPath, [program, 'put', 'key', '--value', 'value', ...data], { stdio: 'pipe' })
   return [

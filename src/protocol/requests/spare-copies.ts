@@ -13,7 +13,7 @@ import type { FailureDetector } from '../membership/failure-detector.ts'
 
 /** The longest that a spare copy waits. */
 export const lingerMsMax = 25
-/** Below that, batches leave so many reply times apart. */
+/** Up to that, the pause between two batches is this many reply times of their peer. */
 const lingerInReplyTimes = 4
 
 interface Batch {
