@@ -30,22 +30,17 @@ interface Step {
 const failures: string[] = []
 const projectFolder = fileURLToPath(new URL('..', import.meta.url))
 
-/** The tests start hundreds of processes, each of which would compile the same modules. */
-const env: NodeJS.ProcessEnv = { NODE_COMPILE_CACHE: join(projectFolder, 'node_modules', '.cache', 'compiled'), ...process.env }
-
 /** The compiler and the linter are Go programs. With one thread and fewer collections they do a third less work. */
 const thriftyGo = { GOMAXPROCS: '1', GOGC: '300', GOMEMLIMIT: '2GiB' }
+/** The tests start hundreds of processes, each of which would compile the same modules. */
+const compileCache = { NODE_COMPILE_CACHE: join(projectFolder, 'node_modules', '.cache', 'compiled') }
+const env: NodeJS.ProcessEnv = { ...thriftyGo, ...compileCache, ...process.env }
 
 /** Runs a command with its output shown, and answers its exit code. */
 function run(command: string, args: readonly string[], pace: Pace = 'normal'): Promise<number> {
   return new Promise((resolve, reject) => {
     const shell = process.platform === 'win32'
-    const child = spawn(command, args, {
-      cwd: projectFolder,
-      stdio: 'inherit',
-      shell,
-      env: pace === 'spare' ? { ...env, ...thriftyGo } : env
-    })
+    const child = spawn(command, args, { cwd: projectFolder, stdio: 'inherit', shell, env })
     if (pace === 'spare' && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
     child.once('error', reject)
     child.once('exit', (code, signal) => resolve(code ?? (signal === null ? 1 : 128)))
@@ -148,13 +143,13 @@ async function runStep(step: Step, pace: Pace): Promise<Tally> {
 type Take = (names: readonly string[], pace?: Pace) => Promise<void>
 
 /**
- * Tests with real processes wait for much of their time, but time out beside too many others. So few of them run at once, and what only
- * computes fills the gaps.
+ * Tests with real processes wait for much of their time, but time out beside too many others. So few of them run at once, and the
+ * simulation fills the gaps. They have room for no more: what is left at the end would run on one core.
  */
 async function takeAll(take: Take): Promise<void> {
-  const spare = [take(['format', 'lint', 'typecheck', 'unused'], 'spare'), take(['simulation'], 'spare')]
+  const spare = take(['simulation'], 'spare')
   await take(['build', 'browser', 'e2e'])
-  await Promise.all([take(['nodejs']), take(['package', 'chromium', 'fuzz']), ...spare])
+  await Promise.all([take(['nodejs']), take(['format', 'lint', 'typecheck', 'unused', 'package', 'chromium', 'fuzz']), spare])
 }
 
 async function runAll(names: readonly string[]): Promise<void> {
