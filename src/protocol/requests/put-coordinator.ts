@@ -1,6 +1,7 @@
 /**
  * Coordinates a put (the paper, sections 4.5 and 4.6): mint a dot, write it here and at the other N-1 peers at the same time, and answer
- * at W durable acknowledgements from distinct peers. This peer and a durable one must be among them.
+ * at W durable acknowledgements from distinct peers. This peer and a durable one must be among them. In a stream of puts, copies that W
+ * does not need leave in batches (`spare-copies.ts`).
  *
  * An owner that cannot take the write is replaced by the next reachable peer of the preference list, which keeps a hint. If no peer is
  * left, the coordinator keeps the hint itself. So an acknowledged write is on its way to every owner.
