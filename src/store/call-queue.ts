@@ -23,11 +23,17 @@ export interface QueuedCall {
 }
 
 /** A call's place in the queue. */
-export interface Place {
+export class Place {
   readonly number: number
   readonly call: QueuedCall
-  state: 'waiting' | 'begun' | 'over'
+  state: 'waiting' | 'begun' | 'over' = 'waiting'
   sinceMs: number
+
+  constructor(number: number, call: QueuedCall, sinceMs: number) {
+    this.number = number
+    this.call = call
+    this.sinceMs = sinceMs
+  }
 }
 
 /** Bytes that count as much as a call. */
@@ -90,7 +96,7 @@ export class CallQueue {
   }
 
   place(call: QueuedCall): Place {
-    return { number: ++this.#places, call, state: 'waiting', sinceMs: this.#clock.monotonicMs() }
+    return new Place(++this.#places, call, this.#clock.monotonicMs())
   }
 
   /** Begins a call now or later, or refuses it when it times out. {@link leave} must follow. */

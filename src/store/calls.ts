@@ -22,12 +22,28 @@ export interface CallSubject {
 /** Starts a call whose turn has come, `timeoutMs` before its caller gives up. */
 export type BeginCall = (call: number, failed: (error: StoreError) => void, timeoutMs: number) => void
 
-interface Waiting {
-  readonly resolve: (outcome: CallOutcome) => void
-  readonly reject: (error: StoreError) => void
+/** A call from its place in the queue to its outcome. */
+class Waiting implements QueuedCall {
+  readonly kind: QueuedCall['kind']
+  readonly bytes: number
+  readonly timeoutMs: number
   readonly request: CallSubject['request']
-  readonly release: (() => void) | undefined
+  readonly begin: QueuedCall['begin']
+  readonly refuse: QueuedCall['refuse']
   readonly place: Place
+  resolve!: (outcome: CallOutcome) => void
+  reject!: (error: StoreError) => void
+  release: (() => void) | undefined
+
+  constructor(queue: CallQueue, subject: CallSubject, begin: QueuedCall['begin'], refuse: QueuedCall['refuse']) {
+    this.kind = subject.kind
+    this.bytes = subject.bytes
+    this.timeoutMs = subject.timeoutMs
+    this.request = subject.request
+    this.begin = begin
+    this.refuse = refuse
+    this.place = queue.place(this)
+  }
 }
 
 export interface CallsParts {
@@ -75,22 +91,25 @@ export class Calls {
   }
 
   /** Starts a call with a fresh number when its turn comes, and waits for its outcome, or for the signal. */
-  run({ kind, request, signal, bytes, timeoutMs }: CallSubject, begin: BeginCall): Promise<CallOutcome> {
+  run(subject: CallSubject, begin: BeginCall): Promise<CallOutcome> {
+    const { signal, bytes, timeoutMs } = subject
     if (signal?.aborted === true) return Promise.reject(aborted(undefined, signal))
     if (this.#closed !== undefined) return Promise.reject(ended(this.#closed, undefined))
     if (!this.#queue.hasRoom(bytes)) return Promise.reject(this.#overloaded(tooMany))
     this.#last += 1
     const call = this.#last
+    const waiting = new Waiting(
+      this.#queue,
+      subject,
+      waitedMs => begin(call, error => this.#take(call)?.reject(error), Math.max(Math.floor(timeoutMs - waitedMs), 1)),
+      isLate => this.#take(call)?.reject(isLate ? this.#overloaded(tooLate(timeoutMs)) : this.#overloaded(tooMany))
+    )
     return new Promise((resolve, reject) => {
-      const place = this.#queue.place({
-        kind,
-        bytes,
-        timeoutMs,
-        begin: waitedMs => begin(call, error => this.#take(call)?.reject(error), Math.max(Math.floor(timeoutMs - waitedMs), 1)),
-        refuse: isLate => this.#take(call)?.reject(isLate ? this.#overloaded(tooLate(timeoutMs)) : this.#overloaded(tooMany))
-      })
-      this.#waiting.set(call, { resolve, reject, request, release: this.#listen(call, signal), place })
-      this.#queue.join(place)
+      waiting.resolve = resolve
+      waiting.reject = reject
+      waiting.release = this.#listen(call, signal)
+      this.#waiting.set(call, waiting)
+      this.#queue.join(waiting.place)
     })
   }
 

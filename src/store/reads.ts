@@ -24,7 +24,7 @@ import type { Driver } from './driver.ts'
 import type { Isolation } from './isolation.ts'
 import type { KeptCopies } from './kept-copies.ts'
 import { checkRequestOptions, mustBeMet, type CheckedPeerOptions, type CheckedRequestOptions } from './options.ts'
-import { RecentWrites } from './recent-writes.ts'
+import { RecentWrites, type OwnWrite } from './recent-writes.ts'
 
 export interface ReadParts {
   readonly ringPeer: RingPeer
@@ -135,12 +135,12 @@ export class Reads {
     return this.#parts.isolation.isThere && countedOwners(this.#parts.ringPeer, key).length > 1 ? 'kept' : 'owners'
   }
 
-  /** Notes an acknowledged write, as a record of its own. */
-  wrote(key: Uint8Array, written: WholeRecord): void {
+  wrote(written: OwnWrite): void {
     const { clock, kept } = this.#parts
-    this.#ownWrites().note(clock.monotonicMs(), key, written)
+    const { key } = written
+    this.#ownWrites().note(clock.monotonicMs(), written)
     if (this.#isHeld(key)) kept.forget(key)
-    else void kept.add(key, this.withOwn(key, written))
+    else void kept.add(key, this.withOwn(key, written.record))
   }
 
   /** Called when the local replica stores a change of the key. */

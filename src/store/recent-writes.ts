@@ -11,27 +11,37 @@ import { mergeRecords, valueBytes, type WholeRecord } from '../core/versions/rec
 
 const rememberedMs = tombstoneGraceMsMin / 2
 
-interface Write {
+/** An acknowledged write. Most are never read back, so its record is made when it is needed. */
+export class OwnWrite {
   readonly key: Uint8Array
-  readonly record: WholeRecord
+  /** Bytes of its key and values. */
   readonly bytes: number
-  readonly untilMs: number
+  untilMs = 0
+  #record: WholeRecord | (() => WholeRecord)
+
+  constructor(key: Uint8Array, valueBytes: number, record: WholeRecord | (() => WholeRecord)) {
+    this.key = key
+    this.bytes = key.length + valueBytes
+    this.#record = record
+  }
+
+  /** The write alone, with what its writer had seen. */
+  get record(): WholeRecord {
+    if (typeof this.#record === 'function') this.#record = this.#record()
+    return this.#record
+  }
 }
 
 export class RecentWrites {
-  readonly #writes = new InFlightMap<string, Write>()
+  readonly #writes = new InFlightMap<string, OwnWrite>()
   #bytes = 0
 
-  /** Notes an acknowledged write: a record of its own, with what its writer had seen. */
-  note(nowMs: number, key: Uint8Array, written: WholeRecord): void {
-    const mapKey = toMapKey(key)
-    const merged = this.#merged(nowMs, mapKey, written)
-    // The write was accepted, so siblings beyond the limit must have been superseded.
-    const record = merged.siblings.length > siblingsMax ? written : merged
-    const bytes = key.length + valueBytes(record)
-    this.#forget(mapKey)
-    this.#writes.set(mapKey, { key, record, bytes, untilMs: nowMs + rememberedMs })
-    this.#bytes += bytes
+  note(nowMs: number, written: OwnWrite): void {
+    const mapKey = toMapKey(written.key)
+    const write = this.#writes.get(mapKey) === undefined ? written : this.#replacing(nowMs, mapKey, written)
+    write.untilMs = nowMs + rememberedMs
+    this.#writes.set(mapKey, write)
+    this.#bytes += write.bytes
     if (this.#isWithin(1)) return
     for (const [oldest] of this.#writes) {
       if (this.#isWithin(15 / 16)) break
@@ -50,6 +60,14 @@ export class RecentWrites {
     const keys: Uint8Array[] = []
     for (const [mapKey, { key }] of this.#writes) if (mapKey.startsWith(start)) keys.push(key)
     return keys
+  }
+
+  /** Takes the place of the key's earlier writes. */
+  #replacing(nowMs: number, mapKey: string, written: OwnWrite): OwnWrite {
+    const merged = this.#merged(nowMs, mapKey, written.record)
+    this.#forget(mapKey)
+    // The write was accepted, so siblings beyond the limit must have been superseded.
+    return merged.siblings.length > siblingsMax ? written : new OwnWrite(written.key, valueBytes(merged), merged)
   }
 
   #merged(nowMs: number, mapKey: string, record: WholeRecord): WholeRecord {

@@ -46,6 +46,7 @@ import { checkRange, checkRequestOptions, mustBeMet, type CheckedRange, type Che
 import type { Platform } from './platform.ts'
 import { Ranges, type RangeReading } from './ranges.ts'
 import type { Reading, ReadParts, Reads } from './reads.ts'
+import { OwnWrite } from './recent-writes.ts'
 import { writeQuorum } from './counted-peers.ts'
 import { getError, getResult, putError, putResult, rangeError, watchChange } from './results.ts'
 import { kindOf, textOf } from './text.ts'
@@ -353,11 +354,14 @@ export class Requests {
     const { dot, stamp, request, wallTime: told } = outcome
     if (dot === undefined || this.#parts.platform.inspection?.hides(request) === true) return undefined
     const wallTime = told > 0 ? told : hybridTime(this.#parts.clock.wallMs(), [])
-    const sibling = { dot, request, wallTime, clusterMs: 0, value, superseded: seen.writes, ...expiring(expiresAtMs) }
-    const written = { context: afterPut(seen.context, dot, stamp), siblings: [sibling] }
-    this.#reads.wrote(key, written)
+    const { actor, counter } = dot
+    const written = new OwnWrite(key, value?.length ?? 0, () => ({
+      context: afterPut(seen.context, { actor, counter }, stamp),
+      siblings: [{ dot: { actor, counter }, request, wallTime, clusterMs: 0, value, superseded: seen.writes, ...expiring(expiresAtMs) }]
+    }))
+    this.#reads.wrote(written)
     this.#parts.wrote(key)
-    return outcome.durable ? undefined : this.#parts.sync.owe(key, written)
+    return outcome.durable ? undefined : this.#parts.sync.owe(key, written.record)
   }
 
   /** Reads the values to merge for a key with too many siblings. Writes that are refused together share one read. */

@@ -324,13 +324,13 @@ export class Replica extends Machine<ReplicaParts> {
     this.#cachedBytes += slot.valueBytes
   }
 
-  /** Marks a row as the most recently used, if it is idle. Of those not wanted, every other stays until the cache is half full. */
+  /** Marks a row as the most recently used, if it is idle. Of those not wanted, one in four stays until the cache is half full. */
   #rest(slot: Slot, isWanted = true): void {
     if (slot.isResting) this.#resting.delete(slot)
     slot.isResting = !slot.loading && slot.writing === undefined && slot.waiting.length === 0
     if (!slot.isResting) return
     // If all stayed until then, V8 would take rows for long-lived, and allocate them in the old generation for good.
-    if (isWanted || this.#slots.size <= rowCacheMax / (++this.#unwanted % 2 === 0 ? 2 : 16)) this.#resting.add(slot)
+    if (isWanted || this.#slots.size <= rowCacheMax / (++this.#unwanted % 4 === 0 ? 2 : 128)) this.#resting.add(slot)
     else this.#forget(slot)
   }
 
