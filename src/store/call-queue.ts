@@ -22,7 +22,7 @@ export interface QueuedCall {
   refuse(isLate: boolean): void
 }
 
-/** A call's place in the queue. */
+/** A call's place in the queue. Not a literal, for the reason given in `calls.ts`. */
 export class Place {
   readonly number: number
   readonly call: QueuedCall

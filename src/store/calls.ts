@@ -22,7 +22,7 @@ export interface CallSubject {
 /** Starts a call whose turn has come, `timeoutMs` before its caller gives up. */
 export type BeginCall = (call: number, failed: (error: StoreError) => void, timeoutMs: number) => void
 
-/** A call from its place in the queue to its outcome. */
+/** A call from its place in the queue to its outcome. Not a literal: after a burst, V8 would allocate those in the old generation. */
 class Waiting implements QueuedCall {
   readonly kind: QueuedCall['kind']
   readonly bytes: number

@@ -354,6 +354,7 @@ export class Requests {
     const { dot, stamp, request, wallTime: told } = outcome
     if (dot === undefined || this.#parts.platform.inspection?.hides(request) === true) return undefined
     const wallTime = told > 0 ? told : hybridTime(this.#parts.clock.wallMs(), [])
+    // Holding on to the dot or the outcome would make V8 allocate those of all puts in the old generation.
     const { actor, counter } = dot
     const written = new OwnWrite(key, value?.length ?? 0, () => ({
       context: afterPut(seen.context, { actor, counter }, stamp),

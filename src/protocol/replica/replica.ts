@@ -329,7 +329,8 @@ export class Replica extends Machine<ReplicaParts> {
     if (slot.isResting) this.#resting.delete(slot)
     slot.isResting = !slot.loading && slot.writing === undefined && slot.waiting.length === 0
     if (!slot.isResting) return
-    // If all stayed until then, V8 would take rows for long-lived, and allocate them in the old generation for good.
+    // V8 judges by the first few hundred rows. If most of those stayed, it would allocate all rows in the old generation, which costs a
+    // stream of puts a tenth of its rate.
     if (isWanted || this.#slots.size <= rowCacheMax / (++this.#unwanted % 4 === 0 ? 2 : 128)) this.#resting.add(slot)
     else this.#forget(slot)
   }
