@@ -2,6 +2,7 @@
 import { scrypt } from 'node:crypto'
 import type { Identity } from '../../ports/identity.ts'
 import { clusterKey } from './cluster-key.ts'
+import { nodejsIdentity } from './ed25519-identity.nodejs.ts'
 
 export function nodejsClusterKey(secret: string, cluster: string): Promise<Identity> {
   return clusterKey(
@@ -10,6 +11,7 @@ export function nodejsClusterKey(secret: string, cluster: string): Promise<Ident
     (password, salt, { N, r, p, dkLen }) =>
       new Promise((resolve, reject) =>
         scrypt(password, salt, dkLen, { N, r, p }, (error, key) => (error === null ? resolve(new Uint8Array(key)) : reject(error)))
-      )
+      ),
+    nodejsIdentity
   )
 }

@@ -12,6 +12,11 @@ const cost = { N: 2 ** 14, r: 8, p: 1, dkLen: 32, asyncTick: 10 }
 type Scrypt = (password: string, salt: string, options: typeof cost) => Promise<Uint8Array>
 
 /** The same secret and cluster name give the same key everywhere. Spaces around the secret do not count. */
-export async function clusterKey(secret: string, cluster: string, scrypt: Scrypt = scryptAsync): Promise<Identity> {
-  return ed25519Identity(await scrypt(secret.trim().normalize('NFC'), `dynamesh cluster key 1 of ${cluster}`, cost))
+export async function clusterKey(
+  secret: string,
+  cluster: string,
+  scrypt: Scrypt = scryptAsync,
+  identityOf: (seed: Uint8Array) => Identity = ed25519Identity
+): Promise<Identity> {
+  return identityOf(await scrypt(secret.trim().normalize('NFC'), `dynamesh cluster key 1 of ${cluster}`, cost))
 }

@@ -122,7 +122,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
 
   constructor(options: Libp2pNetworkOptions) {
     this.#options = options
-    this.peerId = ed25519Identity(options.seed).peerId
+    this.peerId = (options.transports.identityOf ?? ed25519Identity)(options.seed).peerId
     this.#jitter = prng(toHex(options.random.bytes(16)))
     this.#run = { startedMs: Math.max(0, Math.floor(options.clock.wallMs())), session: toHex(options.random.bytes(sessionBytes)) }
     this.#topic = gossipTopic(options.cluster)
