@@ -16,7 +16,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { addTallies, commandTally, failuresOf, type Report, type Tally, toolTally, vitestTally } from './setup/tally.ts'
 import { ensureBrowser } from './setup/browser.ts'
-import { isLong, withoutLongTests } from './setup/sample.ts'
+import { isLong, sample, withoutLongTests } from './setup/sample.ts'
 
 /** A `spare` step takes only the processor time that others leave, so nothing in it may have a timeout. */
 type Pace = 'normal' | 'spare'
@@ -118,7 +118,7 @@ const steps: readonly Step[] = [
   tool('unused', 'knip'),
   build,
   browser,
-  tool('fuzz', 'node', 'test/fuzz/run.ts', '--mutants', '10000'),
+  tool('fuzz', 'node', 'test/fuzz/run.ts', '--mutants', `${sample(20_000)}`),
   counted('simulation', 'test/simulation/run.ts'),
   project('package'),
   project('chromium'),

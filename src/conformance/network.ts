@@ -161,7 +161,7 @@ const messages: Record<string, (run: Run) => Promise<void>> = {
     const [a, b] = await pair(run)
     const random = prng('sizes')
     const sizes = [0, 1, 4, 127, 128, 1000, 65_535, 65_536, 300_000, 1_048_576, 3_000_000]
-    const sent = sizes.map(size => Uint8Array.from({ length: size }, () => random.below(256)))
+    const sent = sizes.map(size => new Uint8Array(size).map(() => random.uint32()))
     for (const lane of ['request', 'bulk'] as const) {
       for (const [from, to] of [
         [a, b],

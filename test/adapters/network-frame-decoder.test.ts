@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { FrameDecoder } from '../../src/adapters/libp2p/frame-decoder.ts'
 import { concatBytes, toHex } from '../../src/core/bytes.ts'
 import { frameBytesMax } from '../../src/core/limits.ts'
+import { sample } from '../setup/sample.ts'
 
 function prefixOf(length: number): number[] {
   const prefix = new Uint8Array(4)
@@ -36,7 +37,7 @@ describe('the frame decoder', () => {
         const stream = concatBytes(...payloads.map(framed))
         expect(decode(split(stream, cuts))).toEqual(payloads.map(toHex))
       }),
-      { numRuns: 500 }
+      { numRuns: sample(500) }
     )
   })
 

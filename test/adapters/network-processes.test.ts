@@ -3,6 +3,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { NetworkRecorder } from '../../src/conformance/network-recorder.ts'
+import { long } from '../setup/sample.ts'
 import { testNetwork } from './network-peers.ts'
 
 interface Told {
@@ -63,7 +64,7 @@ describe('a network in another process', () => {
     await seen.seen('connected')
   })
 
-  test('that is killed and started again at the same address is connected again, and carries messages', async () => {
+  test('that is killed and started again at the same address is connected again, and carries messages', long, async () => {
     const first = new Remote(7, '/ip4/127.0.0.1/tcp/0')
     const address = (await first.told('started')).addresses?.[0] ?? ''
     const network = testNetwork({ listen: [], join: [address] })

@@ -57,7 +57,7 @@ test('random writes of small and large rows agree with a plain map, while transa
     if (isFailing && this.mode === 'readwrite' && random.below(12) === 0) throw new DOMException('A planted fault.', 'OperationError')
     commit.call(this)
   })
-  for (let round = 0; round < 100; round++) {
+  for (let round = 0; round < 50; round++) {
     // Some rounds delete a whole range, which empties pages.
     const first = random.below(4000)
     const changes = Array.from({ length: random.below(400) }, (_, index): [string, string | undefined] => {

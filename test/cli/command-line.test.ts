@@ -8,6 +8,7 @@ import { describe, expect, test } from 'vitest'
 import { parseInvocation } from '../../src/cli/invocation/arguments.ts'
 import { didYouMean } from '../../src/cli/invocation/did-you-mean.ts'
 import { allCommands } from '../../src/cli/program.ts'
+import { sample } from '../setup/sample.ts'
 import { runCommand } from './test-terminal.ts'
 
 const commands = await allCommands()
@@ -111,7 +112,7 @@ describe('a mistake on the command line', () => {
         const { code, stderr } = await runCommand([command, ...words], { folder })
         expect([0, 64, 69, 74], stderr).toContain(code)
       }),
-      { numRuns: 300 }
+      { numRuns: sample(300) }
     )
   })
 })

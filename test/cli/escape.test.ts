@@ -5,6 +5,7 @@ import { itemKey } from '../../src/core/ring/two-part-key.ts'
 import { typedKey } from '../../src/cli/requests/request-options.ts'
 import { invocationText, shellQuoted, typedPath } from '../../src/cli/invocation/invocation-text.ts'
 import { table } from '../../src/cli/terminal/table.ts'
+import { sample } from '../setup/sample.ts'
 
 const unsafe = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u
 const anyText = fc.oneof(
@@ -43,7 +44,7 @@ describe('printed keys', () => {
         expect(keyText(a) === keyText(b)).toBe(Buffer.from(a).equals(b))
         expect(keyText(a)).not.toMatch(unsafe)
       }),
-      { numRuns: 2000 }
+      { numRuns: sample(2000) }
     )
   })
 
@@ -59,7 +60,7 @@ describe('printed keys', () => {
       fc.property(key, bytes => {
         expect(Buffer.from(typedKey(keyText(bytes), 'KEY')).equals(bytes)).toBe(true)
       }),
-      { numRuns: 2000 }
+      { numRuns: sample(2000) }
     )
   })
 

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { ChangePlan } from '../../src/store/member-api.ts'
+import { long } from '../setup/sample.ts'
 import { runProcess, RunningPeer, type EventLine } from './program-process.ts'
 import { runCommand, type ProgramResult } from './test-terminal.ts'
 
@@ -152,7 +153,7 @@ describe('an eviction', () => {
     await expectAllKeys(reborn, '--r', '3')
   })
 
-  test('by a client over the network is known to the peers before the client ends', async () => {
+  test('by a client over the network is known to the peers before the client ends', long, async () => {
     const gone = start('gone', '--join', joinAddress)
     await agree(...peers, gone)
     const id = await idOf(gone)

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { valueBytesMax } from '../../src/core/limits.ts'
+import { long } from '../setup/sample.ts'
 import { programWords, resultOf, runProcess, RunningPeer, type ProcessResult } from './program-process.ts'
 
 // Dozens of processes, possibly on a slow machine.
@@ -87,7 +88,7 @@ describe('three peers', () => {
     }
   })
 
-  test('serve a client that joins over the network and stores nothing', async () => {
+  test('serve a client that joins over the network and stores nothing', long, async () => {
     const words = [...cluster, '--join', joinAddress]
     const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte)
     const put = await runProcess(['put', 'from afar', '-', ...words], { stdin: bytes })
@@ -113,7 +114,7 @@ describe('three peers', () => {
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
   })
 
-  test('refuse a peer and a client of another configuration, with both values', async () => {
+  test('refuse a peer and a client of another configuration, with both values', long, async () => {
     const client = await runProcess(['get', 'a', ...cluster, '--join', joinAddress, '--replicas', '2'])
     expect(client.code, client.stderr).toBe(78)
     expect(client.stderr).toContain('ERR_CLUSTER_CONFIG_MISMATCH')
@@ -164,7 +165,7 @@ describe('one peer', () => {
     expect(await peer.stop('SIGINT')).toBe(0)
   })
 
-  test('keeps its identity and data over a clean restart', async () => {
+  test('keeps its identity and data over a clean restart', long, async () => {
     const data = join(root, 'again')
     const before = new RunningPeer(data, cluster)
     const { peerId } = await before.ready()
@@ -219,7 +220,7 @@ describe('one peer', () => {
     expect(code).toBe(0)
   })
 
-  test('stops when the process that forked it is already gone at startup', async () => {
+  test('stops when the process that forked it is already gone at startup', long, async () => {
     const [node = '', main = ''] = programWords
     const words = ['start', ...cluster, '--data', join(root, 'orphan'), '--port', '0', '--ws-port', '0']
     const child = fork(main, words, { execPath: node, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] })

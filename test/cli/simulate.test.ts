@@ -3,7 +3,7 @@ import { long } from '../setup/sample.ts'
 import { runCommand } from './test-terminal.ts'
 
 describe('dynamesh simulate', () => {
-  test('runs seeds on several threads and prints what happened', async () => {
+  test('runs seeds on several threads and prints what happened', long, async () => {
     const { code, text } = await runCommand(['simulate', '--seeds', '1..6', '--ops', '40', '--workers', '2'])
     expect(code).toBe(0)
     expect(text).toContain('6, of which 0 failed')

@@ -18,6 +18,7 @@ import { compareDots, formatDot } from '../../src/core/versions/dot.ts'
 import type { Actor, ReplicaId } from '../../src/core/identifiers.ts'
 import { actorOf } from '../../src/core/identifiers.ts'
 import { counterMax } from '../../src/core/limits.ts'
+import { sample } from '../setup/sample.ts'
 
 const actors: readonly Actor[] = [1, 2, 3].map(epoch => actorOf('00000000000000aa' as ReplicaId, epoch))
 const [a, b] = actors as [Actor, Actor, Actor]
@@ -63,7 +64,7 @@ describe('a causal context', () => {
         expect(descends(joinContexts(x, y), x)).toBe(true)
         expect(equalContexts(x, y)).toBe(covered(x).join() === covered(y).join())
       }),
-      { numRuns: 500 }
+      { numRuns: sample(500) }
     )
   })
 
@@ -165,7 +166,7 @@ describe('a truncated context', () => {
         expect(join(x, join(z, y))).toEqual(all)
         expect(join(all, y)).toEqual(all)
       }),
-      { numRuns: 1000 }
+      { numRuns: sample(1000) }
     )
   })
 })

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { ringChange, type RingChange } from '../../src/core/ring/change-plan.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { createRing, type Ring, type RingMember } from '../../src/core/ring/ring.ts'
+import { sample } from '../setup/sample.ts'
 import { loads, moved, options, partitionsOf, peers } from './ring-fixtures.ts'
 
 const ringOf = (members: readonly RingMember[]): Ring => createRing(members, options)
@@ -33,7 +34,7 @@ describe('what moves', () => {
         expect(planned.before.digest).toBe(before.digest)
         expect(planned.after.warnings).toEqual(after.warnings)
       }),
-      { numRuns: 200 }
+      { numRuns: sample(200) }
     )
   })
 

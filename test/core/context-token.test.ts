@@ -13,6 +13,7 @@ import { isStoreError } from '../../src/core/errors.ts'
 import type { ReplicaId, RequestId } from '../../src/core/identifiers.ts'
 import { actorOf } from '../../src/core/identifiers.ts'
 import { contextTokenActorsMax, counterMax } from '../../src/core/limits.ts'
+import { sample } from '../setup/sample.ts'
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text)
 const replica = '00000000000000aa' as ReplicaId
@@ -135,14 +136,14 @@ describe('B026: a context that get or put never returned', () => {
   test('random bytes are malformed', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), bytes => codeOf(() => openContext(open, key, bytes)) === 'ERR_CONTEXT_MALFORMED'),
-      { numRuns: 2000 }
+      { numRuns: sample(2000) }
     )
   })
 
   test('random texts are malformed', () => {
     fc.assert(
       fc.property(fc.string({ maxLength: 200 }), text => codeOf(() => openContext(open, key, text)) === 'ERR_CONTEXT_MALFORMED'),
-      { numRuns: 1000 }
+      { numRuns: sample(1000) }
     )
   })
 

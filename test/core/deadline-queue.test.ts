@@ -2,6 +2,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { DeadlineQueue } from '../../src/core/deadline-queue.ts'
+import { sample } from '../setup/sample.ts'
 
 const steps = fc.array(fc.oneof(fc.record({ addAtMs: fc.nat({ max: 50 }) }), fc.record({ takeAtMs: fc.nat({ max: 60 }) })), {
   maxLength: 80
@@ -26,7 +27,7 @@ describe('the deadline queue', () => {
           expect(queue.next()).toBe(Math.min(...model))
         }
       }),
-      { numRuns: 2000 }
+      { numRuns: sample(2000) }
     )
   })
 

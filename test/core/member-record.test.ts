@@ -21,6 +21,7 @@ import {
   runOf,
   signMember
 } from '../../src/core/members/member-record.ts'
+import { sample } from '../setup/sample.ts'
 
 const cluster = 'shop'
 const [alice, bob, carol] = [1, 2, 3].map(seed => ed25519Identity(new Uint8Array(32).fill(seed))) as [Identity, Identity, Identity]
@@ -272,7 +273,7 @@ describe('bytes of member records', () => {
         const result = decoded(flipped)
         expect(typeof result === 'string' ? result.startsWith('ERR_WIRE_') : equalBytes(result, flipped)).toBe(true)
       }),
-      { numRuns: 2000 }
+      { numRuns: sample(2000) }
     )
   })
 

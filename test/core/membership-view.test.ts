@@ -7,6 +7,7 @@ import type { MemberRecord, MemberStatus } from '../../src/core/members/member-r
 import { evictedSequence, evictionOf } from '../../src/core/members/member-record.ts'
 import type { MembershipView } from '../../src/core/members/membership-view.ts'
 import { emptyView, mergeMember, ringMembers } from '../../src/core/members/membership-view.ts'
+import { sample } from '../setup/sample.ts'
 
 const statuses: readonly MemberStatus[] = ['joining', 'up', 'leaving', 'left', 'evicted']
 const [xena, yves] = ['Xena', 'Yves'] as [PeerId, PeerId]
@@ -88,7 +89,7 @@ describe('merging member records', () => {
         expect(again.all()).toEqual(viewOf(...records).all())
         expect(again.digest).toBe(viewOf(...records).digest)
       }),
-      { numRuns: 1000 }
+      { numRuns: sample(1000) }
     )
   })
 
@@ -100,7 +101,7 @@ describe('merging member records', () => {
         const rightFirst = merge(a, ...merge(b, ...c.all()).all())
         expect(leftFirst.all()).toEqual(rightFirst.all())
       }),
-      { numRuns: 500 }
+      { numRuns: sample(500) }
     )
   })
 

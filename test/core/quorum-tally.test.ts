@@ -3,6 +3,7 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { acknowledge, ask, fail, isShort, quorumTally, wasAsked, type QuorumTally } from '../../src/core/quorum-tally.ts'
+import { sample } from '../setup/sample.ts'
 
 const names = ['ada', 'ben', 'cyd', 'dee', 'eve'] as PeerId[]
 const steps = fc.array(fc.record({ what: fc.constantFrom('ask', 'acknowledge', 'fail'), peer: fc.constantFrom(...names) }), {
@@ -37,7 +38,7 @@ describe('the quorum tally', () => {
           expect(wasAsked(tally, peer)).toBe(state !== 'unasked')
         }
       }),
-      { numRuns: 2000 }
+      { numRuns: sample(2000) }
     )
   })
 
@@ -49,7 +50,7 @@ describe('the quorum tally', () => {
         const open = states.filter(state => state === 'pending').length
         expect(isShort(tallied(needed, taken))).toBe(yes + open < needed)
       }),
-      { numRuns: 2000 }
+      { numRuns: sample(2000) }
     )
   })
 

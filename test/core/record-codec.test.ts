@@ -12,6 +12,7 @@ import type { Sibling, StoredRecord } from '../../src/core/versions/record.ts'
 import { emptyRecord, nothingSuperseded, recordHash } from '../../src/core/versions/record.ts'
 import { decodeRecord, encodeRecord, readWholeRecord } from '../../src/core/versions/record-codec.ts'
 import { sizesOnly } from '../../src/core/versions/record-values.ts'
+import { sample } from '../setup/sample.ts'
 import { operations, ReplicatedKey, requestId } from './causal-history-model.ts'
 
 const replica = '00000000000000aa' as ReplicaId
@@ -72,7 +73,7 @@ describe('record bytes', () => {
       fc.property(records, record => {
         expect(decodeRecord(encodeRecord(record))).toEqual(record)
       }),
-      { numRuns: 500 }
+      { numRuns: sample(500) }
     )
   })
 
@@ -114,7 +115,7 @@ describe('record bytes', () => {
         bytes[index] = (bytes[index] as number) ^ (1 << bit)
         expect(isStrict(bytes)).toBe(true)
       }),
-      { numRuns: 3000 }
+      { numRuns: sample(3000) }
     )
   })
 
@@ -123,7 +124,7 @@ describe('record bytes', () => {
       fc.property(fc.uint8Array({ maxLength: 60 }), bytes => {
         expect(isStrict(bytes)).toBe(true)
       }),
-      { numRuns: 2000 }
+      { numRuns: sample(2000) }
     )
   })
 })

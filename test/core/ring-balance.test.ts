@@ -2,9 +2,10 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { createRing, type Ring, type RingMember } from '../../src/core/ring/ring.ts'
+import { sampleOf } from '../setup/sample.ts'
 import { loads, moved, options, partitionsOf, peers } from './ring-fixtures.ts'
 
-const seeds = ['red', 'green', 'blue']
+const seeds = sampleOf(['red', 'green', 'blue'])
 const ringOf = (members: readonly RingMember[]): Ring => createRing(members, options)
 const mean = (numbers: readonly number[]): number => numbers.reduce((sum, number) => sum + number, 0) / numbers.length
 const maxToMean = (ring: Ring): number => Math.max(...loads(ring)) / mean(loads(ring))

@@ -6,6 +6,7 @@ import { deferAcceptance } from '../../src/core/ring/deferred-acceptance.ts'
 import { Placement } from '../../src/core/ring/placement.ts'
 import { Walk } from '../../src/core/ring/preference-list.ts'
 import { tokenSeeds } from '../../src/core/ring/token.ts'
+import { sample } from '../setup/sample.ts'
 import { peers } from './ring-fixtures.ts'
 
 const PARTITIONS = 32
@@ -85,7 +86,7 @@ describe('augmenting paths', () => {
         for (const partition of everyPartition) expect(new Set(placement.ownersOf(partition)).size).toBe(owners)
         for (const peer of limits.keys()) expect(placement.room(peer)).toBeGreaterThanOrEqual(0)
       }),
-      { numRuns: 300 }
+      { numRuns: sample(300) }
     )
   })
 })
@@ -121,7 +122,7 @@ describe('capacities', () => {
           expect(limit).toBeLessThanOrEqual(asked.partitions)
         }
       }),
-      { numRuns: 1000 }
+      { numRuns: sample(1000) }
     )
   })
 })

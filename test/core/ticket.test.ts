@@ -5,6 +5,7 @@ import { encodeUtf8 } from '../../src/core/codec.ts'
 import { isStoreError } from '../../src/core/errors.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { checkTicket, issueTicket, memberTerms, type Admittance, type TicketTerms } from '../../src/core/members/ticket.ts'
+import { sample } from '../setup/sample.ts'
 
 const [oldKey, newKey, strangersKey, ada, ben] = [1, 2, 3, 4, 5].map(seed => ed25519Identity(new Uint8Array(32).fill(seed))) as [
   Identity,
@@ -73,7 +74,7 @@ describe('a ticket', () => {
         altered[bit >> 3] = (altered[bit >> 3] as number) ^ (1 << (bit & 7))
         expect(judge(altered)).toMatch(/^ERR_(NOT_ADMITTED|WIRE_)/)
       }),
-      { numRuns: 300 }
+      { numRuns: sample(300) }
     )
   })
 

@@ -7,7 +7,7 @@ import { partitionOf, position } from '../../src/core/ring/position.ts'
 import { maximalSiblings } from '../../src/core/versions/record.ts'
 import { decodeRecord, encodeRecord } from '../../src/core/versions/record-codec.ts'
 import { decodeRow, keyOfRow, prefixes } from '../../src/protocol/machine/storage-layout.ts'
-import { long, sample } from '../setup/sample.ts'
+import { isLong, long, sample } from '../setup/sample.ts'
 import { cartCodec, itemNamed, mergeCarts, sampleCarts, withItem, type Cart } from './fixture/cart.ts'
 import { startCluster, type TestCluster } from './fixture/cluster.ts'
 import type { TestPeer } from './fixture/test-peer.ts'
@@ -107,6 +107,8 @@ async function expectNothingMissing(workload: Workload): Promise<void> {
   expect((await Promise.all(cluster.peers.map(missingThrough))).flat(), 'acknowledged, and not found').toEqual([])
 }
 
+const cartCount = isLong ? 500 : 50
+
 describe('five peers', () => {
   test('become one ring, tabs over WebSockets to the edges and over WebRTC to each other', async () => {
     await untilWhole()
@@ -133,8 +135,8 @@ describe('five peers', () => {
     }
   })
 
-  test(`${sample(500)} carts are written through all and read byte for byte through all others`, async () => {
-    const carts = sampleCarts(sample(500), 'carts')
+  test(`${cartCount} carts are written through all and read byte for byte through all others`, async () => {
+    const carts = sampleCarts(cartCount, 'carts')
     const numbered = carts.map((cart, index) => ({ id: `sample-${index}`, cart, writer: cluster.peers[index % 5] as TestPeer }))
     await forEachOf(numbered, async ({ id, cart, writer }) => void (await writer.putCart(id, cart)))
     const different = async (reader: TestPeer): Promise<readonly string[]> => {
@@ -317,7 +319,7 @@ describe('when all is done', () => {
       const copy = records.get(key)?.values().next().value
       if (copy !== undefined && !isOnly(valuesOf(copy), value)) unequal.push(`${key}: was interrupted, and is neither there nor absent`)
     }
-    expect(records.size).toBeGreaterThan(sample(500) + 100)
+    expect(records.size).toBeGreaterThan(cartCount + 100)
     expect(unequal).toEqual([])
   })
 })

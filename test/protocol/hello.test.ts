@@ -6,6 +6,7 @@ import { encodeMember, signMember, type MemberRecord } from '../../src/core/memb
 import { decodeHello, encodeHello, judgeHello, type ClusterConfiguration, type Greeting } from '../../src/protocol/membership/hello.ts'
 import { protocolVersions } from '../../src/protocol/wire/versions.ts'
 import { simulatedSigner, simulatedVerifier } from '../../src/simulation/cluster/simulated-identity.ts'
+import { sample } from '../setup/sample.ts'
 
 const ada = 'ada' as PeerId
 const ben = 'ben' as PeerId
@@ -97,13 +98,13 @@ describe('a hello', () => {
         altered[index] = (altered[index] ?? 0) ^ (1 << bit)
         expect(refusal(shop, altered)).toMatch(/^(ERR_|$)/)
       }),
-      { numRuns: 500 }
+      { numRuns: sample(500) }
     )
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), bytes => {
         expect(refusal(shop, bytes)).toMatch(/^ERR_/)
       }),
-      { numRuns: 500 }
+      { numRuns: sample(500) }
     )
   })
 

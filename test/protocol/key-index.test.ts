@@ -89,7 +89,7 @@ describe('the index', () => {
     fc.assert(anyHistory, { numRuns: sample(500) })
   })
 
-  test('stays correct when a sum was saved twice, and a write began between the two answers', () => {
+  test('stays correct when a sum was saved twice, and a write began between the two answers', long, () => {
     fc.assert(anyHistory, { numRuns: 500, seed: 782_932_816 })
   })
 

@@ -8,7 +8,7 @@ import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import type { PutAnswer } from '../../src/simulation/run/client-call.ts'
 import { divergences } from '../../src/simulation/checks/convergence.ts'
 import { bytesOf } from '../protocol/message-arbitraries.ts'
-import { sample, sweep } from '../setup/sample.ts'
+import { long, sample, sweep } from '../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, holders, keyOwnedBy } from './cast.ts'
 
 const graceMs = 60_000
@@ -110,7 +110,7 @@ describe('a tombstone', () => {
     expect(traces(cluster, ada, 'k')).toEqual([])
   })
 
-  test('is reaped even if there are more tombstones than fit in one round', async () => {
+  test('is reaped even if there are more tombstones than fit in one round', long, async () => {
     const cluster = await forgetful(3)
     const keys = Array.from({ length: 600 }, (_, index) => `key-${index}`)
     let open = keys.length * 2

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { divergences } from '../../src/simulation/checks/convergence.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
+import { long } from '../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, fay, hintsLeft, holders, isDigest } from './cast.ts'
 import { inTurn } from '../setup/in-turn.ts'
 
@@ -273,7 +274,7 @@ describe('a peer that was out of the ring and comes back on its own disk', () =>
 })
 
 describe('a tab that one server cannot reach', () => {
-  test('stays a member while another one sees it, and is evicted once nobody does', async () => {
+  test('stays a member while another one sees it, and is evicted once nobody does', long, async () => {
     const cluster = await clusterOf(3, { profile: index => ({ durable: index !== 2 }) })
     cluster.partition([ben], [cyd])
     await cluster.run(3_600_000)

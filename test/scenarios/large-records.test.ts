@@ -84,7 +84,7 @@ describe('a record that merging has made larger than a message', () => {
     expect(seen.mostBytes).toBeLessThanOrEqual(partBytesMaxDefault)
   })
 
-  test('is superseded by one write from a client that has read it, and leaves nothing on the disks', async () => {
+  test('is superseded by one write from a client that has read it, and leaves nothing on the disks', long, async () => {
     const cluster = await clusterOf(6)
     await writeApart(cluster, 'album')
     await cluster.settle()

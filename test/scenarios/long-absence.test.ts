@@ -10,7 +10,7 @@ import type { PeerProfile } from '../../src/simulation/cluster/peer-parts.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import { valuesOf } from '../../src/simulation/run/client-call.ts'
 import { divergences } from '../../src/simulation/checks/convergence.ts'
-import { long, sweep } from '../setup/sample.ts'
+import { long, sampleOf, sweep } from '../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, fay, hintsLeft, holders } from './cast.ts'
 import { inTurn } from '../setup/in-turn.ts'
 
@@ -496,25 +496,28 @@ test.each([1000, 3000, 10_000])(
   }
 )
 
-test.each([1, 6])('a tab resurrects no deleted value if a server can still vouch after many others came and went (seed %i)', async seed => {
-  const profile = (index: number): PeerProfile => ({ durable: index !== 2 && index < 4 })
-  const cluster = await clusterOf(4, { seed, partitions: 64, tombstoneGraceMs: graceMs, evictAfterMs: 20_000, trace: false, profile })
-  const keys = Array.from({ length: 60 }, (_, index) => `key ${index}`)
-  for (const key of keys) await cluster.put(ada, key, 'old', { quorum: 3 })
-  for (let visit = 0; visit < 24; visit++) {
-    const visitor = cluster.add({ durable: false })
-    cluster.time.after(20_000, () => cluster.crash(visitor))
-    await cluster.run(5000)
+test.each(sampleOf([6, 2]))(
+  'a tab resurrects no deleted value if a server can still vouch after many others came and went (seed %i)',
+  async seed => {
+    const profile = (index: number): PeerProfile => ({ durable: index !== 2 && index < 4 })
+    const cluster = await clusterOf(4, { seed, partitions: 64, tombstoneGraceMs: graceMs, evictAfterMs: 20_000, trace: false, profile })
+    const keys = Array.from({ length: 60 }, (_, index) => `key ${index}`)
+    for (const key of keys) await cluster.put(ada, key, 'old', { quorum: 3 })
+    for (let visit = 0; visit < 24; visit++) {
+      const visitor = cluster.add({ durable: false })
+      cluster.time.after(20_000, () => cluster.crash(visitor))
+      await cluster.run(5000)
+    }
+    cluster.crash(cyd)
+    await cluster.run(80_000)
+    for (const key of keys) await cluster.delete(ada, key, (await cluster.get(ada, key)).context)
+    await cluster.run(graceMs * 2)
+    cluster.start(cyd)
+    await cluster.settle()
+    await cluster.run(60_000)
+    for (const key of keys) expect((await cluster.get(ada, key, { quorum: 2 })).values).toEqual([])
   }
-  cluster.crash(cyd)
-  await cluster.run(80_000)
-  for (const key of keys) await cluster.delete(ada, key, (await cluster.get(ada, key)).context)
-  await cluster.run(graceMs * 2)
-  cluster.start(cyd)
-  await cluster.settle()
-  await cluster.run(60_000)
-  for (const key of keys) expect((await cluster.get(ada, key, { quorum: 2 })).values).toEqual([])
-})
+)
 
 test.each(['slept', 'stopped'] as const)(
   'writes that a new peer made in isolation survive, even if it %s for a long time right after its first contact',

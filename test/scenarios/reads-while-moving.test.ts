@@ -5,6 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
+import { isLong } from '../setup/sample.ts'
 import { ada, ben, cyd, dee, eve, fay } from './cast.ts'
 import { filledCluster } from './movement.ts'
 
@@ -40,7 +41,7 @@ const slow = { readMs: 5, writeMs: 60 } as const
 
 describe.each([
   { replicas: 1, quorum: 1 },
-  { replicas: 2, quorum: 1 },
+  ...(isLong ? [{ replicas: 2, quorum: 1 }] : []),
   { replicas: 3, quorum: 1 },
   { replicas: 3, quorum: 2 }
 ])('with N=$replicas and R=$quorum no read of a write that all owners acknowledged is empty', ({ replicas, quorum }) => {

@@ -5,6 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
+import { isLong } from '../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, keyOwnedBy } from './cast.ts'
 import { filledCluster } from './movement.ts'
 
@@ -45,29 +46,28 @@ async function writeAndRead(
   return writing
 }
 
-describe.each([
-  { replicas: 1, w: 1, r: 1 },
-  { replicas: 2, w: 1, r: 2 },
-  { replicas: 3, w: 2, r: 2 }
-])('with N=$replicas, W=$w and R=$r reads see at once', ({ replicas, w, r }) => {
-  test('the writes acknowledged by a peer that has just joined', async () => {
-    const cluster = await filled(replicas)
-    const newcomer = cluster.add()
-    await cluster.runUntil(() => cluster.peer(newcomer).ringPeer?.ring().members.length === 5)
-    const { acknowledged, missed } = await writeAndRead(cluster, [newcomer], { w, r })
-    expect(missed).toEqual([])
-    expect(acknowledged).toBe(keys.length)
-  })
+describe.each([{ replicas: 1, w: 1, r: 1 }, ...(isLong ? [{ replicas: 2, w: 1, r: 2 }] : []), { replicas: 3, w: 2, r: 2 }])(
+  'with N=$replicas, W=$w and R=$r reads see at once',
+  ({ replicas, w, r }) => {
+    test('the writes acknowledged by a peer that has just joined', async () => {
+      const cluster = await filled(replicas)
+      const newcomer = cluster.add()
+      await cluster.runUntil(() => cluster.peer(newcomer).ringPeer?.ring().members.length === 5)
+      const { acknowledged, missed } = await writeAndRead(cluster, [newcomer], { w, r })
+      expect(missed).toEqual([])
+      expect(acknowledged).toBe(keys.length)
+    })
 
-  test.each([1, 11, 24])('the writes acknowledged by two peers that join at the same time, with seed %i', async seed => {
-    const cluster = await filled(replicas, seed)
-    const newcomers = [cluster.add(), cluster.add()]
-    await cluster.runUntil(() => newcomers.every(peer => (cluster.peer(peer).ringPeer?.ring().members.length ?? 0) >= 5))
-    const { acknowledged, missed } = await writeAndRead(cluster, newcomers, { w, r })
-    expect(missed).toEqual([])
-    expect(acknowledged).toBe(keys.length)
-  })
-})
+    test.each([1, 11, 24])('the writes acknowledged by two peers that join at the same time, with seed %i', async seed => {
+      const cluster = await filled(replicas, seed)
+      const newcomers = [cluster.add(), cluster.add()]
+      await cluster.runUntil(() => newcomers.every(peer => (cluster.peer(peer).ringPeer?.ring().members.length ?? 0) >= 5))
+      const { acknowledged, missed } = await writeAndRead(cluster, newcomers, { w, r })
+      expect(missed).toEqual([])
+      expect(acknowledged).toBe(keys.length)
+    })
+  }
+)
 
 test('a write has reached the owners of both rings when it is acknowledged', async () => {
   const cluster = await filled(1)

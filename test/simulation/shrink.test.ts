@@ -67,7 +67,7 @@ describe('a failing run', async () => {
     expect((await simulate(small.options)).problems).toEqual([])
   })
 
-  test('is reduced to no fault at all when it needs none', async () => {
+  test('is reduced to no fault at all when it needs none', long, async () => {
     const { small: deaf } = await shrunk(broken(withDeafObserver))
     expect(deaf.result.ok).toBe(false)
     expect(deaf.result.schedule).toEqual([])

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { simulate } from '../../src/simulation/run/simulate.ts'
 import type { SimulationOptions, SimulationResult } from '../../src/simulation/run/simulation-api.ts'
 import { inTurn } from '../setup/in-turn.ts'
-import { long } from '../setup/sample.ts'
+import { long, sampleOf } from '../setup/sample.ts'
 
 /** The number of seeds, and of client calls per seed. */
 const seeds = 5
@@ -31,7 +31,7 @@ describe('under faults no acknowledged write is lost, no sibling is false, and e
 })
 
 describe('a run is decided by its seed', () => {
-  test.each([1, 2, 3])('the same seed gives the same trace: %i', async seed => {
+  test.each(sampleOf([1, 2, 3]))('the same seed gives the same trace: %i', async seed => {
     const once = await simulate({ seed, operations: 60, trace: true })
     const again = await simulate({ seed, operations: 60, trace: true })
     expect(once.trace.length).toBeGreaterThan(100)

@@ -5,6 +5,7 @@ import type { ScanRange } from '../../src/ports/storage.ts'
 import { summedKey } from '../../src/protocol/partition/partition-sums.ts'
 import { prefixes } from '../../src/protocol/machine/storage-layout.ts'
 import { sendForClosedTabs } from '../../src/store/closed-tabs.ts'
+import { long } from '../setup/sample.ts'
 import { addressOf, reachableMembers, startCluster, startPeer, until } from './peers.ts'
 
 const keys = Array.from({ length: 20 }, (_, index) => `key-${index}`)
@@ -40,7 +41,7 @@ test('offline writes of closed tabs reach their owners when another tab is conne
   expect(started).toBe(2)
 })
 
-test('a device that is slow to count its keys still sends them', async () => {
+test('a device that is slow to count its keys still sends them', long, async () => {
   const [edge] = await startCluster(3)
   if (edge === undefined) return
   const tab = { durable: false, weight: 1, join: [addressOf(edge)] }

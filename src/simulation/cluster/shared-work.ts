@@ -22,7 +22,7 @@ export interface SharedWork {
 export function sharedWork(): SharedWork {
   const known = records()
   return {
-    ringOf: ringCache(),
+    ringOf,
     known,
     recordOf: recordCache(known),
     messageOf: frame => messageWith(known, readMessage(frame)),
@@ -77,6 +77,8 @@ function verdictCache(): MemberVerifier {
 
 /** Rings that are remembered; the oldest is forgotten first, and computed again when asked for. */
 const RINGS_MAX = 32
+/** For all clusters of the process: tests make the same few rings again and again. */
+const ringOf = ringCache()
 
 interface KnownRing {
   readonly members: readonly RingMember[]
