@@ -3,6 +3,7 @@
  * owners.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { long } from '../setup/sample.ts'
 import { cartCodec, itemNamed, withItem } from './fixture/cart.ts'
 import { startCluster, type TestCluster } from './fixture/cluster.ts'
 import type { Read } from './fixture/test-peer.ts'
@@ -51,7 +52,7 @@ test('a tab reloaded offline can read and change all the data that it showed bef
       .toEqual([['bread', 'milk']])
 })
 
-test('offline writes of a second tab are delivered when only the first tab reopens', { timeout: 180_000 }, async () => {
+test('offline writes of a second tab are delivered when only the first tab reopens', { ...long, timeout: 180_000 }, async () => {
   const [edge] = cluster.edges
   const [tab] = cluster.tabs
   const second = await tab.another()

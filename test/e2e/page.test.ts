@@ -308,7 +308,7 @@ describe('accessibility', () => {
 })
 
 describe('a tab', () => {
-  test('is the same peer after a reload', async () => {
+  test('is the same peer after a reload', long, async () => {
     const { page } = right
     const before = await page.locator('.long-code').innerText()
     await page.reload()

@@ -1,7 +1,7 @@
 /**
  * The long run of the simulator, on all cores: the seeds that once failed, those that find the planted bugs, and a range of others.
  *
- *   node test/simulation/run.ts                        5 seeds with 300 calls each
+ *   node test/simulation/run.ts                        10 seeds with 300 calls each
  *   node test/simulation/run.ts --seeds 5000..9000     others
  *   node test/simulation/run.ts --report FILE          also writes { passed, failed, skipped } as JSON
  *
@@ -18,7 +18,7 @@ import type { ReportedRun } from '../../src/cli/seeds/worker.ts'
 import { WorkerPool } from '../../src/cli/seeds/worker-pool.ts'
 import { addTotals, noTotals, type SimulationTotals } from '../../src/entry/simulation.ts'
 import findingSeeds from '../planted-bugs/finding-seeds.json' with { type: 'json' }
-import { isLong } from '../setup/sample.ts'
+import { isLong, sample } from '../setup/sample.ts'
 import { failedSeeds } from './failed-seeds.ts'
 
 const operations = 300
@@ -46,7 +46,7 @@ const outcomesExpected = [
 const okShareMin = 0.7
 
 const { seeds, report } = parseArgs({
-  options: { seeds: { type: 'string', default: isLong ? '1..40' : '6..10' }, report: { type: 'string' } }
+  options: { seeds: { type: 'string', default: `1..${sample(40)}` }, report: { type: 'string' } }
 }).values
 const failedChecks: string[] = []
 let passed = 0
