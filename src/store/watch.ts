@@ -3,7 +3,8 @@
  * polled once a second.
  *
  * A slow reader always gets the latest state: changes are coalesced while it is busy. Each read is merged into the state already shown, so
- * a stale replica cannot roll it back. Only a kept copy, or state from before a long absence, is replaced by the owners' answer.
+ * a stale replica cannot roll it back. Only a kept copy, or state so old that a tombstone may have been reaped since, is replaced by the
+ * owners' answer.
  */
 import { isStoreError } from '../core/errors.ts'
 import { equalContexts } from '../core/versions/causal-context.ts'
@@ -87,22 +88,22 @@ async function* follow<State extends Sourced, Change>(
   }
   parts.signal?.addEventListener('abort', aborted, { once: true })
   let shown: State | undefined
-  /** The count of absences when `shown` was read; `undefined` once it is too old to be merged. */
-  let absences: number | undefined = parts.absences()
+  /** The count of absences when `shown` was read, and when that read began. */
+  let absences = parts.absences()
+  let shownMs = 0
+  const isRecent = (): boolean => absences === parts.absences() && parts.clock.monotonicMs() - shownMs <= parts.tombstoneGraceMs / 2
   try {
-    for await (const reading of readings(parts, news, () => (absences === parts.absences() ? shown : undefined), hasEnded)) {
+    for await (const [reading, askedMs] of readings(parts, news, () => (isRecent() ? shown : undefined), hasEnded)) {
       if (hasEnded()) return undefined
       // The owners' answer replaces a kept copy.
-      const isOutdated = absences !== parts.absences() || (shown?.from === 'kept' && reading?.from === 'owners')
+      const isOutdated = !isRecent() || (shown?.from === 'kept' && reading?.from === 'owners')
       const next = shown === undefined || reading === undefined || isOutdated ? reading : parts.merged(shown, reading)
       if (next === undefined) continue
       absences = parts.absences()
       const isNews = shown?.from !== next.from || parts.version(shown) !== parts.version(next)
       shown = next
-      const shownMs = parts.clock.monotonicMs()
+      shownMs = askedMs
       if (isNews) yield parts.change(next)
-      // A reader that was busy for long may have missed a tombstone.
-      if (parts.clock.monotonicMs() - shownMs > parts.tombstoneGraceMs / 2) absences = undefined
     }
     return undefined
   } finally {
@@ -111,16 +112,19 @@ async function* follow<State extends Sourced, Change>(
   }
 }
 
-/** What is known of the key now, and after each change. */
+/** What is known of the key now, and after each change, with the time at which it was asked for. */
 async function* readings<State extends Sourced>(
   parts: WatchParts<State, unknown>,
   news: News,
   shown: () => State | undefined,
   hasEnded: () => boolean
-): AsyncGenerator<State | undefined, void, undefined> {
+): AsyncGenerator<readonly [State | undefined, askedMs: number], void, undefined> {
+  // What is shown must not grow too old to be merged.
+  const checkMs = Math.min(watchCheckMs, parts.tombstoneGraceMs / 4)
+  let startMs = 0
   let timeoutMs: number = readTimeoutMs.least
   const read = async (): Promise<State | undefined> => {
-    const startMs = parts.clock.monotonicMs()
+    startMs = parts.clock.monotonicMs()
     const found = await readOnce(() => parts.read(shown(), { timeoutMs, ...(parts.signal && { signal: parts.signal }) }))
     timeoutMs = Math.ceil(Math.min(Math.max(3 * (parts.clock.monotonicMs() - startMs), readTimeoutMs.least), readTimeoutMs.most))
     return found
@@ -128,10 +132,10 @@ async function* readings<State extends Sourced>(
   let nextChangeMs = Number.NEGATIVE_INFINITY
   let reading = read()
   let pausesMs: number[] = [...confirmMs]
-  if (await isLate(reading, parts.clock)) yield await readOnce(() => parts.kept())
+  if (await isLate(reading, parts.clock)) yield [await readOnce(() => parts.kept()), startMs]
   while (!hasEnded()) {
     const found = await reading
-    yield found
+    yield [found, startMs]
     if (hasEnded()) return
     parts.follow()
     const readMs = parts.clock.monotonicMs()
@@ -141,7 +145,7 @@ async function* readings<State extends Sourced>(
     const isToAsk = (): boolean => {
       if (parts.isCutOff()) return shown()?.from !== 'kept'
       if (absences !== parts.absences()) return true
-      return found?.from !== 'owners' || pauseMs !== undefined || !parts.isFollowed() || parts.clock.monotonicMs() - readMs >= watchCheckMs
+      return found?.from !== 'owners' || pauseMs !== undefined || !parts.isFollowed() || parts.clock.monotonicMs() - readMs >= checkMs
     }
     await news.within(pauseMs ?? watchPollMs, parts.clock)
     while (!news.isThere && !isToAsk()) await news.within(watchPollMs, parts.clock)

@@ -4,7 +4,7 @@ import { decodeUtf8 } from '../../src/core/codec.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import type { WatchRangeOptions } from '../../src/store/api.ts'
-import { ada, addTab, ben, clusterOf, cutOff, cyd, dee, eve } from './cast.ts'
+import { ada, addTab, ben, clusterOf, cutOff, cyd, dee, eve, holders } from './cast.ts'
 
 interface Seen {
   readonly values: string[]
@@ -287,5 +287,42 @@ describe('a watched range', () => {
     cluster.crash(ada)
     await cluster.run(90_000)
     expect(shown).toEqual(['owners: added'])
+  })
+})
+
+describe('a watch drops a value whose tombstone was reaped', () => {
+  const tombstoneGraceMs = 60_000
+
+  test('while it reached no owner, on a device that keeps no copies', async () => {
+    const cluster = await clusterOf(5, { tombstoneGraceMs, profile: () => ({ entry: { keptBytesMax: 0 } }) })
+    const key = cluster.keyWhere(owners => !owners.includes(eve))
+    const owners = cluster.owners(key)
+    await cluster.put(ada, key, 'one', { quorum: 3 })
+    const seen = watchAt(cluster, eve, key)
+    await cluster.run(3000)
+    cluster.partition([eve], owners)
+    await cluster.ask(owners[0] as PeerId, peer => peer.delete(key, undefined, { force: true }))
+    await cluster.run(4 * tombstoneGraceMs)
+    expect(holders(cluster, key)).toEqual([])
+    cluster.heal()
+    await cluster.run(tombstoneGraceMs)
+    expect(seen.values).toEqual(['one', ''])
+  })
+
+  test('while its reader was busy with the kept copy, and the first read had ended', async () => {
+    const cluster = await clusterOf(5, { tombstoneGraceMs, network: { delayMinMs: 80, delayMaxMs: 80 } })
+    const key = cluster.keyWhere(owners => !owners.includes(eve))
+    await cluster.put(ada, key, 'one', { quorum: 3 })
+    await cluster.ask(eve, peer => peer.get(key))
+    await cluster.run(1000)
+    const shown: string[] = []
+    void cluster.peer(eve).call(async peer => {
+      for await (const { texts, from } of peer.watch(key))
+        if (shown.push(`${texts.join()} from ${from}`) === 1) await new Promise<void>(end => cluster.time.after(4 * tombstoneGraceMs, end))
+    })
+    await cluster.run(2000)
+    await cluster.ask(ada, peer => peer.delete(key, undefined, { force: true }))
+    await cluster.run(5 * tombstoneGraceMs)
+    expect([shown[0], shown.at(-1)]).toEqual(['one from kept', ' from owners'])
   })
 })
