@@ -34,6 +34,7 @@ class Waiting implements QueuedCall {
   resolve!: (outcome: CallOutcome) => void
   reject!: (error: StoreError) => void
   release: (() => void) | undefined
+  hasBegun = false
 
   constructor(queue: CallQueue, subject: CallSubject, begin: QueuedCall['begin'], refuse: QueuedCall['refuse']) {
     this.kind = subject.kind
@@ -98,10 +99,15 @@ export class Calls {
     if (!this.#queue.hasRoom(bytes)) return Promise.reject(this.#overloaded(tooMany))
     this.#last += 1
     const call = this.#last
-    const waiting = new Waiting(
+    const waiting: Waiting = new Waiting(
       this.#queue,
       subject,
-      waitedMs => begin(call, error => this.#take(call)?.reject(error), Math.max(Math.floor(timeoutMs - waitedMs), 1)),
+      waitedMs => {
+        // Calls that share a signal hear of it one by one, and each frees a slot. Ending this one at once would recurse through the queue.
+        if (signal?.aborted === true) return queueMicrotask(() => this.#abort(call, signal))
+        waiting.hasBegun = true
+        begin(call, error => this.#take(call)?.reject(error), Math.max(Math.floor(timeoutMs - waitedMs), 1))
+      },
       isLate => this.#take(call)?.reject(isLate ? this.#overloaded(tooLate(timeoutMs)) : this.#overloaded(tooMany))
     )
     return new Promise((resolve, reject) => {
@@ -126,7 +132,7 @@ export class Calls {
   close(reason: StoreError): void {
     this.#closed = reason
     // End queued calls first, or they would start in the slots that running calls free.
-    const open = [...this.#waiting].toSorted(([, a], [, b]) => Number(hasBegun(a)) - Number(hasBegun(b)))
+    const open = [...this.#waiting].toSorted(([, a], [, b]) => Number(a.hasBegun) - Number(b.hasBegun))
     for (const [call, waiting] of open) {
       const error = ended(reason, writeOf(waiting))
       this.#take(call)?.reject(error)
@@ -179,13 +185,9 @@ function tooLate(timeoutMs: number): string {
   return `This request waited ${timeoutMs} ms for its turn: this peer has more in flight than the cluster answers in that time.`
 }
 
-function hasBegun({ place }: Waiting): boolean {
-  return place.state !== 'waiting'
-}
-
 /** The write that may have happened. */
 function writeOf(waiting: Waiting): RequestId | undefined {
-  return hasBegun(waiting) ? waiting.request?.() : undefined
+  return waiting.hasBegun ? waiting.request?.() : undefined
 }
 
 /** The error for an aborted call. It includes the request id if a write has started. */

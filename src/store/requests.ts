@@ -12,6 +12,7 @@ import {
   nothingSeen,
   seenAfterPut,
   seenOf,
+  valueBytes as valueBytesOf,
   writeOf,
   writeOfAnyValue,
   type Seen,
@@ -19,6 +20,7 @@ import {
 } from '../core/versions/record.ts'
 import type { Random } from '../ports/random.ts'
 import type { PutOutcome } from '../protocol/machine/effect.ts'
+import { waits } from '../protocol/partition/routing.ts'
 import type { PutCall } from '../protocol/wire/messages.ts'
 import type {
   ContextInput,
@@ -340,7 +342,7 @@ export class Requests {
   #acknowledged(put: PutCall, outcome: PutOutcome, counted: number, options: CheckedRequestOptions): PutOutcome | Promise<PutOutcome> {
     const { status, acknowledged, n } = outcome
     if (status === 'ok' || (status === 'quorum' && acknowledged.length > 0 && this.#mayStandAlone(options))) {
-      const owing = isRepetition(options, outcome) ? undefined : this.#noteWrite(put, outcome)
+      const owing = isRepetition(options, outcome) ? this.#readBack(put.key, options) : this.#noteWrite(put, outcome)
       const w = Math.min(counted, Math.max(n, 1))
       const result: PutOutcome = status === 'ok' && w === outcome.w ? outcome : { ...outcome, status: 'ok', w }
       return owing?.then(() => result) ?? result
@@ -363,6 +365,13 @@ export class Requests {
     this.#reads.wrote(written)
     this.#parts.wrote(key)
     return outcome.durable ? undefined : this.#parts.sync.owe(key, written.record)
+  }
+
+  /** Only the owners know what the first attempt of a retry superseded, and whether its write is still current. */
+  async #readBack(key: Uint8Array, options: CheckedRequestOptions): Promise<void> {
+    const timeoutMs = Math.min(options.timeoutMs, waits.replyMs)
+    const found = await this.#reads.read(key, { ...options, timeoutMs }).catch(() => undefined)
+    if (found?.status === 'ok' && found.from === 'owners') this.#reads.wrote(new OwnWrite(key, valueBytesOf(found.record), found.record))
   }
 
   /** Reads the values to merge for a key with too many siblings. Writes that are refused together share one read. */

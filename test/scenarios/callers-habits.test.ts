@@ -1,10 +1,11 @@
 /** Ways in which apps call the store: with ids of their own, without reading first, and many times at once. */
 import { describe, expect, test } from 'vitest'
 import { asContext } from '../../src/store/key-input.ts'
+import type { StoreError } from '../../src/core/errors.ts'
 import { requestsInFlightMax, siblingsMax, supersededWritesMax, valueBytesMax } from '../../src/core/limits.ts'
 import type { UpdateChange } from '../../src/store/api.ts'
 import { json } from '../../src/store/json-codec.ts'
-import { ada, addTab, ben, clusterOf, cutOff, cyd } from './cast.ts'
+import { ada, addTab, ben, clusterOf, cutOff, cyd, holders } from './cast.ts'
 
 const requestId = 'a'.repeat(32)
 const increment: UpdateChange = (_values, siblings) => `${Math.max(0, ...siblings.map(({ text }) => Number(text ?? 0))) + 1}`
@@ -103,4 +104,36 @@ test('an update that was written succeeds, even if merging it with a concurrent 
     })
   )
   expect(written.siblings).toBe(2)
+})
+
+describe('an abort', () => {
+  test('followed by a retry leaves the write on the device', async () => {
+    const cluster = await clusterOf(3)
+    const tab = await addTab(cluster, 0)
+    await cluster.put(ada, 'k', 'old', { quorum: 3 })
+    const { context } = await cluster.ask(tab, peer => peer.get('k'))
+    const aborting = new AbortController()
+    cluster.time.after(1, () => aborting.abort())
+    const first = cluster.ask(tab, peer => peer.put('k', context, 'new', { requestId, signal: aborting.signal }))
+    await expect(first).rejects.toMatchObject({ code: 'ERR_ABORTED', outcome: 'indeterminate' })
+    await cluster.run(100)
+    await cluster.ask(tab, peer => peer.put('k', context, 'new', { requestId }))
+    await cutOff(cluster, tab)
+    expect(await cluster.ask(tab, peer => peer.get('k'))).toMatchObject({ texts: ['new'], from: 'kept' })
+  })
+
+  test('of many writes begins none of those that wait', async () => {
+    const cluster = await clusterOf(3)
+    const keys = Array.from({ length: 300 }, (_, index) => `k${index}`)
+    const outcomes = await cluster.ask(ada, peer => {
+      const aborting = new AbortController()
+      const puts = keys.map(key => peer.put(key, undefined, 'v', { signal: aborting.signal }).catch((error: StoreError) => error.outcome))
+      aborting.abort()
+      return Promise.all(puts)
+    })
+    await cluster.run(1000)
+    const begun = keys.slice(0, 64)
+    expect(keys.filter(key => holders(cluster, key).length > 0)).toEqual(begun)
+    expect(outcomes).toEqual(keys.map(key => (begun.includes(key) ? 'indeterminate' : 'none')))
+  })
 })
