@@ -146,7 +146,7 @@ export interface RequestOptions {
 export interface GetOptions extends RequestOptions {
   /**
    * Replies to wait for, 1..N. An explicit 2 or more fails with `ERR_READ_QUORUM` if it is not met. With 1 or the default, the read falls
-   * back to this peer's local copy when the owners are unreachable.
+   * back to this peer's local copy when the owners are unreachable. With 1 it often misses what another peer wrote in the last 25 ms.
    * @default the peer's `r`
    */
   readonly r?: number | undefined
@@ -429,6 +429,7 @@ export interface PeerEvents {
   'ring:changed': RingInfo
   /** Progress of the moves after a ring change. Emitted at most a few times a second, and once at the end. */
   'moves:progress': MoveProgress
+  /** This peer's own copy of a key changed, or was dropped. To follow a key wherever it is stored, use `watch`. */
   'key:changed': { readonly key: Uint8Array }
   'hint:stored': { readonly target: string; readonly key: Uint8Array }
   'hint:delivered': { readonly target: string; readonly key: Uint8Array }
