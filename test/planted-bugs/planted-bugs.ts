@@ -77,6 +77,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     foundBy: 'simulation/lies.test.ts'
   },
   {
+    name: 'lost-value-still-supersedes',
+    breaks: 'a read is empty when the holder of the latest value loses it',
+    file: 'protocol/requests/get-coordinator.ts',
+    find: 'this.#mergeAgain()\n    return this.#firstMissing()',
+    replace: 'this.#merged = siblingsAlone(this.#merged.siblings.filter(held => held.dot !== dot)); return this.#firstMissing()',
+    foundBy: 'scenarios/digest-reads.test.ts'
+  },
+  {
     name: 'any-incarnation-taken',
     breaks: 'a forged eviction cannot be refuted',
     file: 'protocol/membership/membership.ts',

@@ -55,3 +55,19 @@ test('a read is answered by the other owners when the only holder of a value die
   expect(await cluster.ask(ada, peer => peer.get('key', { r: 2 }))).toMatchObject({ values: [], replied: [ada, ben] })
   expect(cluster.peer(cyd).isRunning).toBe(false)
 })
+
+test('a read shows the older value when the only holder of its successor loses that after its digest', async () => {
+  const cluster = await clusterOf(3)
+  const { context } = await cluster.put(cyd, 'key', 'older', { quorum: 3 })
+  const snapshot = cluster.peer(cyd).storage.snapshot()
+  cluster.withholds = ({ message }) =>
+    message.type === 'replicate' || message.type === 'handoff' || (message.type === 'fetch' && message.from !== undefined)
+  await cluster.put(cyd, 'key', value, { quorum: 1, context })
+  cluster.time.after(300, () => {
+    cluster.crash(cyd)
+    cluster.peer(cyd).storage.restore(snapshot)
+    cluster.start(cyd)
+    cluster.withholds = () => false
+  })
+  expect((await cluster.ask(ada, peer => peer.get('key', { r: 3, timeoutMs: 10_000 }))).texts).toEqual(['older'])
+})

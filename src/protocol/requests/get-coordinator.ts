@@ -16,7 +16,6 @@ import {
   siblingsFrom,
   sizesOnly,
   toldWhole,
-  withoutEvent,
   withValues
 } from '../../core/versions/record-values.ts'
 import { emptyRecord, isDeleted, valueBytes, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
@@ -114,10 +113,15 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     if (this.nowMs < lateMs || holder === undefined || another !== undefined || !this.discount(holder)) return false
     this.#discounted = [...this.#discounted, holder]
     this.#copies.delete(holder)
-    const rest = [...this.#copies.values()].reduce<StoredRecord>((all, copy) => mergeWithValues(all, copy ?? emptyRecord), emptyRecord)
-    this.#merged = withValues(rest, this.#merged.siblings)
+    this.#mergeAgain()
     this.#source = undefined
     return true
+  }
+
+  /** Only the latest reply of each peer counts now. What a withdrawn value had superseded is current again. */
+  #mergeAgain(): void {
+    const rest = [...this.#copies.values()].reduce<StoredRecord>((all, copy) => mergeWithValues(all, copy ?? emptyRecord), emptyRecord)
+    this.#merged = withValues(rest, this.#merged.siblings)
   }
 
   #nearestOwner(): PeerId | undefined {
@@ -164,7 +168,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     if (isWhole(this.#merged)) return undefined
     const dot = siblingsFrom(this.#merged, undefined, readBytesMax).find(sibling => !isAtHand(sibling))?.dot
     if (dot === undefined || this.#holdersOf(dot).length > 0) return dot
-    this.#merged = withoutEvent(this.#merged, dot)
+    this.#mergeAgain()
     return this.#firstMissing()
   }
 
