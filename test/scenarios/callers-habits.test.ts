@@ -127,7 +127,9 @@ describe('an abort', () => {
     const keys = Array.from({ length: 300 }, (_, index) => `k${index}`)
     const outcomes = await cluster.ask(ada, peer => {
       const aborting = new AbortController()
-      const puts = keys.map(key => peer.put(key, undefined, 'v', { signal: aborting.signal }).catch((error: StoreError) => error.outcome))
+      const puts = keys.map(key =>
+        peer.put(key, undefined, 'v', { signal: aborting.signal }).catch((error: unknown) => (error as StoreError).outcome)
+      )
       aborting.abort()
       return Promise.all(puts)
     })

@@ -23,7 +23,7 @@ import { failedSeeds } from './failed-seeds.ts'
 
 const operations = 300
 const seedsPerCheck = 100
-const latestFailedSeeds = 5
+const latestFailedSeeds = 6
 /** The run stops after this many failures. */
 const failuresMax = 5
 const shrinkRunsMax = 800

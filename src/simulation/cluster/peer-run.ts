@@ -45,7 +45,8 @@ export class PeerRun {
   readonly #out = new Writer()
   /** Called when the run ends. */
   readonly #waiting = new Set<() => void>()
-  readonly #outcomes = new Map<string, PutOutcome>()
+  /** By request, the latest last. A retry that is read back collects its outcome later than an attempt that ends after it. */
+  readonly #outcomes = new Map<string, PutOutcome[]>()
   #sending: Message | undefined
   readonly startedAtMs: number
   ringPeer: RingPeer | undefined
@@ -102,8 +103,9 @@ export class PeerRun {
 
   /** Removes and returns the protocol's outcome of a write. */
   outcomeOf(request: string): PutOutcome | undefined {
-    const outcome = this.#outcomes.get(request)
-    this.#outcomes.delete(request)
+    const outcomes = this.#outcomes.get(request)
+    const outcome = outcomes?.pop()
+    if (outcomes?.length === 0) this.#outcomes.delete(request)
     return outcome
   }
 
@@ -179,7 +181,7 @@ export class PeerRun {
     if (effect.kind === 'report') observer.reported(peer, effect.event)
     else if (effect.kind === 'settle' && effect.outcome.kind === 'put') {
       if (this.#outcomes.size >= outcomesMax) this.#outcomes.clear()
-      this.#outcomes.set(effect.outcome.request, effect.outcome)
+      this.#outcomes.set(effect.outcome.request, [...(this.#outcomes.get(effect.outcome.request) ?? []), effect.outcome])
     } else if (effect.kind === 'send') {
       observer.sent(peer, effect.to, effect.message, effect.lane)
       this.#sending = effect.message
