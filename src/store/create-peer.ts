@@ -165,6 +165,7 @@ async function startOn(
   for (const problem of problems) logger.warn('an address to join by cannot be used', { problem })
   const network = platform.network({
     seed: state.seed,
+    peerId: ringPeer.self,
     cluster,
     isLocalOnly: options.isLocalOnly,
     listen: options.listen,

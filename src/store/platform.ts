@@ -1,6 +1,6 @@
 /** A peer's dependencies on its platform. The entry points build them from the adapters; the simulator and tests build their own. */
 import type { StoreError } from '../core/errors.ts'
-import type { RequestId } from '../core/identifiers.ts'
+import type { PeerId, RequestId } from '../core/identifiers.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Identity, Verifier } from '../ports/identity.ts'
 import type { Logger } from '../ports/logger.ts'
@@ -24,6 +24,8 @@ export interface JoiningNetwork extends Network {
 export interface NetworkSettings {
   /** 32 secret bytes of this peer's key. */
   readonly seed: Uint8Array
+  /** The id of that key. */
+  readonly peerId: PeerId
   readonly cluster: string
   /** The cluster must not reach beyond this machine. */
   readonly isLocalOnly: boolean

@@ -25,7 +25,7 @@ export class OwnWrite {
     this.#record = record
   }
 
-  /** The write alone, with what its writer had seen. */
+  /** The write and what its writer had seen. After several writes, or a retry that was read back, it may have other siblings too. */
   get record(): WholeRecord {
     if (typeof this.#record === 'function') this.#record = this.#record()
     return this.#record

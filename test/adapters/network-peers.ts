@@ -4,6 +4,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import type { NetworkHandlers } from '../../src/ports/network.ts'
 import type { Random } from '../../src/ports/random.ts'
 import { libp2pNetwork, type Libp2pNetwork, type Libp2pNetworkOptions } from '../../src/adapters/libp2p/network.ts'
+import { nodejsIdentity } from '../../src/adapters/identity/ed25519-identity.nodejs.ts'
 import { nodejsTransports } from '../../src/adapters/libp2p/transports.nodejs.ts'
 
 export const testClock: Clock = {
@@ -34,8 +35,10 @@ export const quietHandlers: NetworkHandlers = {
 
 /** A libp2p network on loopback with what tests usually want. */
 export function testNetwork(options: Partial<Libp2pNetworkOptions> = {}): Libp2pNetwork {
+  const { seed = testRandom.bytes(32) } = options
   return libp2pNetwork({
-    seed: testRandom.bytes(32),
+    seed,
+    peerId: nodejsIdentity(seed).peerId,
     cluster: 'test',
     listen: ['/ip4/127.0.0.1/tcp/0/ws'],
     announce: [],

@@ -1,5 +1,6 @@
 import { describe, expect, inject, onTestFinished, test, vi } from 'vitest'
 import { libp2pNetwork, type Libp2pNetwork } from '../../src/adapters/libp2p/network.ts'
+import { ed25519Identity } from '../../src/adapters/identity/ed25519-identity.ts'
 import { browserTransports } from '../../src/adapters/libp2p/transports.browser.ts'
 import { NetworkRecorder } from '../../src/conformance/network-recorder.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
@@ -29,8 +30,10 @@ interface Tab {
 
 /** A peer in a page. It can be dialled only through the relay. */
 async function openTab(): Promise<Tab> {
+  const seed = random.bytes(32)
   const network = libp2pNetwork({
-    seed: random.bytes(32),
+    seed,
+    peerId: ed25519Identity(seed).peerId,
     cluster: 'test',
     listen: ['/webrtc', '/p2p-circuit'],
     announce: [],

@@ -294,7 +294,7 @@ describe('a watch drops a value whose tombstone was reaped', () => {
   const tombstoneGraceMs = 60_000
 
   test('while it reached no owner, on a device that keeps no copies', async () => {
-    const cluster = await clusterOf(5, { tombstoneGraceMs, profile: () => ({ entry: { keptBytesMax: 0 } }) })
+    const cluster = await clusterOf(5, { tombstoneGraceMs, profile: () => ({ keptBytesMax: 0 }) })
     const key = cluster.keyWhere(owners => !owners.includes(eve))
     const owners = cluster.owners(key)
     await cluster.put(ada, key, 'one', { quorum: 3 })

@@ -29,7 +29,6 @@ import type {
   WantedPeer
 } from '../../ports/network.ts'
 import type { Random } from '../../ports/random.ts'
-import { ed25519Identity } from '../identity/ed25519-identity.ts'
 import { endpointOf, isLoopbackOrigin, isPrivateText, parseAddress } from './addresses.ts'
 import { ConnectionSupervisor } from './connection-supervisor.ts'
 import { Dialler, isLasting } from './dialler.ts'
@@ -51,6 +50,8 @@ import type { Entrance, TransportSet } from './transport-set.ts'
 export interface Libp2pNetworkOptions {
   /** 32 secret bytes that the peer's key pair is derived from. */
   readonly seed: Uint8Array
+  /** The id of that key pair. */
+  readonly peerId: PeerId
   /** Name of the cluster; it names the gossip topic. */
   readonly cluster: string
   /** Addresses to listen on; `/p2p-circuit` and `/webrtc` stand for relays and for WebRTC through them. */
@@ -122,7 +123,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
 
   constructor(options: Libp2pNetworkOptions) {
     this.#options = options
-    this.peerId = (options.transports.identityOf ?? ed25519Identity)(options.seed).peerId
+    this.peerId = options.peerId
     this.#jitter = prng(toHex(options.random.bytes(16)))
     this.#run = { startedMs: Math.max(0, Math.floor(options.clock.wallMs())), session: toHex(options.random.bytes(sessionBytes)) }
     this.#topic = gossipTopic(options.cluster)

@@ -3,7 +3,6 @@ import type { TopologyFilter } from '@libp2p/interface'
 import type { ICryptoInterface } from '@libp2p/noise'
 import type { Libp2pOptions } from 'libp2p'
 import type { ParsedAddress } from './addresses.ts'
-import type { Identity } from '../../ports/identity.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { IceServer, Obstacle } from '../../ports/network.ts'
 import type { Stranger } from './strangers.ts'
@@ -32,8 +31,6 @@ export interface TransportSet {
   ): Promise<readonly TransportFactory[]>
   /** Ciphers for the connections that are not encrypted by the platform. @default libp2p's own */
   readonly noiseCrypto?: ICryptoInterface
-  /** Derives the key pair of a seed. @default in plain JavaScript */
-  readonly identityOf?: (seed: Uint8Array) => Identity
   /** Why this platform cannot or must not dial an address. `isLocal`: the cluster was joined within this network. */
   barrier(address: ParsedAddress, isLocal: boolean): Obstacle | undefined
   /** Calls back when this device may be online again after it was not; returns a function that ends that. @default never */

@@ -8,7 +8,6 @@ import { StoreError } from '../../core/errors.ts'
 import { connectionsMaxNodejs } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { IceServer } from '../../ports/network.ts'
-import { nodejsIdentity } from '../identity/ed25519-identity.nodejs.ts'
 import { guarded, guardedWebRtc } from './guards.nodejs.ts'
 import { rtcOptions } from './ice.ts'
 import { nodejsNoiseCrypto } from './noise-crypto.nodejs.ts'
@@ -19,7 +18,6 @@ import { sturdyWebSockets } from './web-sockets.ts'
 export const nodejsTransports: TransportSet = {
   platform: 'nodejs',
   noiseCrypto: nodejsNoiseCrypto,
-  identityOf: nodejsIdentity,
   connectionsMax: connectionsMaxNodejs,
   barrier: () => undefined,
   afterTurn: run => void setImmediate(run),

@@ -64,6 +64,9 @@ class Slot {
   }
 }
 
+/** Up to this many rows, the cache keeps every row. */
+const allCachedRowsMax = 32
+
 type Asked = Pick<RowOperation, 'from' | 'bytes'>
 
 /** The combined result of several operations. */
@@ -331,7 +334,7 @@ export class Replica extends Machine<ReplicaParts> {
     if (!slot.isResting) return
     // V8 judges by the first few hundred rows. If most of those stayed, it would allocate all rows in the old generation, which costs a
     // stream of puts a tenth of its rate.
-    if (isWanted || this.#slots.size <= rowCacheMax / (++this.#unwanted % 4 === 0 ? 2 : 128)) this.#resting.add(slot)
+    if (isWanted || this.#slots.size <= (++this.#unwanted % 4 === 0 ? rowCacheMax / 2 : allCachedRowsMax)) this.#resting.add(slot)
     else this.#forget(slot)
   }
 

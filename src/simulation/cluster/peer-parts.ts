@@ -17,8 +17,10 @@ export interface PeerProfile {
   /** @default true */
   readonly durable?: boolean
   readonly zone?: string
-  /** How it gets in, and how much it keeps of what it reads. @default an open cluster */
-  readonly entry?: Pick<PeerOptions, 'secret' | 'authority' | 'ticket' | 'keptBytesMax'>
+  /** How it gets in. @default an open cluster */
+  readonly entry?: Pick<PeerOptions, 'secret' | 'authority' | 'ticket'>
+  /** Bytes of kept copies. @default `keptBytesMaxDefault` */
+  readonly keptBytesMax?: number
   /** Time in contact before it owns anything. @default 0 */
   readonly settleMs?: number
   /** Error of its wall clock at the start. @default 0 */

@@ -121,6 +121,7 @@ export class PeerRun {
       durable,
       evictAfterMs,
       settleMs: profile.settleMs,
+      keptBytesMax: profile.keptBytesMax,
       tombstoneGraceMs,
       ...(zone === undefined ? {} : { zone }),
       ...(keysMax === undefined ? {} : { keysMax })

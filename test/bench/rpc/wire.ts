@@ -8,6 +8,7 @@ import { createLibp2p } from 'libp2p'
 import type { Libp2p, Stream } from '@libp2p/interface'
 import { nodejsNoiseCrypto } from '../../../src/adapters/libp2p/noise-crypto.nodejs.ts'
 import { libp2pNetwork, type Libp2pNetwork } from '../../../src/adapters/libp2p/network.ts'
+import { nodejsIdentity } from '../../../src/adapters/identity/ed25519-identity.nodejs.ts'
 import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs.ts'
 import { testClock, testRandom } from '../../adapters/network-peers.ts'
 
@@ -80,5 +81,6 @@ export function bareHost(listen: readonly string[]): Promise<Libp2p> {
 
 export function meshNetwork(listen: readonly string[], join: readonly string[]): Libp2pNetwork {
   const fixed = { cluster: 'bench', announce: [], relay: false, transports: nodejsTransports, clock: testClock, random: testRandom }
-  return libp2pNetwork({ ...fixed, seed: new Uint8Array(randomBytes(32)), listen, join })
+  const seed = new Uint8Array(randomBytes(32))
+  return libp2pNetwork({ ...fixed, seed, peerId: nodejsIdentity(seed).peerId, listen, join })
 }
