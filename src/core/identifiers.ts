@@ -41,7 +41,7 @@ export function isKeyId(text: string): boolean {
 
 /** The actor of `replica` in `epoch`. */
 export function actorOf(replica: ReplicaId, epoch: number): Actor {
-  return `${replica}${wordAsHex(epoch)}` as Actor
+  return joined(replica, epoch) as Actor
 }
 
 /** The storage incarnation that an actor belongs to. */
@@ -57,7 +57,12 @@ export function epochOf(actor: Actor): number {
 /** The id of a request that writes `value`, `undefined` for a delete: `request` itself when it was made for that very value. */
 export function requestOf(request: RequestId, value: Uint8Array | undefined): RequestId {
   const digest = value === undefined ? 0 : crc32(value)
-  return `${withoutValue(request)}${wordAsHex(digest)}` as RequestId
+  return joined(withoutValue(request), digest) as RequestId
+}
+
+/** `join` makes a flat string. A concatenated one is several times slower to encode and to look up. */
+function joined(start: string, word: number): string {
+  return [start, wordAsHex(word)].join('')
 }
 
 /** The part of a request id that does not depend on the value. */

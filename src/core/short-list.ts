@@ -1,10 +1,32 @@
-/** Lists of a few items that are made for every request. `push`, spread and `filter` would reserve room for sixteen more each time. */
+/**
+ * Lists of a few items that are made for every request. `push`, spread and `filter` would reserve room for sixteen more each time. And
+ * `map` and `filter` make another kind of array once V8 has optimized them, so it has to compile all their users a second time.
+ */
 
 export const none: readonly never[] = []
 
 /** A copy with one more item. */
 export function appended<Item>(list: readonly Item[], item: Item): readonly Item[] {
   return list.length === 0 ? [item] : list.toSpliced(list.length, 0, item)
+}
+
+/** Like `map`. */
+export function mapped<Item, Result>(list: readonly Item[], change: (item: Item) => Result): readonly Result[] {
+  if (list.length === 0) return none
+  const results = [change(list[0] as Item)]
+  for (let at = 1; at < list.length; at++) results.push(change(list[at] as Item))
+  return results
+}
+
+/** Like `filter`. */
+export function filtered<Item>(list: readonly Item[], isKept: (item: Item) => boolean): readonly Item[] {
+  let kept: Item[] | undefined
+  for (const item of list) {
+    if (!isKept(item)) continue
+    if (kept === undefined) kept = [item]
+    else kept.push(item)
+  }
+  return kept ?? none
 }
 
 /** A copy without the item, or the list itself if it lacks it. */

@@ -104,7 +104,7 @@ export class CallQueue {
     this.#bytes += place.call.bytes
     this.#waiting.push(place)
     this.#waitingCount += 1
-    this.#next()
+    this.#next(place.sinceMs)
   }
 
   /** Removes a call that has ended, whether or not it ran. The latency of served calls adjusts the concurrency limit. */
@@ -115,15 +115,15 @@ export class CallQueue {
     this.#bytes -= call.bytes
     if (state === 'waiting') this.#waitingCount -= 1
     else {
-      if (isServed && call.bytes <= callBytes) this.#learn(call.kind, this.#clock.monotonicMs() - sinceMs)
+      const nowMs = this.#clock.monotonicMs()
+      if (isServed && call.bytes <= callBytes) this.#learn(nowMs, call.kind, nowMs - sinceMs)
       this.#makeWay(place)
-      this.#next()
+      this.#next(nowMs)
     }
   }
 
   /** Begins calls while there is room. */
-  #next(): void {
-    const nowMs = this.#clock.monotonicMs()
+  #next(nowMs: number): void {
     for (let place = this.#begun.oldest; place !== undefined; place = this.#begun.oldest) {
       if (nowMs - place.sinceMs < busyMs) break
       this.#makeWay(place)
@@ -166,7 +166,7 @@ export class CallQueue {
     const nowMs = this.#clock.monotonicMs()
     const late = this.#waiting.filter(place => place.state === 'waiting' && this.#isLate(place, nowMs))
     for (const place of late) this.#refuse(place, true)
-    this.#next()
+    this.#next(nowMs)
   }
 
   #refuse(place: Place, isLate: boolean): void {
@@ -187,8 +187,7 @@ export class CallQueue {
     return undefined
   }
 
-  #learn(kind: QueuedCall['kind'], tookMs: number): void {
-    const nowMs = this.#clock.monotonicMs()
+  #learn(nowMs: number, kind: QueuedCall['kind'], tookMs: number): void {
     this.#usualMs += (tookMs - this.#usualMs) / 16
     const allowedMs = this.#quickest[kind].after(nowMs, tookMs) + slowerByMs
     if (tookMs <= allowedMs) {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { bundleSize, goals } from '../size/bundle-size.ts'
 
 /** All of our code is far above the goal. This only keeps it from growing unnoticed. */
-const allOursBytesMax = 161_000
+const allOursBytesMax = 162_000
 
 test('an app draws after less than 70 kB of the store, dependencies included', async () => {
   const { first, all } = await bundleSize('browser-split', 'with dependencies')

@@ -104,8 +104,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'last-write-by-the-wall-clock',
     breaks: 'under last-write-wins, a write loses to an earlier one after the wall clock was set back',
     file: 'core/versions/hybrid-clock.ts',
-    find: 'Math.max(fromWall(wallMs), ...beside.map(time => time + 1))',
-    replace: 'Math.max(fromWall(wallMs), ...beside.map(() => 0))'
+    find: 'Math.max(latest, time + 1)',
+    replace: 'Math.max(latest, 0)'
   },
   {
     name: 'part-knows-all',

@@ -20,6 +20,7 @@ import { statfs } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
 import { damagedRowsMax, diskReserveBytesDefault, rowSizesMax, scanPageBytes, scanPageRows } from '../../core/limits.ts'
+import { mapped } from '../../core/short-list.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
 import { AbsentRows } from '../rows/absent-rows.ts'
 import { CommitPlan, refuseBeyond } from '../rows/commit-plan.ts'
@@ -126,9 +127,8 @@ class FilesystemStorage implements Storage {
 
   async read(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     this.#lifecycle.assertOpen()
-    const isAtOnce = keys.length <= SYNCHRONOUS_KEYS_MAX
-    const rows =
-      isAtOnce && this.#engine !== undefined ? this.#getEach(this.#engine, keys) : await this.#reading(engine => engine.getMany(keys))
+    if (keys.length <= SYNCHRONOUS_KEYS_MAX && this.#engine !== undefined) return this.#getEach(this.#engine, keys)
+    const rows = await this.#reading(engine => engine.getMany(keys))
     return keys.map((key, index) => {
       const row = rows[index]
       return row === undefined ? undefined : this.#checked(key, row)
@@ -220,14 +220,14 @@ class FilesystemStorage implements Storage {
   }
 
   /** Synchronous, so no commit can intervene and the recorded sizes are current. */
-  #getEach(engine: LevelEngine, keys: readonly Uint8Array[]): (Uint8Array | undefined)[] {
+  #getEach(engine: LevelEngine, keys: readonly Uint8Array[]): readonly (Uint8Array | undefined)[] {
     try {
       this.#watch?.assertThereLately()
-      return keys.map(key => {
+      return mapped(keys, key => {
         if (this.#absent.has(key)) return undefined
         const row = engine.get(key)
         this.#sizes.set(keyText(key), row === undefined ? 0 : key.length + valueBytesOf(row))
-        return row
+        return row && this.#checked(key, row)
       })
     } catch (error) {
       throw filesystemError(error, 'read', this.#location)

@@ -8,6 +8,7 @@
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { ClassicLevel } from 'classic-level'
+import { pooledBytes } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { scanPageBytes } from '../../core/limits.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
@@ -251,7 +252,7 @@ function inSpace(space: number, key: Uint8Array): Uint8Array {
 }
 
 function encodeTotal(total: number): Uint8Array {
-  const bytes = Buffer.allocUnsafe(8)
-  bytes.writeDoubleBE(total)
+  const bytes = pooledBytes(8)
+  new DataView(bytes.buffer, bytes.byteOffset).setFloat64(0, total)
   return encodeRow(TOTAL_KEY, bytes, pooled)
 }

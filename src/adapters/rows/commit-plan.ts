@@ -25,6 +25,9 @@ export class CommitPlan {
   readonly changed: Map<string, number> = new Map()
   /** Operations of all admitted batches in order. */
   readonly operations: StorageOperation[] = []
+  /** The rows of the batch that is being admitted, and their sizes before it. */
+  readonly #texts: string[] = []
+  readonly #sizes: number[] = []
   #bytes: number
 
   constructor(start: CommitPlanStart) {
@@ -39,12 +42,11 @@ export class CommitPlan {
 
   /** Admits `batch`, or says why it does not fit. A batch that does not grow the storage always fits. */
   admit(batch: readonly StorageOperation[]): StoreError | undefined {
-    const texts = batch.map(({ key }) => keyText(key))
-    const sizes = batch.map(() => 0)
+    const [texts, sizes] = [this.#texts, this.#sizes]
     let growth = 0
     for (let index = 0; index < batch.length; index++) {
       const operation = batch[index] as StorageOperation
-      const text = texts[index] as string
+      const text = (texts[index] = keyText(operation.key))
       const before = (sizes[index] = this.changed.get(text) ?? this.#start.rowBytes(operation.key, text))
       const after = operation.type === 'put' ? operation.key.length + operation.value.length : 0
       this.changed.set(text, after)

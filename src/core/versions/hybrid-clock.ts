@@ -15,7 +15,9 @@ const WALL_MS_MAX = Math.floor(Number.MAX_SAFE_INTEGER / EVENTS_PER_MS)
 
 /** The time of a write at `wallMs`, beside siblings with these times. */
 export function hybridTime(wallMs: number, beside: readonly number[]): number {
-  return Math.min(Math.max(fromWall(wallMs), ...beside.map(time => time + 1)), Number.MAX_SAFE_INTEGER)
+  let latest = fromWall(wallMs)
+  for (const time of beside) latest = Math.max(latest, time + 1)
+  return Math.min(latest, Number.MAX_SAFE_INTEGER)
 }
 
 /** Milliseconds since 1970 of a hybrid time. */

@@ -25,6 +25,7 @@ import { compareDots } from './dot.ts'
 import { assert } from '../errors.ts'
 import { withoutValue, type RequestId } from '../identifiers.ts'
 import { contextActorsMax, seenWritesMax, supersededWritesMax } from '../limits.ts'
+import { appended, filtered, mapped } from '../short-list.ts'
 import { recordHashBytes } from './record-hash.ts'
 
 /** The size of a value that is not in memory: it has a row of its own on the disk, or another peer has it. */
@@ -127,8 +128,11 @@ export function deltaOf<Value extends ValueSize>(
   const { dot, request, wallTime, clusterMs, value, expiresAtMs = 0 } = write
   assert(!covers(record.context, dot) && !covers(context, dot), 'a write event was minted twice')
   const dropped = supersededBy(record.siblings, context, writes)
-  const seen = [...dropped.map(held => held.dot), dot]
-  const superseded = namesOf(dropped, writes).filter(earlier => earlier.request !== request)
+  const seen = appended(
+    mapped(dropped, held => held.dot),
+    dot
+  )
+  const superseded = filtered(namesOf(dropped, writes), earlier => earlier.request !== request)
   const sibling = { dot, request, wallTime, clusterMs, value, superseded, ...expiring(expiresAtMs) }
   return { context: withDots(context, seen, nextStamp(record.context, context)), siblings: [sibling] }
 }
@@ -238,7 +242,7 @@ function supersededBy<Value extends ValueSize>(
   context: CausalContext,
   writes: readonly SupersededWrite[]
 ): readonly Sibling<Value>[] {
-  const seen = siblings.filter(held => covers(context, held.dot) || writes.some(({ request }) => request === held.request))
+  const seen = filtered(siblings, held => covers(context, held.dot) || writes.some(({ request }) => request === held.request))
   if (seen.length === 0 || seen.length === siblings.length) return seen
   const requests = requestsUpTo(seen, byRequest(siblings))
   return siblings.filter(held => requests.has(held.request))

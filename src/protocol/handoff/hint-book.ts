@@ -3,6 +3,7 @@ import { toMapKey } from '../../core/bytes.ts'
 import { Counts } from '../../core/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { hintBytesPerTargetMax } from '../../core/limits.ts'
+import { mapped } from '../../core/short-list.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, Effect, ScannedRow } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
@@ -76,7 +77,7 @@ export class HintBook<Parts> extends Machine<Parts> {
 
   /** Adds hints. Returns their rows, which must be written with the key's row. */
   store(targets: readonly PeerId[], key: Uint8Array, record: StoredRecord, held?: Hint['held']): readonly BatchOperation[] {
-    return targets.map(target => {
+    return mapped(targets, target => {
       const bytes = key.length + valueBytes(record) + hintRowBytes
       this.hasNews = true
       const before = this.find(target, key)
@@ -131,5 +132,5 @@ export class HintBook<Parts> extends Machine<Parts> {
 
 /** The events that say that these hints are durable. */
 export function hintsStored(targets: readonly PeerId[], key: Uint8Array): readonly Effect[] {
-  return targets.map(target => ({ kind: 'report', event: { type: 'hint-stored', target, key } }))
+  return mapped(targets, target => ({ kind: 'report', event: { type: 'hint-stored', target, key } }))
 }

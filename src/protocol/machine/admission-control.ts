@@ -74,8 +74,11 @@ export class AdmissionControl extends Machine {
   }
 
   #judge(nowMs: number): void {
+    if (nowMs - this.#judgedMs >= judgeEveryMs) this.#adjust(nowMs)
+  }
+
+  #adjust(nowMs: number): void {
     const intervals = Math.floor((nowMs - this.#judgedMs) / judgeEveryMs)
-    if (intervals === 0) return
     this.#refill(nowMs)
     this.#judgedMs = nowMs
     // A request would have closed its interval, so all intervals after the first were idle.

@@ -32,6 +32,7 @@ import { mergeHeld } from '../../core/versions/record-parts.ts'
 import { bytesAtHand, isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
 import type { Prng } from '../../core/prng.ts'
 import { RecentMap } from '../../core/recent-map.ts'
+import { filtered, mapped } from '../../core/short-list.ts'
 import { clientMintingId, confirmedRecord, confirmedSeen } from '../access/client-writes.ts'
 import { Machine, type Io } from '../machine/io.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
@@ -165,17 +166,21 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     const mint = this.#nextMint(row, record.context, write)
     if (mint === undefined) return 'wait'
     const dot: Dot = { actor: actorOf(this.mintingId, mint.epoch), counter: mint.minted }
-    const beside = record.siblings.filter(held => !covers(write.seen.context, held.dot)).map(({ wallTime }) => wallTime)
-    const times = { wallTime: hybridTime(this.io.now.wallMs, beside), clusterMs: this.parts.time.ofWrite(this.io.now) }
+    const beside = filtered(record.siblings, held => !covers(write.seen.context, held.dot))
+    const wallTime = hybridTime(
+      this.io.now.wallMs,
+      mapped(beside, held => held.wallTime)
+    )
+    const clusterMs = this.parts.time.ofWrite(this.io.now)
     const { request, value } = write
     const seen = value === undefined ? withTombstones(write.seen, record) : write.seen
-    const delta = deltaOf(record, seen, { dot, request, ...times, value, ...expiring(write.expiresAtMs) })
+    const delta = deltaOf(record, seen, { dot, request, wallTime, clusterMs, value, ...expiring(write.expiresAtMs) })
     const merged = mergeRecords(record, delta)
     if (crowded(merged, record)) return 'too-many-siblings'
     const limit = this.#limitOf({ peer: from, as: 'own' }, write.key, row, merged, listener)
     if (limit !== undefined) return limit
     this.#noteSuperseded(write.key, record, merged)
-    return storing({ epoch: mint.epoch, minted: mint.minted, record: merged }, dot, delta, times.wallTime, listener)
+    return storing({ epoch: mint.epoch, minted: mint.minted, record: merged }, dot, delta, wallTime, listener)
   }
 
   #ownId(random: ReplicaId): ReplicaId {

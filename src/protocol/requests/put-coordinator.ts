@@ -13,7 +13,7 @@ import { rememberedRequestsMax } from '../../core/limits.ts'
 import { ask, wasAsked } from '../../core/quorum-tally.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import type { Ring } from '../../core/ring/ring.ts'
-import { none } from '../../core/short-list.ts'
+import { filtered, none, without } from '../../core/short-list.ts'
 import { sizesOnly } from '../../core/versions/record-values.ts'
 import { hintsStored } from '../handoff/hint-book.ts'
 import type { HintedHandoff } from '../handoff/hinted-handoff.ts'
@@ -288,7 +288,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   #sendTo(peer: PeerId, isSpare = false): void {
     if (this.#write === undefined || !this.#isReplicating) return
     const { delta } = this.#write
-    const hintFor = (this.#plan.recipients.get(peer) ?? []).filter(owner => owner !== peer)
+    const hintFor = without(this.#plan.recipients.get(peer) ?? none, peer)
     const record = peer === this.#from && this.#hasOwnValue ? sizesOnly(delta) : delta
     this.tally = ask(this.tally, peer)
     // A retry has no time of its own, and passes on what others wrote.
@@ -315,7 +315,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     const { dot, stamp, wallTime, siblings } = this.#write ?? nothingWritten
     // A copy without spare room, because the answer is remembered.
     const acknowledged = this.tally.acknowledged.slice()
-    const hinted = acknowledged.filter(peer => !this.#everOwners.includes(peer))
+    const hinted = filtered(acknowledged, peer => !this.#everOwners.includes(peer))
     const answer = { status, dot, stamp, wallTime, acknowledged, hinted, siblings, n: this.firstOwners.length }
     const { self } = this.parts.routing
     // An answer to a caller here cannot get lost, and an owner's record detects a retry.

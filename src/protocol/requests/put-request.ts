@@ -102,7 +102,7 @@ export class PutRequest extends Machine<PutRequestParts> {
       this.#answered(chosen, answer)
     }
     if (this.parts.gate.isClient) putOffline(this.parts, this.put, answered)
-    else coordinator.start(chosen, { ...this.put, timeoutMs: Math.max(this.#deadlineMs - this.nowMs, 1) }, answered)
+    else coordinator.start(chosen, { ...this.put, timeoutMs: Math.max(Math.round(this.#deadlineMs - this.nowMs), 1) }, answered)
   }
 
   /** True for a client's write that nobody has answered. */

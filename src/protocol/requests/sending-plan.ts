@@ -1,5 +1,6 @@
 /** Who gets a write: every owner, or the next reachable peer in its place (hinted handoff; the paper, section 4.6). */
 import type { PeerId } from '../../core/identifiers.ts'
+import { none, without } from '../../core/short-list.ts'
 import { ownersInBoth } from '../membership/rings.ts'
 import { firstReachable, type Routing } from '../partition/routing.ts'
 
@@ -13,15 +14,17 @@ export interface SendingPlan {
 /** Fallbacks are used only if `sloppy`. */
 export function sendingPlan(routing: Routing, partition: number, sloppy: boolean): SendingPlan {
   const owners = routing.ring().owners(partition)
-  const others = owners.filter(owner => owner !== routing.self)
+  const others = without(owners, routing.self)
   const isFallback = others.length === owners.length
   const recipients = new Map<PeerId, readonly PeerId[]>()
   for (const owner of others) if (routing.isReachable(owner)) recipients.set(owner, [owner])
   // A coordinator that is no owner is itself the fallback for one owner.
-  const unreached = others.filter(owner => !recipients.has(owner)).slice(isFallback ? 1 : 0)
-  if (sloppy && unreached.length > 0)
-    for (const fallback of firstReachable(routing, partition, unreached.length, false, new Set([...owners, routing.self])))
-      recipients.set(fallback, unreached.splice(0, 1))
+  let unreached = recipients.size === others.length ? none : others.filter(owner => !recipients.has(owner)).slice(isFallback ? 1 : 0)
+  if (sloppy && unreached.length > 0) {
+    const fallbacks = firstReachable(routing, partition, unreached.length, false, new Set([...owners, routing.self]))
+    for (const [at, fallback] of fallbacks.entries()) recipients.set(fallback, unreached.slice(at, at + 1))
+    unreached = unreached.slice(fallbacks.length)
+  }
   // Owners of the serving ring alone get the write, but no fallback.
   for (const owner of ownersInBoth(routing.rings(), partition))
     if (!recipients.has(owner) && owner !== routing.self && routing.isReachable(owner)) recipients.set(owner, [])
