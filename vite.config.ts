@@ -12,6 +12,7 @@ import { playwright } from '@vitest/browser-playwright'
 import { defineConfig } from 'vitest/config'
 import { findBrowser } from './test/setup/browser.ts'
 import { thriftyFlags } from './test/setup/launch.ts'
+import { patienceMs } from './test/setup/patience.ts'
 import { WaitingFirst } from './test/setup/waiting-first.ts'
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
@@ -47,6 +48,7 @@ export default defineConfig({
   server: { host: '127.0.0.1' },
   test: {
     sequence: { sequencer: WaitingFirst },
+    expect: { poll: { timeout: patienceMs } },
     tags: [{ name: 'long', description: 'Left out by `npm test`; `npm run test:long` runs it.' }],
     projects: [
       {

@@ -7,10 +7,10 @@ import type { PeerId } from '../../src/core/identifiers.ts'
 import type { NetworkHandlers } from '../../src/ports/network.ts'
 import { frame, helloFrame, rudeGuest, type RudeGuest } from '../setup/rude-guest.ts'
 import { quietHandlers, testNetwork, testRandom } from './network-peers.ts'
+import { eventually, until } from '../setup/until.ts'
 
 const seed = testRandom.bytes(32)
 const clients = new Set([ed25519Identity(seed).peerId])
-const patience = { timeout: 20_000 }
 
 async function run(options: Partial<Libp2pNetworkOptions>, handlers: Partial<NetworkHandlers>): Promise<Libp2pNetwork> {
   const network = testNetwork({ listen: ['/ip4/127.0.0.1/tcp/0'], ...options })
@@ -35,7 +35,7 @@ test('further connections of a client take no place of a member', async () => {
   const heard = vi.fn<() => void>()
   const server = await run({ connectionsMax: 1 }, { clients, frame: heard })
   await Promise.all([enter(server), enter(server)])
-  await vi.waitUntil(() => heard.mock.calls.length === 2, patience)
+  await until(() => heard.mock.calls.length === 2)
   const { promise, resolve } = Promise.withResolvers<string>()
   await run({ join: server.addresses() }, { connected: () => resolve('connected'), refused: (_peer, { code }) => resolve(code) })
   expect(await promise).toBe('connected')
@@ -50,12 +50,12 @@ test('a client hears gossip, and what it says is not even remembered as seen', a
     [{}, atMember]
   ] as const) {
     const peer = await run({ ...options, join: server.addresses() }, { gossip })
-    await vi.waitFor(() => {
+    await eventually(() => {
       server.publish(testRandom.bytes(8))
       expect(gossip.mock.calls.length).toBeGreaterThan(2)
-    }, patience)
+    })
     peer.publish(Uint8Array.of(1))
   }
-  await vi.waitUntil(() => atServer.mock.calls.length > 0, patience)
+  await until(() => atServer.mock.calls.length > 0)
   expect(atServer.mock.calls.map(([from]) => clients.has(from))).toEqual([false])
 })

@@ -1,14 +1,13 @@
 /** Connections that died without being closed: after a network change, or behind a router that dropped their state. */
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Libp2pNetwork, Libp2pNetworkOptions } from '../../src/adapters/libp2p/network.ts'
 import { nodejsTransports } from '../../src/adapters/libp2p/transports.nodejs.ts'
 import { NetworkRecorder } from '../../src/conformance/network-recorder.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { testClock, testNetwork } from './network-peers.ts'
-
-const patient = { timeout: 25_000 }
+import { until } from '../setup/until.ts'
 
 /** Twenty times as fast as real time. Its first 10 s timer, which drives the periodic check of idle connections, never fires. */
 function fastClock(): Clock {
@@ -77,14 +76,14 @@ describe('a dead connection', () => {
       [one, two],
       [two, one]
     ] as const) {
-      await vi.waitUntil(() => say(user, other) && other.seen.of('frame').length > 0, patient)
+      await until(() => say(user, other) && other.seen.of('frame').length > 0)
       for (const way of ways) way.die()
       for (const [from, to] of [
         [user, other],
         [other, user]
       ] as const) {
         const before = to.seen.of('frame').length
-        await vi.waitUntil(() => (say(from, to), to.seen.of('frame').length > before), patient)
+        await until(() => (say(from, to), to.seen.of('frame').length > before))
       }
     }
   })
@@ -101,8 +100,8 @@ describe('a dead connection', () => {
     await device.seen.seen('connected')
     way.die()
     resume()
-    await vi.waitUntil(() => device.seen.of('connected').length === 2, patient)
-    await vi.waitUntil(() => say(server, device) && device.seen.of('frame').length > 0, patient)
+    await until(() => device.seen.of('connected').length === 2)
+    await until(() => say(server, device) && device.seen.of('frame').length > 0)
   })
 
   test('is replaced after a sleep that fires no event, and the reservation at the relay is renewed', async () => {
@@ -122,13 +121,13 @@ describe('a dead connection', () => {
       listen: ['/p2p-circuit'],
       clock: { ...fast, schedule, wallMs: () => fast.wallMs() + sleptMs }
     })
-    await vi.waitUntil(() => device.network.addresses().length > 0, patient)
+    await until(() => device.network.addresses().length > 0)
     way.die()
     sleptMs = 3_600_000
     round?.()
-    await vi.waitUntil(() => device.seen.of('connected').length > 1 && device.network.addresses().length > 0, patient)
+    await until(() => device.seen.of('connected').length > 1 && device.network.addresses().length > 0)
     const guest = await start({ join: device.network.addresses(), listen: [], clock: testClock })
-    await vi.waitUntil(() => say(guest, device), patient)
+    await until(() => say(guest, device))
   })
 
   test('is not falsely detected on a live connection', async () => {
@@ -143,7 +142,7 @@ describe('a dead connection', () => {
     resume()
     for (let round = 0; round < 50; round++) {
       say(device, server)
-      await vi.waitUntil(() => server.seen.of('frame').length > round, patient)
+      await until(() => server.seen.of('frame').length > round)
     }
     expect(device.seen.of('disconnected')).toEqual([])
   })

@@ -12,6 +12,7 @@ import type { Session } from '../../src/adapters/libp2p/session.ts'
 import { nodejsTransports } from '../../src/adapters/libp2p/transports.nodejs.ts'
 import { quietHandlers, testNetwork } from './network-peers.ts'
 import { virtualClock, type VirtualClock } from './virtual-clock.ts'
+import { until } from '../setup/until.ts'
 
 const somebody = testNetwork().peerId
 const at = (port: number): string => `/ip4/127.0.0.1/tcp/${port}`
@@ -117,7 +118,7 @@ describe('a join address', () => {
   test('causes no warning when its peer is reached at another address', async () => {
     const host = await started()
     const { network, clock, warnings } = await failing(() => [`${at(1)}/p2p/${host.peerId}`, ...host.addresses()])
-    await vi.waitUntil(() => network.connections().length === 1, { timeout: 20_000 })
+    await until(() => network.connections().length === 1)
     await clock.advance(15_000)
     expect(warnings).toEqual([])
   })
@@ -138,7 +139,7 @@ describe('a join address', () => {
   test('at which a different peer answers causes only that warning', async () => {
     const host = await started()
     const { network, clock, warnings } = await failing(() => [`${placeOf(host)}/p2p/${somebody}`])
-    await vi.waitUntil(() => network.connections().length === 1, { timeout: 20_000 })
+    await until(() => network.connections().length === 1)
     await clock.advance(15_000)
     expect(warnings).toEqual([expect.stringContaining('another peer answers')])
   })

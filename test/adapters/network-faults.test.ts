@@ -17,6 +17,7 @@ import type { Logger } from '../../src/ports/logger.ts'
 import type { Metrics } from '../../src/ports/metrics.ts'
 import { frame } from '../setup/rude-guest.ts'
 import { testClock, testNetwork } from './network-peers.ts'
+import { until } from '../setup/until.ts'
 
 class Counters implements Metrics {
   readonly #values = new Map<string, number>()
@@ -149,7 +150,7 @@ describe('a stranger', () => {
     const stranger = await openStranger()
     const connection = await stranger.dial(multiaddr(target.network.addresses()[0] ?? ''))
     const closed = new Promise(resolve => connection.addEventListener('close', resolve))
-    await vi.waitUntil(() => (expire(), target.seen.of('refused').length > 0))
+    await until(() => (expire(), target.seen.of('refused').length > 0))
     await closed
   })
 
@@ -177,10 +178,10 @@ describe('a stranger', () => {
     let streams = 0
     await stranger.handle('/dynamesh/request/1', () => void streams++)
     const target = await openTarget({ clock, join: stranger.getMultiaddrs().map(String) })
-    await vi.waitUntil(() => streams === 1, { timeout: 20_000 })
+    await until(() => streams === 1)
     expire()
     expect((await target.seen.seen('refused')).code).toBe('ERR_WIRE_IDLE')
-    await vi.waitUntil(() => streams === 2, { timeout: 4000 })
+    await expect.poll(() => streams, { timeout: 4000 }).toBe(2)
   })
 
   test('B050: that opens a second request stream, or a bulk stream before admission, gets only resets for it', async () => {
@@ -287,7 +288,7 @@ describe('a stranger', () => {
       friend.publish(new Uint8Array([2, round++]))
       return target.seen.of('gossip').length > 0
     }
-    await vi.waitUntil(publishAndLook, { interval: 50, timeout: 20_000 })
+    await until(publishAndLook)
     expect(target.seen.of('gossip').every(({ peer }) => peer === friend.peerId)).toBe(true)
     expect(target.seen.of('gossip').length).toBeGreaterThan(0)
   })

@@ -1,11 +1,12 @@
 import { networkInterfaces } from 'node:os'
 import type { Listener } from '@libp2p/interface'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { guardedWebRtc } from '../../src/adapters/libp2p/guards.nodejs.ts'
 import type { Entrance, TransportFactory } from '../../src/adapters/libp2p/transport-set.ts'
 import { NetworkRecorder } from '../../src/conformance/network-recorder.ts'
 import { strangerBytesMax, webRtcHandshakesMax } from '../../src/core/limits.ts'
 import { testNetwork } from './network-peers.ts'
+import { until } from '../setup/until.ts'
 
 interface Asked {
   incomingConnection(name: string, host: string, port: number, signal: AbortSignal): Promise<void>
@@ -37,7 +38,7 @@ test.each(['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws', ...(hasIPv6 ? ['/i
     await guest.start(guestSeen.handlers)
     await guestSeen.seen('connected')
     for (let part = 0; part < 4; part++) guest.send(target.peerId, 'request', out => out.raw(new Uint8Array(strangerBytesMax / 2)))
-    await vi.waitUntil(() => seen.of('frame').length === 4)
+    await until(() => seen.of('frame').length === 4)
     expect(seen.of('disconnected')).toEqual([])
   }
 )

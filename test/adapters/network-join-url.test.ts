@@ -2,11 +2,12 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { fetchPeerList, webSocketAddress } from '../../src/adapters/libp2p/peer-list.ts'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { linkLines } from '../../src/cli/report/link-lines.ts'
 import { createPeer, memoryStorage, type Peer, type PeerOptions } from '../../src/entry/nodejs.ts'
+import { eventually, until } from '../setup/until.ts'
 
 async function start(options: Partial<PeerOptions>): Promise<Peer> {
   const peer = await createPeer({ cluster: 'shop', storage: 'memory', partitions: 16, listen: [], ...options })
@@ -27,7 +28,7 @@ async function serve(status: number, body: string): Promise<string> {
 }
 
 async function connected(from: Peer, to: Peer): Promise<void> {
-  await vi.waitFor(() => expect(from.status().connections.map(({ peer }) => peer)).toContain(to.peerId), { timeout: 20_000 })
+  await eventually(() => expect(from.status().connections.map(({ peer }) => peer)).toContain(to.peerId))
 }
 
 test('the URL of an edge peer is enough, also after it restarts with another identity', async () => {
@@ -93,9 +94,9 @@ test('the status says how each member is reached, and why not', async () => {
   expect(tab.status()).toMatchObject({ links: [{ peer: edge.peerId, way: 'direct', obstacle: undefined }], joinFailures: [] })
   tab.cutNetwork(true)
   expect(tab.status().links).toMatchObject([{ way: 'none', obstacle: { reason: 'offline' } }])
-  await vi.waitUntil(() => edge.status().links[0]?.obstacle?.reason === 'no-relay', { timeout: 20_000 })
+  await until(() => edge.status().links[0]?.obstacle?.reason === 'no-relay')
   await edge.stop()
   tab.cutNetwork(false)
   const said = /not connected. It does not answer.*not joined.*dynamesh.json does not answer/
-  await vi.waitFor(() => expect(linkLines(tab.status()).join()).toMatch(said), { timeout: 20_000 })
+  await eventually(() => expect(linkLines(tab.status()).join()).toMatch(said))
 })

@@ -5,6 +5,7 @@ import { dialObstacle } from '../../src/adapters/libp2p/obstacles.ts'
 import { browserTransports } from '../../src/adapters/libp2p/transports.browser.ts'
 import { ed25519Identity } from '../../src/adapters/identity/ed25519-identity.ts'
 import { quietHandlers, testNetwork } from './network-peers.ts'
+import { until } from '../setup/until.ts'
 
 const relay = ed25519Identity(new Uint8Array(32)).peerId
 
@@ -40,6 +41,6 @@ test('a refusal is given in the words of the other peer', async () => {
   await edge.start({ ...quietHandlers, admit: () => ({ admit: false, code: 'ERR_NOT_ADMITTED', message: 'No ticket.' }) })
   await guest.start(quietHandlers)
   guest.join(edge.addresses())
-  const obstacle = await vi.waitUntil(() => guest.obstacle(edge.peerId), { timeout: 20_000 })
+  const obstacle = await until(() => guest.obstacle(edge.peerId))
   expect(obstacle).toEqual({ reason: 'refused', message: 'The connection was refused. No ticket.' })
 })

@@ -1,9 +1,10 @@
 /** Peers that nobody can dial, and the relay that makes them reachable. */
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Libp2pNetwork, Libp2pNetworkOptions } from '../../src/adapters/libp2p/network.ts'
 import { NetworkRecorder } from '../../src/conformance/network-recorder.ts'
 import type { NetworkHandlers } from '../../src/ports/network.ts'
 import { testNetwork, testRandom } from './network-peers.ts'
+import { until } from '../setup/until.ts'
 
 interface Running {
   readonly network: Libp2pNetwork
@@ -58,7 +59,7 @@ describe('a peer that cannot be dialled', () => {
       [b, a]
     ] as const) {
       const isBulk = ({ lane }: { readonly lane?: string }): boolean => lane === 'bulk'
-      await vi.waitUntil(() => from.network.send(to.network.peerId, 'bulk', out => out.raw(large)), { timeout: 10_000 })
+      await until(() => from.network.send(to.network.peerId, 'bulk', out => out.raw(large)))
       await to.seen.until(() => to.seen.of('frame').some(isBulk), 'a bulk transfer')
       expect(to.seen.of('frame').find(isBulk)?.bytes).toEqual(large)
     }

@@ -1,9 +1,10 @@
 /** The proxy of the chaos run must inject exactly the faults that it is asked for. */
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { LoopbackProxy } from './loopback-proxy.ts'
 import { ownerOfSocket } from './socket-owner.ts'
+import { until } from '../setup/until.ts'
 
 interface Pair {
   readonly proxy: LoopbackProxy
@@ -41,7 +42,7 @@ async function connected(prepare: (proxy: LoopbackProxy) => void = () => {}): Pr
   return pair
 }
 
-const through = (pair: Pair): Promise<boolean> => vi.waitUntil(() => pair.server !== undefined)
+const through = (pair: Pair): Promise<boolean> => until(() => pair.server !== undefined)
 
 /** Waits for an echo from `cyd`. By then, all earlier bytes that were not blocked have arrived. */
 async function echoed(proxy: LoopbackProxy): Promise<void> {
@@ -60,7 +61,7 @@ test('bytes pass both ways, and so does a close', async () => {
   const pair = await connected()
   await through(pair)
   pair.client.end('hello')
-  await vi.waitUntil(() => pair.heard.server === 'hello')
+  await until(() => pair.heard.server === 'hello')
   pair.server?.end('and goodbye')
   await once(pair.client, 'close')
   expect(pair.heard.client).toBe('and goodbye')
@@ -73,11 +74,11 @@ test('a direction that is blocked holds everything back, and the other passes', 
   pair.client.write('lost? ')
   pair.client.end('no, late')
   pair.server?.write('heard')
-  await vi.waitUntil(() => pair.heard.client === 'heard')
+  await until(() => pair.heard.client === 'heard')
   await echoed(pair.proxy)
   expect(pair.heard.server).toBe('')
   heal()
-  await vi.waitUntil(() => pair.heard.server === 'lost? no, late')
+  await until(() => pair.heard.server === 'lost? no, late')
 })
 
 test('dials do not get through while the link is blocked, and all get through afterwards', async () => {
@@ -87,7 +88,7 @@ test('dials do not get through while the link is blocked, and all get through af
   await echoed(pair.proxy)
   expect(pair.server).toBeUndefined()
   heal()
-  await vi.waitUntil(() => pair.heard.server === 'anybody there?')
+  await until(() => pair.heard.server === 'anybody there?')
 })
 
 test('delayed bytes come late and in order', async () => {
@@ -99,7 +100,7 @@ test('delayed bytes come late and in order', async () => {
   await echoed(pair.proxy)
   end()
   pair.client.write('!')
-  await vi.waitUntil(() => pair.heard.server.endsWith('!'))
+  await until(() => pair.heard.server.endsWith('!'))
   expect(pair.heard.server).toBe('0123456789!')
   expect(performance.now() - startedAt).toBeGreaterThanOrEqual(150)
 })
@@ -109,7 +110,7 @@ test('a reset ends both halves of the connections that it is meant for', async (
   await through(pair)
   expect(pair.proxy.reset(one => one === 'cyd')).toBe(0)
   expect(pair.proxy.reset(one => one === 'ben')).toBe(1)
-  await vi.waitUntil(() => pair.client.destroyed && pair.server?.destroyed === true)
+  await until(() => pair.client.destroyed && pair.server?.destroyed === true)
 })
 
 test.runIf(process.platform === 'linux')('the process at the other end of a connection is known by its ports', async () => {

@@ -2,9 +2,10 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { long } from '../setup/sample.ts'
 import { runProcess, RunningProgram } from './program-process.ts'
+import { eventually } from '../setup/until.ts'
 
 interface DemoPeer {
   readonly name: string
@@ -81,5 +82,5 @@ test('leaves no peer behind when it is killed itself', async () => {
   const demo = start()
   const peers = await peersOf(demo)
   expect(await demo.stop('SIGKILL')).toBe('SIGKILL')
-  await vi.waitFor(() => expect(peers.filter(peer => isAlive(peer.pid))).toEqual([]), { timeout: 20_000 })
+  await eventually(() => expect(peers.filter(peer => isAlive(peer.pid))).toEqual([]))
 }, 60_000)

@@ -7,6 +7,7 @@ import type { ChangePlan } from '../../src/store/member-api.ts'
 import { long } from '../setup/sample.ts'
 import { runProcess, RunningPeer, type EventLine } from './program-process.ts'
 import { runCommand, type ProgramResult } from './test-terminal.ts'
+import { eventually } from '../setup/until.ts'
 
 // Dozens of processes, possibly on a slow machine.
 vi.setConfig({ testTimeout: 180_000 })
@@ -37,15 +38,12 @@ async function json<Answer>(peer: RunningPeer | undefined, ...words: readonly st
 /** Waits until each of these peers sees exactly these peers in its ring. */
 async function agree(...members: readonly RunningPeer[]): Promise<void> {
   const ids = (await Promise.all(members.map(idOf))).toSorted()
-  await vi.waitFor(
-    async () => {
-      for (const peer of members) {
-        const ring = await json<Ring>(peer, 'ring')
-        expect(ring.members.map(({ peerId }) => peerId).toSorted()).toEqual(ids)
-      }
-    },
-    { timeout: 60_000, interval: 200 }
-  )
+  await eventually(async () => {
+    for (const peer of members) {
+      const ring = await json<Ring>(peer, 'ring')
+      expect(ring.members.map(({ peerId }) => peerId).toSorted()).toEqual(ids)
+    }
+  }, 200)
 }
 
 async function expectAllKeys(peer: RunningPeer | undefined, ...flags: readonly string[]): Promise<void> {
@@ -116,13 +114,10 @@ describe('an eviction', () => {
     const id = await idOf(peers[1])
     expect((await ask(peers[0], 'evict', id, '--force')).code).toBe(0)
     await agree(...peers)
-    await vi.waitFor(
-      async () => {
-        const members = await json<readonly { peerId: string; status: string; incarnation: number }[]>(peers[2], 'members')
-        expect(members.find(({ peerId }) => peerId === id)).toMatchObject({ status: 'up', incarnation: 2 })
-      },
-      { timeout: 30_000, interval: 200 }
-    )
+    await eventually(async () => {
+      const members = await json<readonly { peerId: string; status: string; incarnation: number }[]>(peers[2], 'members')
+      expect(members.find(({ peerId }) => peerId === id)).toMatchObject({ status: 'up', incarnation: 2 })
+    }, 200)
     await expectAllKeys(peers[1], '--r', '3')
   })
 
@@ -134,7 +129,7 @@ describe('an eviction', () => {
     peers[2] = reborn
     const fresh = await idOf(reborn)
     expect(fresh).not.toBe(old)
-    await vi.waitFor(async () => expect((await json<Ring>(peers[0], 'ring')).members).toHaveLength(4), { timeout: 60_000, interval: 200 })
+    await eventually(async () => expect((await json<Ring>(peers[0], 'ring')).members).toHaveLength(4), 200)
     await peers[0]?.event(isSuspect(old))
     const plan = await json<ChangePlan>(peers[0], 'plan', 'evict', old)
     expect(plan).toMatchObject({ evicted: [old], orphans: 0, warnings: [] })
@@ -146,10 +141,7 @@ describe('an eviction', () => {
     expect((await json<Ring>(peers[1], 'ring')).digest).toBe(plan.after.digest)
     expect((await ask(peers[0], 'evict', old)).text).toContain('was gone already')
     // The new peer ends up with a copy of everything: with three members it owns every partition.
-    await vi.waitFor(async () => expect((await ask(reborn, 'keys')).text.trim().split('\n').toSorted()).toEqual(keys.toSorted()), {
-      timeout: 60_000,
-      interval: 200
-    })
+    await eventually(async () => expect((await ask(reborn, 'keys')).text.trim().split('\n').toSorted()).toEqual(keys.toSorted()), 200)
     await expectAllKeys(reborn, '--r', '3')
   })
 

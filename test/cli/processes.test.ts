@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { valueBytesMax } from '../../src/core/limits.ts'
 import { long } from '../setup/sample.ts'
 import { programWords, resultOf, runProcess, RunningPeer, type ProcessResult } from './program-process.ts'
+import { eventually } from '../setup/until.ts'
 
 // Dozens of processes, possibly on a slow machine.
 vi.setConfig({ testTimeout: 180_000 })
@@ -135,7 +136,7 @@ describe('three peers', () => {
       expect(late.stderr).toContain('indeterminate')
       for (const peer of hung) peer.child.kill('SIGCONT')
       const again = ['put', 'slow', '--value', 'once', '--add-sibling', '--w', '3', '--request-id', requestIdIn(late.stderr)]
-      await vi.waitFor(async () => expect((await through(0, again)).code).toBe(0), { timeout: 30_000 })
+      await eventually(async () => expect((await through(0, again)).code).toBe(0))
       expect(await through(1, ['get', 'slow', '--r', '3'])).toMatchObject({ code: 0, text: 'once' })
     } finally {
       for (const peer of hung) peer.child.kill('SIGCONT')

@@ -5,7 +5,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { FrameKind } from '../../src/adapters/libp2p/frame.ts'
 import { ed25519Identity } from '../../src/adapters/identity/ed25519-identity.ts'
 import { clusterKey } from '../../src/adapters/identity/cluster-key.ts'
@@ -24,6 +24,7 @@ import { nothingEscapes } from './traps.ts'
 import { controlServer } from '../../src/cli/access/control/server.ts'
 import { runCommand } from '../cli/test-terminal.ts'
 import { ringTools } from '../../src/cli/access/ring-tools.ts'
+import { eventually, until } from '../setup/until.ts'
 
 nothingEscapes()
 
@@ -202,7 +203,7 @@ test.each(rows.map(([isMember, id, input, code, says, told]) => ({ isMember, id,
       await host.put('k2', undefined, 'later')
       expect([guest.isHeard(), warnings]).toEqual([true, []])
     } else {
-      await vi.waitUntil(() => !guest.isHeard(), { timeout: 20_000 })
+      await until(() => !guest.isHeard())
       expect(warnings.map(warning => warning.code)).toContain(code)
       if (told !== undefined) expect(warnings.find(warning => warning.code === code)?.message).toMatch(told)
     }
@@ -226,10 +227,10 @@ async function replicate(guest: RudeGuest, record: WholeRecord, status: string, 
     asked += 1
     const id = asked
     guest.say(messageFrame({ type: 'replicate', id, key: encodeUtf8('copied'), record, hintFor, isOwn: true }))
-    const answer = await vi.waitUntil(() => guest.heard.find(heard => heard.type === 'replicated' && heard.id === id))
+    const answer = await until(() => guest.heard.find(heard => heard.type === 'replicated' && heard.id === id))
     expect(answer).toMatchObject({ status })
   }
-  await vi.waitFor(ask, { timeout: 10_000 })
+  await eventually(ask)
 }
 
 let asked = 0

@@ -1,9 +1,10 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest'
 import { createPeer, createSecret, type Peer, type PeerOptions } from '../../src/entry/nodejs.ts'
 import { secretProblem } from '../../src/store/secret.ts'
+import { until } from '../setup/until.ts'
 
 const [secret, newSecret] = [createSecret(), createSecret()]
 const listen = ['/ip4/127.0.0.1/tcp/0']
@@ -109,7 +110,7 @@ describe('a peer that nobody lets in', () => {
     await Promise.all([first.stop(), ben.stop()])
     const ada = await start(theirs)
     const again = await start({ ...ours, storage, join: addresses(ada) })
-    await vi.waitUntil(() => again.status().refusal !== undefined, { timeout: 20_000 })
+    await until(() => again.status().refusal !== undefined)
     expect(again.status()).toMatchObject({ state: 'isolated', refusal: { peer: ada.peerId, code: 'ERR_NOT_ADMITTED' } })
     expect(again.status().refusal?.message).toMatch(why)
     expect((await again.get('list')).texts).toEqual(['milk'])
@@ -121,7 +122,7 @@ describe('a peer that nobody lets in', () => {
     const ben = await start({ secret, join: addresses(before) })
     await before.stop()
     const ada = await start({ secret: newSecret, storage, join: addresses(ben) })
-    await vi.waitUntil(() => ben.status().refusal !== undefined, { timeout: 20_000 })
+    await until(() => ben.status().refusal !== undefined)
     expect(ben.status()).toMatchObject({ state: 'isolated', refusal: { peer: ada.peerId, code: 'ERR_NOT_ADMITTED' } })
   })
 
@@ -133,7 +134,7 @@ describe('a peer that nobody lets in', () => {
       ben.addEventListener(name, ({ detail }) => told.push(`ben ${name} ${detail.peer === ada.peerId}`))
     }
     ben.join(addresses(ada))
-    await vi.waitUntil(() => told.length === 2, { timeout: 20_000 })
+    await until(() => told.length === 2)
     expect(told.toSorted()).toEqual(['ada peer:refused true', 'ben join:refused true'])
     expect(ada.status().refusal).toBeUndefined()
   })
@@ -152,7 +153,7 @@ describe('a cluster whose peers all restart with only a new secret', () => {
     }
     const isUp = (peer: Peer): boolean => peer.members().filter(({ status }) => status === 'up').length === names.length
     const before = await run({ secret })
-    await vi.waitUntil(() => before.every(isUp), { timeout: 20_000 })
+    await until(() => before.every(isUp))
     await before[0]?.put('list', null, 'milk', { w: 3 })
     const digest = before[0]?.ring().digest
     await Promise.all(before.map(peer => peer.stop()))
