@@ -180,7 +180,10 @@ async function runAll(names: readonly string[]): Promise<void> {
 const wanted = process.argv.slice(2)
 const unknown = wanted.filter(name => steps.every(step => step.name !== name))
 if (unknown.length === 0) {
-  await runAll(wanted)
+  // Whatever tests and their processes leave behind goes with it. The name is short, because it is part of the paths of sockets.
+  const scratch = await mkdtemp(join(tmpdir(), 'mesh-'))
+  env['TMPDIR'] = scratch
+  await runAll(wanted).finally(() => rm(scratch, { recursive: true, force: true, maxRetries: 3 }))
 } else {
   console.error(`No such step: ${unknown.join(', ')}. There are: ${steps.map(step => step.name).join(', ')}.`)
   process.exitCode = 2
