@@ -183,7 +183,14 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     nodes: fc.array(trieNode, { maxLength: 4 })
   }),
   ping: fc.record({ type: fc.constant('ping'), id, timeMs: fc.nat(), missed: peers }),
-  pong: fc.record({ type: fc.constant('pong'), id, timeMs: fc.nat(), isWhole: fc.boolean(), seen: peers }),
+  pong: fc.record({
+    type: fc.constant('pong'),
+    id,
+    timeMs: fc.nat(),
+    mayVouch: fc.boolean(),
+    seen: peers,
+    gaps: fc.uniqueArray(fc.nat(1023)).map(list => new Set(list))
+  }),
   'view-summary': fc.oneof(
     fc.record({
       type: fc.constant('view-summary'),

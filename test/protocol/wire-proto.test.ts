@@ -104,7 +104,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     ]
   },
   ping: { type: 'ping', id: 5, timeMs: 90_000_000, missed: [ada] },
-  pong: { type: 'pong', id: 5, timeMs: 1, isWhole: true, seen: [ada, ben] },
+  pong: { type: 'pong', id: 5, timeMs: 1, mayVouch: true, seen: [ada, ben], gaps: new Set([3]) },
   'view-summary': {
     type: 'view-summary',
     entries: [{ peerId: ada, incarnation: 1, sequence: 2 }],

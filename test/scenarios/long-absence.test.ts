@@ -496,7 +496,8 @@ test.each([1000, 3000, 10_000])(
   }
 )
 
-test.each(sampleOf([6, 2]))(
+// With seed 1, two servers have a gap whose sources are all gone. They must still vouch for their other partitions.
+test.each(sampleOf([1, 6, 2]))(
   'a tab resurrects no deleted value if a server can still vouch after many others came and went (seed %i)',
   async seed => {
     const profile = (index: number): PeerProfile => ({ durable: index !== 2 && index < 4 })

@@ -81,8 +81,9 @@ export class Absence extends Machine<AbsenceParts> {
   pinged(from: PeerId, { id, timeMs, missed }: MessageOf<'ping'>): void {
     const { routing, discard, membership, gaps, detector, time } = this.parts
     if (timeMs > 0) this.#told(timeMs)
-    const isWhole = !routing.isClosed() && discard.refill === 0 && membership.status === 'up' && gaps.hasAll
-    this.io.send(from, { type: 'pong', id, timeMs: time.at(this.io.now), isWhole, seen: missed.filter(peer => detector.isConnected(peer)) })
+    const mayVouch = !routing.isClosed() && discard.refill === 0 && membership.status === 'up'
+    const seen = missed.filter(peer => detector.isConnected(peer))
+    this.io.send(from, { type: 'pong', id, timeMs: time.at(this.io.now), mayVouch, seen, gaps: gaps.unfilled })
   }
 
   ponged(from: PeerId, pong: MessageOf<'pong'>): void {

@@ -1,7 +1,7 @@
 /**
  * One return from a long absence. The peer *doubts* its copies until it has asked the members for their cluster time. Members that are
- * far ahead, and hold all that they own, have carried on without it. The partitions that one of them vouches for are discarded
- * (`discard.ts`): their copies are at that member, or were deleted. All other copies are kept.
+ * far ahead have carried on without it. The partitions that one of them vouches for, and has no gap in, are discarded (`discard.ts`):
+ * their copies are at that member, or were deleted. All other copies are kept.
  *
  * While a peer doubts or discards, it is *closed*: it serves no request for its copies, and counts as joining. Its hints are still
  * delivered. Its callers' writes go to other coordinators, or are kept here with a hint for every owner.
@@ -40,7 +40,8 @@ export class Rejoin extends Machine<RejoinParts> {
   readonly #keptFrom = this.parts.lease.next
   readonly #membersBefore: string
   readonly #answered = new Set<PeerId>()
-  readonly #carriedOn = new Set<PeerId>()
+  /** Members that have carried on, with their gaps. */
+  readonly #carriedOn = new Map<PeerId, ReadonlySet<number>>()
   #decideAtMs = Number.POSITIVE_INFINITY
   #pauseMs: number = rejoinMs.ask
 
@@ -60,12 +61,13 @@ export class Rejoin extends Machine<RejoinParts> {
     this.io.count('absence.doubted')
   }
 
-  replied(from: PeerId, { id, timeMs, isWhole }: MessageOf<'pong'>): void {
+  replied(from: PeerId, { id, timeMs, mayVouch, gaps }: MessageOf<'pong'>): void {
     if (id !== this.#id || !otherMembers(this.parts.routing).includes(from)) return
     const isAhead = this.parts.absence.isFarAhead(timeMs)
-    // A member that doubts or lacks copies cannot vouch yet. It is asked again.
-    if (!isAhead || isWhole) this.#answered.add(from)
-    if (isAhead && isWhole) this.#carriedOn.add(from)
+    // A member that doubts or lacks copies may vouch for more in a moment. It is asked again.
+    if (!isAhead || (mayVouch && gaps.size === 0)) this.#answered.add(from)
+    if (isAhead && mayVouch) this.#carriedOn.set(from, gaps)
+    else this.#carriedOn.delete(from)
     this.#decideAtMs = Math.min(this.#decideAtMs, this.nowMs + rejoinMs.others)
     this.#judge()
   }
@@ -101,9 +103,10 @@ export class Rejoin extends Machine<RejoinParts> {
     // Reaping needs all owners. So if the ring never changed, nothing that this peer owns was reaped.
     if (this.knowsMembers && this.#membersBefore === this.#members()) return new Set()
     // A member that is away again could not refill this peer. One that has left gave its copies to the others.
-    const there = [...this.#carriedOn].filter(peer => routing.isReachable(peer))
+    const there = new Map([...this.#carriedOn].filter(([peer]) => routing.isReachable(peer)))
+    const hasHeir = [...there.values()].some(gaps => gaps.size === 0)
     return absence.vouchers.partitionsOf(
-      owner => there.includes(owner) || (there.length > 0 && membership.view.get(owner)?.status === 'left')
+      (owner, partition) => there.get(owner)?.has(partition) === false || (hasHeir && membership.view.get(owner)?.status === 'left')
     )
   }
 

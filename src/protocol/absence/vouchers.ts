@@ -40,9 +40,10 @@ export class Vouchers {
     }
   }
 
-  partitionsOf(isThere: (peer: PeerId) => boolean): ReadonlySet<number> {
+  partitionsOf(isThere: (peer: PeerId, partition: number) => boolean): ReadonlySet<number> {
     const found = new Set<number>()
-    for (const [peer, partitions] of this.#partitions) if (isThere(peer)) for (const partition of partitions) found.add(partition)
+    for (const [peer, partitions] of this.#partitions)
+      for (const partition of partitions) if (isThere(peer, partition)) found.add(partition)
     return found
   }
 }

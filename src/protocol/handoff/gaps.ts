@@ -73,9 +73,9 @@ export class Gaps extends Machine<GapsParts> {
     return this.#owned().length === 0
   }
 
-  /** True when a complete owner has handed over each owned partition that has a gap. This peer can then vouch for others. */
-  get hasAll(): boolean {
-    return this.#owned().every(partition => this.#given.has(partition))
+  /** Partitions with a gap that no complete owner has handed over. One whose sources are gone for good stays here until a restart. */
+  get unfilled(): ReadonlySet<number> {
+    return new Set([...this.#lacking.keys()].filter(partition => !this.#given.has(partition)))
   }
 
   /** Gaps are not stored. So after a restart or a rollback, every owned partition gets one. */

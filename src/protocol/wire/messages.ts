@@ -45,6 +45,7 @@ import {
   optionalBytes,
   packed,
   part,
+  partitionSet,
   peer,
   peers,
   uint,
@@ -307,10 +308,12 @@ export const messages = {
     id: id(),
     /** The sender's cluster time. */
     timeMs: uint(2),
-    /** The sender is up and holds all that it owns, so it can vouch for its co-owners' copies. */
-    isWhole: bool(3),
+    /** The sender is up and trusts its copies, so it can vouch for those of its co-owners. */
+    mayVouch: bool(3),
     /** Of the missed members, those that the sender is connected to. */
-    seen: peers(4)
+    seen: peers(4),
+    /** Partitions of which the sender may lack copies. It cannot vouch for these. */
+    gaps: partitionSet(5)
   }),
   /** The versions of the sender's member records, or only the digests of the view's branches. */
   'view-summary': message(
