@@ -368,6 +368,13 @@ export class RingPeer implements Routing {
     this.transfer.unsettle()
   }
 
+  /** The disk has lost a copy, or one of its values. */
+  copyLost(key: Uint8Array): void {
+    this.gaps.lost(key)
+    // If this peer stops before the copy is back, the next start asks for it.
+    this.transfer.unsettle()
+  }
+
   copyChanged(key: Uint8Array): void {
     this.#watchServer.changed(key)
     this.watches.changed(key)

@@ -1,8 +1,11 @@
 /** One owner sends the value of a read, the others only a digest. */
 import { expect, test } from 'vitest'
+import { encodeUtf8 } from '../../src/core/codec.ts'
 import { Counts } from '../../src/core/counts.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
+import type { Dot } from '../../src/core/versions/dot.ts'
 import { isWhole } from '../../src/core/versions/record-values.ts'
+import { valueKey } from '../../src/protocol/machine/storage-layout.ts'
 import { ada, addTab, ben, clusterOf, cyd } from './cast.ts'
 
 const value = 'v'.repeat(10_000)
@@ -70,4 +73,32 @@ test('a read shows the older value when the only holder of its successor loses t
     cluster.withholds = () => false
   })
   expect((await cluster.ask(ada, peer => peer.get('key', { r: 3, timeoutMs: 10_000 }))).texts).toEqual(['older'])
+})
+
+test('a read does not wait for a value whose only holder has lost the whole key after its digest', async () => {
+  const cluster = await clusterOf(3)
+  const snapshot = cluster.peer(cyd).storage.snapshot()
+  cluster.withholds = ({ message }) =>
+    message.type === 'replicate' || message.type === 'handoff' || (message.type === 'fetch' && message.from !== undefined)
+  await cluster.put(cyd, 'key', value, { quorum: 1 })
+  cluster.time.after(300, () => {
+    cluster.crash(cyd)
+    cluster.peer(cyd).storage.restore(snapshot)
+    cluster.start(cyd)
+    cluster.withholds = () => false
+  })
+  expect(await cluster.ask(ada, peer => peer.get('key', { r: 3 }))).toMatchObject({ values: [], from: 'owners' })
+})
+
+test.each(['damaged', 'missing'])('a strict read waits for another holder when the row of a value is %s', async how => {
+  const cluster = await clusterOf(3)
+  await cluster.put(ben, 'key', 'A'.repeat(700_000), { quorum: 3 })
+  cluster.withholds = ({ to, message: { type } }) => to === ada && (type === 'replicate' || type === 'handoff')
+  const { dot } = await cluster.put(ben, 'key', 'B'.repeat(700_000), { quorum: 2, sloppy: false })
+  const row = valueKey(encodeUtf8('key'), dot as Dot)
+  if (how === 'damaged') expect(cluster.peer(ben).storage.flip(row)).toBe(true)
+  else cluster.peer(ben).storage.tamper({ type: 'delete', key: row })
+  cluster.peer(cyd).pause(400)
+  const { texts } = await cluster.ask(ada, peer => peer.get('key', { r: 2, sloppy: false }))
+  expect(texts.map(text => text?.[0]).join('')).toContain('B')
 })

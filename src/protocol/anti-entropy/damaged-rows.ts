@@ -30,6 +30,7 @@ export interface DamagedRowsParts extends CompletionParts {
   readonly absence: Absence
   /** Rows of the store that never change: the peer's key pair and its cluster. */
   readonly fixedRows: readonly BatchOperation[]
+  copyLost(key: Uint8Array): void
 }
 
 export class DamagedRows extends Machine<DamagedRowsParts> {
@@ -48,13 +49,11 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
   }
 
   *#mend(storageKey: Uint8Array): Task<unknown> {
-    const { gaps, transfer, values, index, membership } = this.parts
+    const { values, index, membership } = this.parts
     const gone: BatchOperation = { type: 'delete', key: storageKey }
     switch (storageKey[0]) {
       case prefixes.row[0]:
-        gaps.lost(keyOfRow(storageKey))
-        // If this peer stops before the copy is back, the next start asks for it.
-        transfer.unsettle()
+        this.parts.copyLost(keyOfRow(storageKey))
         return yield* this.#mendCopy(gone, keyOfRow(storageKey))
       case prefixes.value[0]:
         return yield* values.lose(parseValueKey(storageKey))

@@ -60,6 +60,7 @@ export function withStoredValues(record: StoredRecord, values: readonly (Uint8Ar
 
 export class ValueReader extends Machine<{
   readonly replica: { update(key: Uint8Array, apply: (row: LocalRow | undefined) => RowChange): Task<boolean> }
+  copyLost(key: Uint8Array): void
 }> {
   readonly #reads = new Semaphore(valueReadsMax);
 
@@ -75,6 +76,7 @@ export class ValueReader extends Machine<{
     return this.parts.replica.update(key, row => {
       const isNamed = row?.record.siblings.some(sibling => nameOf(sibling.dot) === nameOf(dot) && !isAtHand(sibling)) === true
       if (row === undefined || !isNamed) return { row, operations: [{ type: 'delete', key: valueKey(key, dot) }] }
+      this.parts.copyLost(key)
       const record = withoutEvent(row.record, dot)
       return { row: record.siblings.length === 0 ? undefined : { ...row, record } }
     })

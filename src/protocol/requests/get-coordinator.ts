@@ -149,17 +149,19 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
       this.#pausedUntilMs = this.nowMs + valuesMs.pause
       return
     }
-    const ended = (record?: StoredRecord): void => {
+    const ended = (reply?: MessageOf<'fetched'>): void => {
+      const record = reply?.record
       rpc.forget(id)
+      if (reply?.hasGaps === true) this.foundGaps(peer)
       const isWithheld = record?.siblings.some(held => compareDots(held.dot, from) === 0 && !isAtHand(held)) === true
       if (isWithheld)
         witness.accuse('withheld-value', peer, `Asked for the value of ${formatDot(from)}, it sent only its size.`, this.asked.key)
-      if (record === undefined || isWithheld) this.#failedSources.push(peer)
+      if ((record === undefined && reply?.status !== 'ok') || isWithheld) this.#failedSources.push(peer)
       else this.take(peer, { record })
       if (this.#source === source) this.#source = undefined
       this.judge()
     }
-    const id = this.expect({ replyType: 'fetched', replied: (by, { record }) => by === peer && ended(record), unsent: () => ended() })
+    const id = this.expect({ replyType: 'fetched', replied: (by, reply) => by === peer && ended(reply), unsent: () => ended() })
     this.io.send(peer, { ...fetchOf(id, this.asked.key), from })
   }
 

@@ -109,6 +109,13 @@ export abstract class QuorumRead<Call extends ReadCall, Answer extends ReadReply
     return [serving, next].every(ring => others(ring) >= this.asked.r) && this.#standings.delete(peer)
   }
 
+  /** An owner has lost copies since it replied. Its reply counts again once it has them back. */
+  protected foundGaps(peer: PeerId): void {
+    if (this.#standings.get(peer) !== 'complete') return
+    this.#standings.set(peer, 'gaps')
+    this.#retryLater()
+  }
+
   protected startAgain(): void {
     this.parts.reads.again(this.#call)
   }
