@@ -7,6 +7,7 @@ import { isWhole, toldWhole, withValues } from '../core/versions/record-values.t
 import type { RangeOutcome } from '../protocol/machine/effect.ts'
 import { ownersOf } from '../protocol/partition/routing.ts'
 import { keyOfRow, rowKey } from '../protocol/machine/storage-layout.ts'
+import { hasAll } from '../protocol/requests/quorum-read.ts'
 import type { RangeCall } from '../protocol/requests/range-coordinator.ts'
 import { markOf } from './kept-rows.ts'
 import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from './options.ts'
@@ -20,6 +21,8 @@ export interface RangeReading {
   readonly next: Uint8Array | undefined
   /** The records behind the items, deletes included. A watch merges them into its next read, so that a stale replica reverts nothing. */
   readonly met?: MetItems
+  /** True when an item has a value that the owners' reply lacks. */
+  readonly isUnconfirmed?: boolean
   readonly replied: readonly string[]
   readonly r: number
   readonly n: number
@@ -72,6 +75,7 @@ export class Ranges {
     const endsAtMs = this.#parts.clock.monotonicMs() + request.timeoutMs
     const items: RangeReading['items'][number][] = []
     let replied: RangeReading['replied'] | undefined
+    let isUnconfirmed = false
     const leftMs = (): number => Math.max(Math.ceil(endsAtMs - this.#parts.clock.monotonicMs()), 1)
     const first = boundsOf(range)
     let bounds = first
@@ -115,16 +119,17 @@ export class Ranges {
         // A delete that the owners have reaped is forgotten here too.
         if (entry.record.siblings.length > 0 || isThere(reading.record)) met.set(toMapKey(key), { key, record: reading.record })
         replied = inBoth(replied, reading.replied)
-        if (isThere(reading.record)) items.push({ key, item: itemOf(key), reading })
-        if (items.length < range.limit) continue
+        if (!isThere(reading.record)) continue
+        isUnconfirmed ||= !hasAll(entry.record, reading.record)
+        if (items.push({ key, item: itemOf(key), reading }) < range.limit) continue
         const isLast =
           isEnd &&
           !entries
             .slice(index + 1)
             .some(later => isThere(this.#reads.withOwn(later.key, toldWhole(later.record), later.owed)) || !isWhole(later.record))
-        return { ...answer, replied, next: isLast ? undefined : nextOf(range, key) }
+        return { ...answer, replied, isUnconfirmed, next: isLast ? undefined : nextOf(range, key) }
       }
-      if (isEnd) return { ...answer, replied, next: undefined }
+      if (isEnd) return { ...answer, replied, isUnconfirmed, next: undefined }
       passed += entries.length
     }
   }

@@ -3,13 +3,14 @@
  * polled once a second.
  *
  * A slow reader always gets the latest state: changes are coalesced while it is busy. Each read is merged into the state already shown, so
- * a stale replica cannot roll it back. Only a kept copy, or state so old that a tombstone may have been reaped since, is replaced by the
- * owners' answer.
+ * a stale replica cannot roll it back. Only a kept copy is replaced by the owners' answer, and state that no read has confirmed for so
+ * long that a tombstone may have been reaped since.
  */
 import { isStoreError } from '../core/errors.ts'
 import { equalContexts } from '../core/versions/causal-context.ts'
 import { emptyRecord, isDeleted, mergeRecords } from '../core/versions/record.ts'
 import type { Clock } from '../ports/clock.ts'
+import { hasAll } from '../protocol/requests/quorum-read.ts'
 import type { Reading } from './reads.ts'
 
 /** How often to check whether the key must be polled, and how often it is polled even though an owner sends notifications. */
@@ -37,7 +38,10 @@ export interface WatchSubject<State, Change> {
   change(state: State): Change
 }
 
-type Sourced = Pick<Reading, 'from'>
+export interface Sourced extends Pick<Reading, 'from'> {
+  /** True when it has values that only an earlier read found. */
+  readonly isUnconfirmed?: boolean
+}
 
 export interface WatchParts<State, Change> extends WatchSubject<State, Change> {
   readonly clock: Clock
@@ -88,10 +92,11 @@ async function* follow<State extends Sourced, Change>(
   }
   parts.signal?.addEventListener('abort', aborted, { once: true })
   let shown: State | undefined
-  /** The count of absences when `shown` was read, and when that read began. */
+  /** The count of absences when `shown` was read, and the wall time at which it was last confirmed: monotonic time stops during sleep. */
   let absences = parts.absences()
-  let shownMs = 0
-  const isRecent = (): boolean => absences === parts.absences() && parts.clock.monotonicMs() - shownMs <= parts.tombstoneGraceMs / 2
+  let confirmedMs = 0
+  const isRecent = (): boolean =>
+    absences === parts.absences() && Math.abs(parts.clock.wallMs() - confirmedMs) <= parts.tombstoneGraceMs / 2
   try {
     for await (const [reading, askedMs] of readings(parts, news, () => (isRecent() ? shown : undefined), hasEnded)) {
       if (hasEnded()) return undefined
@@ -102,7 +107,7 @@ async function* follow<State extends Sourced, Change>(
       absences = parts.absences()
       const isNews = shown?.from !== next.from || parts.version(shown) !== parts.version(next)
       shown = next
-      shownMs = askedMs
+      if (next.isUnconfirmed !== true) confirmedMs = askedMs
       if (isNews) yield parts.change(next)
     }
     return undefined
@@ -112,7 +117,7 @@ async function* follow<State extends Sourced, Change>(
   }
 }
 
-/** What is known of the key now, and after each change, with the time at which it was asked for. */
+/** What is known of the key now, and after each change, with the wall time at which it was asked for. */
 async function* readings<State extends Sourced>(
   parts: WatchParts<State, unknown>,
   news: News,
@@ -121,10 +126,11 @@ async function* readings<State extends Sourced>(
 ): AsyncGenerator<readonly [State | undefined, askedMs: number], void, undefined> {
   // What is shown must not grow too old to be merged.
   const checkMs = Math.min(watchCheckMs, parts.tombstoneGraceMs / 4)
-  let startMs = 0
+  let askedMs = 0
   let timeoutMs: number = readTimeoutMs.least
   const read = async (): Promise<State | undefined> => {
-    startMs = parts.clock.monotonicMs()
+    const startMs = parts.clock.monotonicMs()
+    askedMs = parts.clock.wallMs()
     const found = await readOnce(() => parts.read(shown(), { timeoutMs, ...(parts.signal && { signal: parts.signal }) }))
     timeoutMs = Math.ceil(Math.min(Math.max(3 * (parts.clock.monotonicMs() - startMs), readTimeoutMs.least), readTimeoutMs.most))
     return found
@@ -132,10 +138,10 @@ async function* readings<State extends Sourced>(
   let nextChangeMs = Number.NEGATIVE_INFINITY
   let reading = read()
   let pausesMs: number[] = [...confirmMs]
-  if (await isLate(reading, parts.clock)) yield [await readOnce(() => parts.kept()), startMs]
+  if (await isLate(reading, parts.clock)) yield [await readOnce(() => parts.kept()), askedMs]
   while (!hasEnded()) {
     const found = await reading
-    yield [found, startMs]
+    yield [found, askedMs]
     if (hasEnded()) return
     parts.follow()
     const readMs = parts.clock.monotonicMs()
@@ -173,10 +179,11 @@ async function isLate(reading: Promise<unknown>, clock: Clock): Promise<boolean>
 }
 
 /** Merges a reading of a key into what was shown. */
-export function mergedReading(shown: Reading, reading: Reading): Reading {
+export function mergedReading(shown: Reading, reading: Reading): Reading & Sourced {
   // A deleted key whose tombstone was reaped starts with a fresh history.
   const isAnew = isDeleted(shown.record) && equalContexts(reading.record.context, emptyRecord.context)
-  return { ...reading, record: isAnew ? emptyRecord : mergeRecords(shown.record, reading.record) }
+  const record = isAnew ? emptyRecord : mergeRecords(shown.record, reading.record)
+  return { ...reading, record, isUnconfirmed: !hasAll(reading.record, record) }
 }
 
 export function versionOfReading({ record: { siblings } }: Reading): string {

@@ -293,6 +293,31 @@ describe('a watched range', () => {
 describe('a watch drops a value whose tombstone was reaped', () => {
   const tombstoneGraceMs = 60_000
 
+  test('right after a long partition, in which a stale owner kept confirming the value', async () => {
+    const cluster = await clusterOf(5, { tombstoneGraceMs })
+    const tab = await addTab(cluster, 0)
+    const [first, second, stale, fallback, other] = cluster.preferenceList('list/item') as [PeerId, PeerId, PeerId, PeerId, PeerId]
+    await cluster.put(first, 'list/item', 'one', { quorum: 3 })
+    const shown = { key: '', list: '' }
+    void cluster.peer(tab).call(async peer => {
+      for await (const { texts } of peer.watch(['list', 'item'])) shown.key = texts.join()
+    })
+    void cluster.peer(tab).call(async peer => {
+      for await (const { entries } of peer.watchRange('list')) shown.list = entries.flatMap(({ texts }) => texts).join()
+    })
+    await cluster.run(3000)
+    cluster.partition([first, second, other], [stale, fallback, tab])
+    await cluster.run(20_000)
+    await cluster.ask(first, peer => peer.delete(['list', 'item'], null, { force: true }))
+    await cluster.run(1.5 * tombstoneGraceMs)
+    cluster.heal()
+    cluster.peer(tab).pause(10_000, 'asleep')
+    await cluster.run(9000)
+    expect([holders(cluster, 'list/item'), shown]).toEqual([[], { key: 'one', list: 'one' }])
+    await cluster.run(tombstoneGraceMs)
+    expect(shown).toEqual({ key: '', list: '' })
+  })
+
   test('while it reached no owner, on a device that keeps no copies', async () => {
     const cluster = await clusterOf(5, { tombstoneGraceMs, profile: () => ({ keptBytesMax: 0 }) })
     const key = cluster.keyWhere(owners => !owners.includes(eve))
