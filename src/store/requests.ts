@@ -342,7 +342,7 @@ export class Requests {
   #acknowledged(put: PutCall, outcome: PutOutcome, counted: number, options: CheckedRequestOptions): PutOutcome | Promise<PutOutcome> {
     const { status, acknowledged, n } = outcome
     if (status === 'ok' || (status === 'quorum' && acknowledged.length > 0 && this.#mayStandAlone(options))) {
-      const owing = isRepetition(options, outcome) ? this.#readBack(put.key, options) : this.#noteWrite(put, outcome)
+      const owing = isRepetition(options, outcome) ? this.#readBack(put.key, outcome, options) : this.#noteWrite(put, outcome)
       const w = Math.min(counted, Math.max(n, 1))
       const result: PutOutcome = status === 'ok' && w === outcome.w ? outcome : { ...outcome, status: 'ok', w }
       return owing?.then(() => result) ?? result
@@ -368,10 +368,14 @@ export class Requests {
   }
 
   /** Only the owners know what the first attempt of a retry superseded, and whether its write is still current. */
-  async #readBack(key: Uint8Array, options: CheckedRequestOptions): Promise<void> {
+  async #readBack(key: Uint8Array, { acknowledged, n, durable }: PutOutcome, options: CheckedRequestOptions): Promise<void> {
     const timeoutMs = Math.min(options.timeoutMs, waits.replyMs)
-    const found = await this.#reads.read(key, { ...options, timeoutMs }).catch(() => undefined)
-    if (found?.status === 'ok' && found.from === 'owners') this.#reads.wrote(new OwnWrite(key, valueBytesOf(found.record), found.record))
+    // Enough replies to include a peer that has acknowledged.
+    const r = Math.max(options.r, n - acknowledged.length + 1)
+    const found = await this.#reads.read(key, { ...options, r, timeoutMs }).catch(() => undefined)
+    if (found?.status !== 'ok' || found.from !== 'owners') return
+    this.#reads.wrote(new OwnWrite(key, valueBytesOf(found.record), found.record))
+    if (!durable) await this.#parts.sync.owe(key, found.record)
   }
 
   /** Reads the values to merge for a key with too many siblings. Writes that are refused together share one read. */

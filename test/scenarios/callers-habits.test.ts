@@ -5,6 +5,9 @@ import type { StoreError } from '../../src/core/errors.ts'
 import { requestsInFlightMax, siblingsMax, supersededWritesMax, valueBytesMax } from '../../src/core/limits.ts'
 import type { UpdateChange } from '../../src/store/api.ts'
 import { json } from '../../src/store/json-codec.ts'
+import type { PeerId } from '../../src/core/identifiers.ts'
+import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
+import type { ContextInput, PutOptions } from '../../src/store/api.ts'
 import { ada, addTab, ben, clusterOf, cutOff, cyd, holders } from './cast.ts'
 
 const requestId = 'a'.repeat(32)
@@ -138,4 +141,42 @@ describe('an abort', () => {
     expect(keys.filter(key => holders(cluster, key).length > 0)).toEqual(begun)
     expect(outcomes).toEqual(keys.map(key => (begun.includes(key) ? 'indeterminate' : 'none')))
   })
+})
+
+/** Begins a put, and aborts it while it is under way. */
+async function putAndAbort(cluster: Cluster, at: PeerId, context: ContextInput, options: PutOptions): Promise<void> {
+  const caller = new AbortController()
+  cluster.time.after(1, () => caller.abort())
+  const put = cluster.ask(at, peer => peer.put('key', context, 'new', { ...options, signal: caller.signal }))
+  await expect(put).rejects.toMatchObject({ outcome: 'indeterminate' })
+}
+
+test('a tab does not say "on the server" after a retry that only other tabs acknowledged', async () => {
+  const cluster = await clusterOf(3)
+  for (let count = 0; count < 2; count++) await addTab(cluster, 1)
+  const tab = await addTab(cluster, 0)
+  const state = (): Promise<string> => cluster.ask(tab, peer => Promise.resolve(peer.sync().snapshot()))
+  await state()
+  for (const server of [ada, ben, cyd]) cluster.crash(server)
+  await cluster.run(30_000)
+  const options = { requestId }
+  await putAndAbort(cluster, tab, null, options)
+  await cluster.run(3000)
+  expect(await cluster.ask(tab, peer => peer.put('key', null, 'new', options))).toMatchObject({ durable: false })
+  expect(await state()).toBe('waiting for the network')
+})
+
+test('a peer reads its own retry with w: 1, though the two stale owners answer first', async () => {
+  const cluster = await clusterOf(3)
+  const tab = await addTab(cluster, 0)
+  await cluster.put(ada, 'key', 'old', { quorum: 3 })
+  const { context } = await cluster.ask(tab, peer => peer.get('key'))
+  const [first, ...stale] = cluster.owners('key') as [PeerId, ...PeerId[]]
+  cluster.withholds = ({ to, message: { type } }) => stale.includes(to) && (type === 'replicate' || type === 'handoff')
+  const options = { requestId, w: 1 }
+  await putAndAbort(cluster, tab, context, options)
+  await cluster.run(50)
+  cluster.observer = { sent: (_from, to, { type }) => (type === 'fetch' && to === first ? cluster.peer(first).pause(200) : undefined) }
+  await cluster.ask(tab, async peer => void (await peer.put('key', context, 'new', options)))
+  expect((await cluster.ask(tab, peer => peer.get('key'))).texts).toEqual(['new'])
 })

@@ -311,16 +311,16 @@ export class Cluster {
 
   /** Any call of a peer, as its users make it. Rejects as the call does. */
   async ask<Answer>(peer: PeerId, ask: (peer: Peer) => Promise<Answer>): Promise<Answer> {
-    let outcome: { readonly answer: Answer | undefined } | { readonly error: unknown } | undefined
+    let outcome: { readonly answer: Answer } | { readonly error: unknown } | 'ended' | undefined
     this.peer(peer)
-      .call(ask)
+      .call(async asked => ({ answer: await ask(asked) }))
       .then(
-        answer => (outcome = { answer }),
+        answered => (outcome = answered ?? 'ended'),
         (error: unknown) => (outcome = { error })
       )
     await this.runUntil(() => outcome !== undefined, 1_000_000)
-    if (outcome !== undefined && 'error' in outcome) throw outcome.error
-    assert(outcome?.answer !== undefined, 'the simulated peer ended before it answered')
+    assert(typeof outcome === 'object', 'the simulated peer ended before it answered')
+    if ('error' in outcome) throw outcome.error
     return outcome.answer
   }
 
