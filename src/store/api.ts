@@ -168,7 +168,7 @@ export interface WriteOptions extends RequestOptions {
   readonly w?: number | undefined
   /**
    * Identifies the write across retries (32 hexadecimal digits, from an error's `details.requestId`). A retry with the same value counts
-   * once; a different value is a separate write. If you make your own id, its first 24 digits must be unique.
+   * once; a different value is a separate write. If you make your own id, its first 24 digits must be unique: the last 8 are ignored.
    * @default a new one
    */
   readonly requestId?: string | undefined

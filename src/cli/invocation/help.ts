@@ -19,13 +19,12 @@ export function programHelp(commands: readonly Command[], version: string): stri
   const codes = exitCodeHelp.map(([code, meaning]) => row(String(code).padStart(5), meaning, 7)).join('\n')
   return [
     wrap(`dynamesh ${version}: Amazon's Dynamo as a peer-to-peer store for browsers and edge servers.`, '', COLUMNS),
-    'Usage: dynamesh COMMAND [arguments] [flags]',
+    'Usage: dynamesh COMMAND [arguments] [flags]\n       dynamesh --version',
     `Commands:\n${commands.map(command => row(`  ${command.name}`, command.summary, 12)).join('\n')}`,
     `Every command:\n${[
       row('  --help, -h', 'what the command does, its flags, and examples', 16),
       row('  --json', 'print JSON, for programs', 16),
-      row('  --verbose', 'also print diagnostics, and stack traces of errors', 16),
-      row('  --version', 'the version of dynamesh', 16)
+      row('  --verbose', 'also print diagnostics, and stack traces of errors', 16)
     ].join('\n')}`,
     `Exit codes:\n${codes}`,
     `Try it:\n  dynamesh demo\n  dynamesh start --cluster shop\n  dynamesh put hello --value world\n  dynamesh get hello`
