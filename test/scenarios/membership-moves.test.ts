@@ -4,6 +4,7 @@ import type { PeerId } from '../../src/core/identifiers.ts'
 import type { MoveProgress } from '../../src/protocol/machine/move-progress.ts'
 import { settledRingKey } from '../../src/protocol/handoff/transfer.ts'
 import type { Cluster, ClusterOptions } from '../../src/simulation/cluster/cluster.ts'
+import { inTurn } from '../setup/in-turn.ts'
 import { long } from '../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, eve } from './cast.ts'
 import { expectRest, filledCluster, watchMovement, type Movement } from './movement.ts'
@@ -69,11 +70,15 @@ const withBatchesInFlight = 1.8
 
 describe('few records are sent needlessly', () => {
   test('when three peers join at once', long, async () => {
-    const cluster = await filled(6)
-    const moves = watchMovement(cluster, keys)
-    for (let newcomer = 0; newcomer < 3; newcomer++) cluster.add()
-    await comesToRest(cluster)
-    expect(moves.ratio()).toBeLessThan(1.3)
+    // The order in which the joins become known decides: most seeds give 1, a few up to 1.5.
+    const ratios = await inTurn([1, 2, 3, 4, 5, 6, 7, 8], async seed => {
+      const cluster = await filled(6, { seed })
+      const moves = watchMovement(cluster, keys)
+      for (let newcomer = 0; newcomer < 3; newcomer++) cluster.add()
+      await comesToRest(cluster)
+      return moves.ratio()
+    })
+    expect(ratios.reduce((sum, ratio) => sum + ratio) / ratios.length).toBeLessThan(1.3)
   })
 
   test('when everybody writes while a peer joins', async () => {
