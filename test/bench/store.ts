@@ -1,7 +1,8 @@
 /**
  * Puts and gets per second of three peers, compared with what limits them.
  *
- *     node test/bench/store.ts [--seconds 1] [--rounds 3] [--values 100] [--in-flight 1,16,128] [--only put,get,engine,network] [--profile folder]
+ *     node test/bench/store.ts [--seconds 1] [--warm-up 8] [--rounds 3] [--values 100] [--in-flight 1,16,128]
+ *                              [--only put,get,engine,network] [--profile folder]
  *
  * Three peers, each a process of its own with a folder of its own; N = 3, R = W = 2; one of them writes and reads with 1, 16 and 128
  * requests in flight. A put is answered when two disks have it; all three get it. In the same run, at the same concurrency:
@@ -26,6 +27,8 @@ import { sample as sampleOf, type Sample } from './store/sample.ts'
 const { values: options } = parseArgs({
   options: {
     seconds: { type: 'string', default: '1' },
+    /** Seconds for each contender. The rate of a peer rises for about as long, while its code is compiled. */
+    'warm-up': { type: 'string', default: '8' },
     rounds: { type: 'string', default: '3' },
     values: { type: 'string', default: '100' },
     'in-flight': { type: 'string', default: '1,16,128' },
@@ -82,7 +85,7 @@ async function compare(durationMs: number, rounds: number, valueBytes: number): 
 /** Every contender in every round, so that other load on the machine hits all alike; the round with the median rate counts. */
 async function measure(contenders: readonly Contender[], durationMs: number, rounds: number): Promise<ReadonlyMap<string, Sample>> {
   const samples = new Map<string, Sample[]>()
-  for (const contender of contenders) await contender.run(Math.max(...inFlight), durationMs)
+  for (const contender of contenders) await contender.run(Math.max(...inFlight), Number(options['warm-up']) * 1000)
   for (let round = 0; round < rounds; round++) {
     for (const concurrency of inFlight) {
       for (const contender of contenders) {
