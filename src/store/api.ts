@@ -167,8 +167,9 @@ export interface WriteOptions extends RequestOptions {
   /** Durable acknowledgements to wait for, 1..N. With fewer, the write fails with `ERR_WRITE_QUORUM`. @default the peer's `w` */
   readonly w?: number | undefined
   /**
-   * Identifies the write across retries (32 hexadecimal digits, from an error's `details.requestId`). A retry with the same value counts
-   * once; a different value is a separate write. If you make your own id, its first 24 digits must be unique: the last 8 are ignored.
+   * Identifies the write across retries (32 lower-case hexadecimal digits, from an error's `details.requestId`). A retry with the same
+   * value counts once; a different value is a separate write. If you make your own id, its first 24 digits must be unique: the last 8 are
+   * ignored, so a counter there would make different writes look like retries.
    * @default a new one
    */
   readonly requestId?: string | undefined
