@@ -183,7 +183,11 @@ if (unknown.length === 0) {
   // Whatever tests and their processes leave behind goes with it. The name is short, because it is part of the paths of sockets.
   const scratch = await mkdtemp(join(tmpdir(), 'mesh-'))
   env['TMPDIR'] = scratch
-  await runAll(wanted).finally(() => rm(scratch, { recursive: true, force: true, maxRetries: 3 }))
+  try {
+    await runAll(wanted)
+  } finally {
+    await rm(scratch, { recursive: true, force: true, maxRetries: 3 })
+  }
 } else {
   console.error(`No such step: ${unknown.join(', ')}. There are: ${steps.map(step => step.name).join(', ')}.`)
   process.exitCode = 2
