@@ -107,7 +107,7 @@ async function* follow<State extends Sourced, Change>(
       absences = parts.absences()
       const isNews = shown?.from !== next.from || parts.version(shown) !== parts.version(next)
       shown = next
-      if (next.isUnconfirmed !== true) confirmedMs = askedMs
+      if (isOutdated || next.isUnconfirmed !== true) confirmedMs = askedMs
       if (isNews) yield parts.change(next)
     }
     return undefined

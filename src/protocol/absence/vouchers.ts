@@ -40,10 +40,10 @@ export class Vouchers {
     }
   }
 
-  partitionsOf(isThere: (peer: PeerId, partition: number) => boolean): ReadonlySet<number> {
+  partitionsOf(vouches: (peer: PeerId, partition: number) => boolean): ReadonlySet<number> {
     const found = new Set<number>()
     for (const [peer, partitions] of this.#partitions)
-      for (const partition of partitions) if (isThere(peer, partition)) found.add(partition)
+      for (const partition of partitions) if (vouches(peer, partition)) found.add(partition)
     return found
   }
 }

@@ -77,6 +77,7 @@ export class AdmissionControl extends Machine {
     if (nowMs - this.#judgedMs >= judgeEveryMs) this.#adjust(nowMs)
   }
 
+  /** Apart from the check, so that its rare branches are not compiled into every request. */
   #adjust(nowMs: number): void {
     const intervals = Math.floor((nowMs - this.#judgedMs) / judgeEveryMs)
     this.#refill(nowMs)
