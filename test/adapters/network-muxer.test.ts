@@ -83,10 +83,10 @@ describe('the muxer', () => {
     expect(updates.reduce((sum, bytes) => sum + bytes, 0)).toBeGreaterThan(200_000 - 64 * 1024)
   })
 
-  test("does not throw when a reply can no longer be sent, unlike libp2p's muxer", () => {
+  test("reads on when a reply can no longer be sent, where libp2p's muxer drops what is unread", () => {
     const [sturdy, plain] = [muxed(sturdyYamux), muxed(yamux)]
     for (const connection of [sturdy, plain]) connection.isClosed = true
-    expect(() => plain.receive(ping)).toThrow('Cannot write to a stream that is closed')
-    expect(() => sturdy.receive(ping)).not.toThrow()
+    for (const connection of [sturdy, plain]) connection.receive(ping)
+    expect([sturdy.isAborted, plain.isAborted]).toEqual([false, true])
   })
 })
