@@ -3,8 +3,8 @@
  *
  * @packageDocumentation
  */
-import type { Peer, PeerOptions } from '../store/api.ts'
-import { startInBrowser } from './browser-start.ts'
+import type { Peer, PeerOptions } from '../store/api/peer.ts'
+import { startInBrowser } from '../platforms/browser/browser-start.ts'
 
 export * from './public.ts'
 export { indexedDbStorage } from '../adapters/indexeddb/indexeddb-storage.ts'
@@ -25,5 +25,5 @@ export { tabStorage } from '../adapters/indexeddb/tab-storage.ts'
  * @example const peer = await createPeer({ cluster: 'shop', storage: 'shop-data' })
  */
 export function createPeer(options: PeerOptions): Promise<Peer> {
-  return startInBrowser(options, () => import('./browser-engine.ts'))
+  return startInBrowser(options, () => import('../platforms/browser/browser-engine.ts'))
 }

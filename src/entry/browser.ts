@@ -3,9 +3,9 @@
  *
  * @packageDocumentation
  */
-import type { Peer, PeerOptions } from '../store/api.ts'
-import * as engine from './browser-engine.ts'
-import { startInBrowser } from './browser-start.ts'
+import type { Peer, PeerOptions } from '../store/api/peer.ts'
+import * as engine from '../platforms/browser/browser-engine.ts'
+import { startInBrowser } from '../platforms/browser/browser-start.ts'
 
 export * from './public.ts'
 export { indexedDbStorage } from '../adapters/indexeddb/indexeddb-storage.ts'

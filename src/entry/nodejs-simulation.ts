@@ -3,5 +3,5 @@
  * the asynchronous cluster.
  */
 export * from './simulation.ts'
-export { type Blocking, Cluster } from './blocking/blocking-cluster.ts'
-export { agreedRecord, divergences } from './blocking/convergence.ts'
+export { type Blocking, Cluster } from '../platforms/nodejs/blocking/blocking-cluster.ts'
+export { agreedRecord, divergences } from '../platforms/nodejs/blocking/convergence.ts'

@@ -3,7 +3,7 @@
  *
  * @packageDocumentation
  */
-import './nodejs-version.ts'
+import '../platforms/nodejs/nodejs-version.ts'
 import { nodejsClusterKey } from '../adapters/identity/cluster-key.nodejs.ts'
 import { nodejsIdentity } from '../adapters/identity/ed25519-identity.nodejs.ts'
 import { nodejsVerifier } from '../adapters/identity/ed25519-verifier.nodejs.ts'
@@ -13,15 +13,15 @@ import { neighboursMaxNodejs } from '../core/limits.ts'
 import { libp2pNetwork } from '../adapters/libp2p/network.ts'
 import { nodejsTransports } from '../adapters/libp2p/transports.nodejs.ts'
 import { memoryStorage } from '../adapters/memory/memory-storage.ts'
-import { systemClock } from '../adapters/platform/system-clock.ts'
-import { systemRandom } from '../adapters/platform/system-random.ts'
+import { systemClock } from '../adapters/system/system-clock.ts'
+import { systemRandom } from '../adapters/system/system-random.ts'
 import { Inspector } from '../protocol/inspection/inspector.ts'
-import type { Peer, PeerOptions } from '../store/api.ts'
-import { createPeerOn } from '../store/create-peer.ts'
-import type { Platform } from '../store/platform.ts'
+import type { Peer, PeerOptions } from '../store/api/peer.ts'
+import { createPeerOn } from '../store/service/start.ts'
+import type { Platform } from '../store/runtime/platform.ts'
 
 export * from './public.ts'
-export { authorityOf, createKey, issueTicket } from './authority.ts'
+export { authorityOf, createKey, issueTicket } from '../platforms/nodejs/authority.ts'
 export { filesystemStorage } from '../adapters/filesystem/filesystem-storage.ts'
 
 /** The Node.js platform. */

@@ -48,7 +48,7 @@ export type {
   WatchOptions,
   WatchRangeOptions,
   WriteOptions
-} from '../store/api.ts'
+} from '../store/api/peer.ts'
 export type {
   ChangePlan,
   EvictOptions,
@@ -58,23 +58,23 @@ export type {
   MembershipChange,
   MoveSize,
   NewMember
-} from '../store/member-api.ts'
-export type { BackupProgress, BackupSource, ForgetOptions, ForgetResult, ImportOptions, ImportResult } from '../store/device/device-api.ts'
+} from '../store/api/members.ts'
+export type { BackupProgress, BackupSource, ForgetOptions, ForgetResult, ImportOptions, ImportResult } from '../store/api/device.ts'
 export type { MoveCount, MoveProgress } from '../protocol/machine/move-progress.ts'
 export type { PartitionMove, RingChange, RingHealth, Spread } from '../core/ring/change-plan.ts'
 export type { Role } from '../core/members/ticket.ts'
-export type { RevokeOptions, RevokeResult, TicketGrant, TicketInfo, TicketOptions, TicketSource } from '../store/access/access-api.ts'
+export type { RevokeOptions, RevokeResult, TicketGrant, TicketInfo, TicketOptions, TicketSource } from '../store/api/access.ts'
 export type { Logger } from '../ports/logger.ts'
-export type { JoinFailure, Link } from '../store/links.ts'
+export type { JoinFailure, Link } from '../store/cluster/links.ts'
 export type { ConnectionInfo, IceServer, Obstacle } from '../ports/network.ts'
 export type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../ports/storage.ts'
 export { type ErrorClass, type ErrorCode, isStoreError, StoreError, type WriteOutcome } from '../core/errors.ts'
-export { createSecret } from './secret.ts'
-export { counter, type DataType, flag, map, number, record, register, set, text, type ValueOf } from '../store/data-types/data-types.ts'
+export { createSecret } from '../platforms/secret.ts'
+export { counter, type DataType, flag, map, number, record, register, set, text, type ValueOf } from '../store/collections/data-types/data-types.ts'
 export { encrypted, type EncryptionKey } from '../store/collections/encrypted.ts'
-export { asContext } from '../store/key-input.ts'
-export type { Json } from '../store/json-types.ts'
-export type { Live } from '../store/live.ts'
-export { json } from '../store/json-codec.ts'
+export { asContext } from '../store/input/key-input.ts'
+export type { Json } from '../store/api/json.ts'
+export type { Live } from '../store/runtime/live.ts'
+export { json } from '../store/collections/json-codec.ts'
 export { memoryStorage } from '../adapters/memory/memory-storage.ts'
-export type { MisconductReport } from '../store/misconduct.ts'
+export type { MisconductReport } from '../store/cluster/misconduct.ts'

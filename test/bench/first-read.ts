@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { chromium, type Page } from 'playwright'
 import { createPeer } from '../../src/entry/nodejs.ts'
-import { serveTabPage } from '../e2e/fixture/tab-page.ts'
+import { serveTabPage } from '../setup/tab-page.ts'
 import { chromiumFlags, findBrowser } from '../setup/browser.ts'
 
 const { values } = parseArgs({ options: { devices: { type: 'string', default: '5' } } })

@@ -7,7 +7,7 @@
  */
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { createRing, type RingMember } from '../../src/core/ring/ring.ts'
-import { printTable } from '../experiments/table.ts'
+import { printTable } from '../setup/table.ts'
 import { loadsOf, measure, type Candidate, type Measures, type Table } from './ring/measures.ts'
 import * as rivals from './ring/rivals.ts'
 

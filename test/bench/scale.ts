@@ -7,8 +7,8 @@ import { isMainThread, Worker, workerData } from 'node:worker_threads'
 import { connectionsMaxNodejs, neighboursMaxNodejs } from '../../src/core/limits.ts'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { createRing } from '../../src/core/ring/ring.ts'
-import { countSuspicions } from '../../src/simulation/scale/suspicions.ts'
-import { ScaleRun, type ScalePhase } from '../../src/simulation/scale/scale.ts'
+import { countSuspicions } from './scale/suspicions.ts'
+import { ScaleRun, type ScalePhase } from './scale/scale.ts'
 
 const isAll = process.argv.includes('--all')
 const sizes = process.argv.slice(2).flatMap(text => (/^\d+$/.test(text) ? [Number(text)] : []))

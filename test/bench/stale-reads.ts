@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util'
 import type { PeerId } from '../../src/core/identifiers.ts'
 import { prng } from '../../src/core/prng.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
-import { ada, ben, clusterOf, cyd, dee, eve, fay } from '../scenarios/cast.ts'
+import { ada, ben, clusterOf, cyd, dee, eve, fay } from '../setup/cast.ts'
 
 const { values } = parseArgs({ options: { seeds: { type: 'string', default: '10' } } })
 const callers = [ada, ben, cyd, dee]

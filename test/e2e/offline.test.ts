@@ -4,9 +4,9 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { long } from '../setup/sample.ts'
-import { cartCodec, itemNamed, withItem } from './fixture/cart.ts'
+import { cartCodec, itemNamed, withItem } from '../setup/cart.ts'
 import { startCluster, type TestCluster } from './fixture/cluster.ts'
-import type { Read } from './fixture/test-peer.ts'
+import type { Read } from '../setup/test-peer.ts'
 
 const patient = { timeout: 60_000, interval: 250 }
 const ids = Array.from({ length: 10 }, (_, index) => String(index))

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import type { BrowserContext, Page } from 'playwright'
-import { programWords } from '../cli/program-process.ts'
+import { programWords } from '../setup/program-process.ts'
 import { isBuilt } from '../setup/built.ts'
 
 const project = fileURLToPath(new URL('../..', import.meta.url))

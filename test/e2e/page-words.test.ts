@@ -3,7 +3,7 @@
  */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { MemberInfo } from '../../src/store/member-api.ts'
+import type { MemberInfo } from '../../src/store/api/members.ts'
 import { errorWords } from '../../web/model/error-words.ts'
 import { differenceOf, inviteLink, parseInvite, parseServed } from '../../web/model/invitation.ts'
 import { memberLooks } from '../../web/model/member-looks.ts'

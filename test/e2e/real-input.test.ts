@@ -8,9 +8,9 @@ import { maximalSiblings } from '../../src/core/versions/record.ts'
 import { decodeRecord, encodeRecord } from '../../src/core/versions/record-codec.ts'
 import { decodeRow, keyOfRow, prefixes } from '../../src/protocol/machine/storage-layout.ts'
 import { isLong, long, sample } from '../setup/sample.ts'
-import { cartCodec, itemNamed, mergeCarts, sampleCarts, withItem, type Cart } from './fixture/cart.ts'
+import { cartCodec, itemNamed, mergeCarts, sampleCarts, withItem, type Cart } from '../setup/cart.ts'
 import { startCluster, type TestCluster } from './fixture/cluster.ts'
-import type { TestPeer } from './fixture/test-peer.ts'
+import type { TestPeer } from '../setup/test-peer.ts'
 import { patiently, Workload } from './fixture/workload.ts'
 
 const patient = { timeout: 90_000, interval: 250 }

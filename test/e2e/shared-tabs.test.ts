@@ -2,7 +2,7 @@
 import type { Page } from 'playwright'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { isLong } from '../setup/sample.ts'
-import { deaths, Site } from '../tabs/site.ts'
+import { deaths, Site } from '../setup/shared-tabs/site.ts'
 
 const site = new Site()
 const patient = { timeout: 60_000, interval: 250 }

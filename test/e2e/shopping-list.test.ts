@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { startBrowser } from '../setup/launch.ts'
 import { long } from '../setup/sample.ts'
-import { EdgePeer } from './fixture/edge-peer.ts'
+import { EdgePeer } from '../setup/edge-peer.ts'
 
 const at = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url))
 const root = at('web/examples/shopping-list')

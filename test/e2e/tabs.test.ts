@@ -7,9 +7,9 @@ import type { Browser, BrowserContext, Page } from 'playwright'
 import { build, preview, type PreviewServer } from 'vite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
-import { readmeBlocks } from '../package/readme-blocks.ts'
+import { readmeBlocks } from '../setup/readme-blocks.ts'
 import { startBrowser } from '../setup/launch.ts'
-import { EdgePeer } from './fixture/edge-peer.ts'
+import { EdgePeer } from '../setup/edge-peer.ts'
 
 const patient = { timeout: 60_000, interval: 250 }
 const entry = fileURLToPath(new URL('../../src/entry/browser-split.ts', import.meta.url))

@@ -45,7 +45,7 @@ const packages: Readonly<Partial<Record<Layer, RegExp>>> = {
 }
 
 /** The types of the public interface, which the command line prints. */
-const publicTypes: readonly string[] = ['src/store/api.ts', 'src/store/member-api.ts']
+const publicTypes: readonly string[] = ['src/store/api/peer.ts', 'src/store/api/members.ts']
 
 /** What the page may import besides its own files. */
 const pagePackages = /^(dynamesh(\/(core|simulation))?|preact(\/.*)?)$/

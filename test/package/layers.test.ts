@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { againstArrows, circles } from './arrows.ts'
-import { projectFolder, readText, sourceFiles } from './project.ts'
+import { projectFolder, readText, sourceFiles } from '../setup/project.ts'
 
 describe('the source as it is', () => {
   test('no import violates the layering', () => {

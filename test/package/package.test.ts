@@ -9,12 +9,12 @@ import type { Browser, Page } from 'playwright'
 import ts from 'typescript'
 import { build, preview, type PreviewServer } from 'vite'
 import { afterAll, beforeAll, describe, expect, onTestFailed, test } from 'vitest'
-import { deployFile } from '../operating/scrape.ts'
+import { deployFile } from '../setup/scrape.ts'
 import { startBrowser } from '../setup/launch.ts'
 import { long } from '../setup/sample.ts'
-import { cleanEnvironment, installProject, type InstalledProject, run, tool } from './installed.ts'
-import { projectFolder } from './project.ts'
-import { pages, readmeBlocks } from './readme-blocks.ts'
+import { cleanEnvironment, installProject, type InstalledProject, run, tool } from '../setup/installed.ts'
+import { projectFolder } from '../setup/project.ts'
+import { pages, readmeBlocks } from '../setup/readme-blocks.ts'
 
 const blocks = readmeBlocks()
 let project: InstalledProject

@@ -6,8 +6,8 @@ import { allCommands } from '../../src/cli/program.ts'
 import * as limits from '../../src/core/limits.ts'
 import { optionsPage, withTables } from './option-tables.ts'
 import { protoFile, withMessages } from './wire-proto.ts'
-import { projectFolder, readText } from './project.ts'
-import { pages } from './readme-blocks.ts'
+import { projectFolder, readText } from '../setup/project.ts'
+import { pages } from '../setup/readme-blocks.ts'
 
 const commands = await allCommands()
 

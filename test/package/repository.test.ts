@@ -2,8 +2,8 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { projectFiles, projectFolder, readText, sourceFiles } from './project.ts'
-import { pages } from './readme-blocks.ts'
+import { projectFiles, projectFolder, readText, sourceFiles } from '../setup/project.ts'
+import { pages } from '../setup/readme-blocks.ts'
 
 const source = [...sourceFiles('src'), ...sourceFiles('web')]
 const tests = sourceFiles('test')

@@ -1,6 +1,6 @@
 /** The budgets of a page. `npm run size` prints the figures. */
 import { expect, test } from 'vitest'
-import { bundleSize, goals } from '../size/bundle-size.ts'
+import { bundleSize, goals } from '../setup/bundle-size.ts'
 
 /** All of our code is far above the goal. This only keeps it from growing unnoticed. */
 const allOursBytesMax = 162_000

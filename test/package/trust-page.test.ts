@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { readText } from './project.ts'
+import { readText } from '../setup/project.ts'
 
 test('each line about trust names a test that exists, and every kind of attacker has some', () => {
   const section = readText('src/store/access/README.md').split('## Who is trusted with what')[1] ?? ''

@@ -1,6 +1,6 @@
 /** Generates part of `wire.proto` from the message table and its comments. */
 import { messages, parts } from '../../src/protocol/wire/messages.ts'
-import { readText } from './project.ts'
+import { readText } from '../setup/project.ts'
 
 export const protoFile = 'src/protocol/wire/wire.proto'
 const [start, end] = ['// Made from messages.ts by `npm run tables`: from here …', '// … to here.']

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { optionsPage, withTables } from './option-tables.ts'
-import { projectFolder, readText } from './project.ts'
+import { projectFolder, readText } from '../setup/project.ts'
 import { protoFile, withMessages } from './wire-proto.ts'
 
 writeFileSync(join(projectFolder, optionsPage), withTables(readText(optionsPage)))

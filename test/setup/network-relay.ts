@@ -1,7 +1,7 @@
 /** An edge peer for the browser tests: relays for tabs while the tests run. */
 import { randomBytes } from 'node:crypto'
 import type { TestProject } from 'vitest/node'
-import { quietHandlers, testNetwork } from '../adapters/network-peers.ts'
+import { quietHandlers, testNetwork } from './network-peers.ts'
 
 declare module 'vitest' {
   export interface ProvidedContext {

@@ -12,8 +12,8 @@ import { StoreError } from '../../core/errors.ts'
 import { writeClosingNote } from './closing-note.ts'
 import { unlessMissing } from './filesystem-error.ts'
 import { rowsFolder } from './level-engine.ts'
-import { currentFile, fileName, isLog, numberOf } from './level-files.ts'
-import { readManifest, unreadFrom, type Manifest } from './level-manifest.ts'
+import { currentFile, fileName, isLog, numberOf } from './salvage/level-files.ts'
+import { readManifest, unreadFrom, type Manifest } from './salvage/level-manifest.ts'
 
 /** Time between two checks of all files while there are reads or writes. */
 const lookEveryMs = 1000

@@ -14,7 +14,7 @@ import { dirname, join } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
 import { unlessMissing } from './filesystem-error.ts'
 import { rowsFolder } from './level-engine.ts'
-import { findLevelFiles } from './level-files.ts'
+import { findLevelFiles } from './salvage/level-files.ts'
 import { makeFolder, syncFolder } from './make-folder.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 

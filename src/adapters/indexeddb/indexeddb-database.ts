@@ -10,7 +10,7 @@
 import { pooledBytes } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { browserReserveBytes } from '../../core/limits.ts'
-import { systemRandom } from '../platform/system-random.ts'
+import { systemRandom } from '../system/system-random.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 import { encodeRow } from '../rows/row-checksum.ts'
 import { isConnectionLost, isQuotaExceeded, unavailableError } from './indexeddb-error.ts'

@@ -14,7 +14,7 @@
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { browserStorageBytesMaxDefault, damagedRowsMax } from '../../core/limits.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
-import { afterTurn } from '../platform/after-turn.ts'
+import { afterTurn } from '../system/after-turn.ts'
 import { AbsentRows } from '../rows/absent-rows.ts'
 import { CommitPlan, refuseBeyond } from '../rows/commit-plan.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'

@@ -14,9 +14,9 @@ import type {
   PutOptions,
   PutResult,
   RingInfo
-} from '../../store/api.ts'
+} from '../../store/api/peer.ts'
 import type { ImportOptions, ImportResult } from '../../entry/public.ts'
-import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from '../../store/member-api.ts'
+import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from '../../store/api/members.ts'
 import type { RingTools } from './ring-tools.ts'
 
 /** Which keys to list. */

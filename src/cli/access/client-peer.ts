@@ -4,8 +4,8 @@
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { asContext, createPeer } from '../../entry/nodejs.ts'
-import type { GetOptions, GetResult, Peer } from '../../store/api.ts'
-import type { MemberInfo } from '../../store/member-api.ts'
+import type { GetOptions, GetResult, Peer } from '../../store/api/peer.ts'
+import type { MemberInfo } from '../../store/api/members.ts'
 import type { Access } from './access.ts'
 import { ringTools } from './ring-tools.ts'
 import { entryOptions } from './secrets.ts'

@@ -10,7 +10,7 @@ import {
   type TopKeys,
   type TopOptions
 } from '../../entry/nodejs-operations.ts'
-import type { Peer } from '../../store/api.ts'
+import type { Peer } from '../../store/api/peer.ts'
 import { keyText, printableJson } from '../terminal/escape.ts'
 
 export interface TopReport extends Omit<TopKeys, 'hottest' | 'largest' | 'conflicting'> {

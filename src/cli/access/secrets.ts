@@ -5,7 +5,7 @@
 import { usageError } from '../invocation/arguments.ts'
 import { decodeUtf8 } from '../terminal/escape.ts'
 import { StoreError } from '../../core/errors.ts'
-import type { PeerOptions } from '../../store/api.ts'
+import type { PeerOptions } from '../../store/api/peer.ts'
 import type { Invocation } from '../invocation/command.ts'
 import { readNamedFile, reason } from '../terminal/named-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -43,7 +43,7 @@ async function authorityOptions(invocation: Invocation, terminal: Terminal): Pro
   const key = file === undefined ? await clusterKey(invocation, terminal) : undefined
   if (key === undefined && (file !== undefined || authority.length > 0)) throw usageError('--authority and --ticket-file go together.')
   if (key === undefined) return {}
-  const { authorityOf, issueTicket } = await import('../../entry/authority.ts')
+  const { authorityOf, issueTicket } = await import('../../platforms/nodejs/authority.ts')
   return { authority: [authorityOf(key), ...authority], ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' }) }
 }
 

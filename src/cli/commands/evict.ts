@@ -1,5 +1,5 @@
 /** `dynamesh evict`: declares a durable peer gone for good. */
-import type { ChangePlan, EvictResult } from '../../store/member-api.ts'
+import type { ChangePlan, EvictResult } from '../../store/api/members.ts'
 import type { Access } from '../access/access.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
 import { printableJson } from '../terminal/escape.ts'

@@ -1,7 +1,7 @@
 /** `dynamesh key`: makes the key of a cluster with an authority. */
 import { writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import { authorityOf, createKey } from '../../entry/authority.ts'
+import { authorityOf, createKey } from '../../platforms/nodejs/authority.ts'
 import { readPrivateFile } from '../access/secrets.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command } from '../invocation/command.ts'

@@ -1,5 +1,5 @@
 /** `dynamesh members`: who is in the cluster, as one peer sees it. */
-import type { MemberInfo } from '../../store/member-api.ts'
+import type { MemberInfo } from '../../store/api/members.ts'
 import type { Command } from '../invocation/command.ts'
 import { printableJson } from '../terminal/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'

@@ -1,6 +1,6 @@
 /** `dynamesh plan`: what a change of the members would do, before anybody does it. */
 import { membersMax, weightMax } from '../../core/limits.ts'
-import type { NewMember } from '../../store/member-api.ts'
+import type { NewMember } from '../../store/api/members.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
 import { printableJson } from '../terminal/escape.ts'

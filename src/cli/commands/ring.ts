@@ -1,6 +1,6 @@
 /** `dynamesh ring`: how the partitions are spread over the peers, or where one key lives. */
-import type { KeyPlacement, RingInfo } from '../../store/api.ts'
-import type { MemberInfo } from '../../store/member-api.ts'
+import type { KeyPlacement, RingInfo } from '../../store/api/peer.ts'
+import type { MemberInfo } from '../../store/api/members.ts'
 import type { Command } from '../invocation/command.ts'
 import { keyText, printableJson } from '../terminal/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'

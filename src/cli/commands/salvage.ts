@@ -1,6 +1,6 @@
 /** `dynamesh salvage`: tells what can be saved of a damaged data folder, and does it when asked to. */
 import { resolve } from 'node:path'
-import type { DataRepair } from '../../entry/nodejs-repair.ts'
+import type { DataRepair } from '../../platforms/nodejs/nodejs-repair.ts'
 import { counted } from '../../core/counted.ts'
 import type { Command } from '../invocation/command.ts'
 import { invocationText, shellQuoted } from '../invocation/invocation-text.ts'
@@ -30,7 +30,7 @@ export const salvageCommand: Command = {
   ],
   run: async (invocation, terminal) => {
     const data = resolve(terminal.folder, invocation.text('data') ?? dataFolderDefault)
-    const { repairData } = await import('../../entry/nodejs-repair.ts')
+    const { repairData } = await import('../../platforms/nodejs/nodejs-repair.ts')
     const repair = await repairData(data)
     try {
       const isNeeded = repair.problems.length > 0 || !repair.isWhole

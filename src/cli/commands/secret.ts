@@ -1,5 +1,5 @@
 /** `dynamesh secret`: generates a cluster secret. */
-import { createSecret } from '../../entry/secret.ts'
+import { createSecret } from '../../platforms/secret.ts'
 import type { Command } from '../invocation/command.ts'
 import { printableJson } from '../terminal/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'

@@ -1,6 +1,6 @@
 /** `dynamesh ticket`: lets one peer into a cluster with an authority. */
 import type { Role } from '../../core/members/ticket.ts'
-import { issueTicket } from '../../entry/authority.ts'
+import { issueTicket } from '../../platforms/nodejs/authority.ts'
 import { clusterKey } from '../access/secrets.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command } from '../invocation/command.ts'

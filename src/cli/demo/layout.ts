@@ -5,7 +5,7 @@
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
-import { createSecret } from '../../entry/secret.ts'
+import { createSecret } from '../../platforms/secret.ts'
 import { makeFolder } from '../../entry/nodejs-folder.ts'
 import { freePorts, isPortFree } from '../start/listen.ts'
 import { reason } from '../terminal/named-file.ts'

@@ -5,7 +5,7 @@ import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import process from 'node:process'
 import { metric, Monitor } from '../../entry/nodejs-operations.ts'
-import type { Peer } from '../../store/api.ts'
+import type { Peer } from '../../store/api/peer.ts'
 import { listenError } from './listen.ts'
 
 const connectionsMax = 64

@@ -1,5 +1,5 @@
 /** What `dynamesh start` adds to its peer for operators: the metrics port, and the calls of the control socket. */
-import type { Peer } from '../../store/api.ts'
+import type { Peer } from '../../store/api/peer.ts'
 import type { ControlledPeer } from '../access/control/server.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Invocation } from '../invocation/command.ts'

@@ -20,7 +20,7 @@ import type { BatchOperation, Effect, ProtocolEvent } from '../../protocol/machi
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
-import type { Peer } from '../../store/api.ts'
+import type { Peer } from '../../store/api/peer.ts'
 import { partitionOfKey } from '../../protocol/partition/routing.ts'
 import { keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import {

@@ -1,5 +1,5 @@
 /** Calls of simulated clients: the public calls of a peer, and their outcomes. */
-import { asContext } from '../../store/key-input.ts'
+import { asContext } from '../../store/input/key-input.ts'
 import { decodeUtf8 } from '../../core/codec.ts'
 import { assert, isStoreError, type ErrorCode } from '../../core/errors.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
@@ -16,7 +16,7 @@ import {
 } from '../../core/versions/record.ts'
 import { toldWhole } from '../../core/versions/record-values.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
-import type { DeleteResult, GetResult, PutResult } from '../../store/api.ts'
+import type { DeleteResult, GetResult, PutResult } from '../../store/api/peer.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 import { bytesOfKey } from './client-keys.ts'
 import { keyText } from './trace.ts'

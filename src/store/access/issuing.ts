@@ -6,8 +6,8 @@ import { clientTicketMsMax, grantsMax, keyBytesMax, nameBytesMax } from '../../c
 import type { Grant } from '../../core/members/grants.ts'
 import { issueTicket, roles, ticketBytesMax } from '../../core/members/ticket.ts'
 import type { Identity } from '../../ports/identity.ts'
-import { OptionReader } from '../option-reader.ts'
-import { utf8 } from '../text.ts'
+import { OptionReader } from '../input/option-reader.ts'
+import { utf8 } from '../runtime/text.ts'
 import { ticketText } from './ticket-text.ts'
 
 const clientTicketMsDefault = 3_600_000

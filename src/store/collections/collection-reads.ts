@@ -14,9 +14,9 @@ import type {
   RangeChange,
   WatchOptions,
   WatchRangeOptions
-} from '../api.ts'
-import { live, type Live } from '../live.ts'
-import { kindOf } from '../text.ts'
+} from '../api/peer.ts'
+import { live, type Live } from '../runtime/live.ts'
+import { kindOf } from '../runtime/text.ts'
 import type { Decoded, Formats } from './formats.ts'
 import type { Host } from './host.ts'
 import { unknownEntries, unknownEntry } from './unknown.ts'

@@ -14,10 +14,10 @@ import type {
   SiblingInfo,
   UpdateOptions,
   WriteOptions
-} from '../api.ts'
-import { validated } from '../data-types/schema.ts'
-import { OptionReader } from '../option-reader.ts'
-import { kindOf, utf8 } from '../text.ts'
+} from '../api/peer.ts'
+import { validated } from './data-types/schema.ts'
+import { OptionReader } from '../input/option-reader.ts'
+import { kindOf, utf8 } from '../runtime/text.ts'
 import { collectionReads, entryKey, usableContext, withheldContext } from './collection-reads.ts'
 import { codecFormat, dataTypeFormat, isEncrypted, jsonCopy, plain, type Format, type Formats } from './formats.ts'
 import type { Host } from './host.ts'

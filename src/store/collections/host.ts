@@ -1,8 +1,8 @@
 /** All that collections and presence need of a peer. They reach its storage and protocol in no other way. */
 import type { Clock } from '../../ports/clock.ts'
 import type { Random } from '../../ports/random.ts'
-import type { KeyInput, Peer, PutResult, SiblingInfo, UpdateOptions } from '../api.ts'
-import type { EditDot } from '../edit-dots.ts'
+import type { KeyInput, Peer, PutResult, SiblingInfo, UpdateOptions } from '../api/peer.ts'
+import type { EditDot } from '../local/edit-dots.ts'
 
 export interface Host {
   readonly peer: Pick<

@@ -12,7 +12,7 @@ import { backupBlockCopiesMax, frameBytesMax, nameBytesMax } from '../../core/li
 import { bool, codecOf, list, needed, part, rowCodec, text, uint, word } from '../../protocol/wire/fields.ts'
 import { parts, type KeyCopy } from '../../protocol/wire/messages.ts'
 import { chunksOf } from './backup-source.ts'
-import type { BackupSource } from './device-api.ts'
+import type { BackupSource } from '../api/device.ts'
 
 export interface BackupHead {
   readonly cluster: string

@@ -1,7 +1,7 @@
 /** What export, import and forget need of a running peer. */
 import type { Clock } from '../../ports/clock.ts'
-import type { PeerEventEmitter } from '../peer-events.ts'
-import type { ReadParts } from '../reads.ts'
+import type { PeerEventEmitter } from '../engine/peer-events.ts'
+import type { ReadParts } from '../requests/reads.ts'
 
 export interface DeviceParts extends ReadParts {
   readonly events: PeerEventEmitter

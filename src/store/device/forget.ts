@@ -12,9 +12,9 @@ import { prefixes, spareKey } from '../../protocol/machine/storage-layout.ts'
 import { partitionOfKey } from '../../protocol/partition/routing.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import { presencePrefix } from '../collections/presence.ts'
-import { intactRows } from '../intact-rows.ts'
-import { OptionReader } from '../option-reader.ts'
-import type { ForgetOptions, ForgetResult } from './device-api.ts'
+import { intactRows } from '../disk/intact-rows.ts'
+import { OptionReader } from '../input/option-reader.ts'
+import type { ForgetOptions, ForgetResult } from '../api/device.ts'
 import { pause, type DeviceParts } from './device-parts.ts'
 
 const lookEveryMs = 50

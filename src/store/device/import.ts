@@ -7,9 +7,9 @@ import { transferHintsMax } from '../../core/limits.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { all, spawn, wait, type Task } from '../../protocol/machine/task.ts'
 import { ownersOf } from '../../protocol/partition/routing.ts'
-import { OptionReader } from '../option-reader.ts'
+import { OptionReader } from '../input/option-reader.ts'
 import { copiesIn, readBackup, type BackupEntry, type BackupHead } from './backup-format.ts'
-import type { BackupSource, ImportOptions, ImportResult } from './device-api.ts'
+import type { BackupSource, ImportOptions, ImportResult } from '../api/device.ts'
 import { pause, type DeviceParts } from './device-parts.ts'
 
 const lookEveryMs = 20

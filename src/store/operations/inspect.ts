@@ -3,9 +3,9 @@ import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { spawn } from '../../protocol/machine/task.ts'
 import type { MessageOf } from '../../protocol/wire/messages.ts'
-import type { Peer } from '../api.ts'
-import { aborted } from '../calls.ts'
-import { LocalPeer, type LocalPeerParts } from '../local-peer.ts'
+import type { Peer } from '../api/peer.ts'
+import { aborted } from '../engine/calls.ts'
+import { LocalPeer, type LocalPeerParts } from '../service/lifecycle.ts'
 
 /** Time for one request, beside the round trip. */
 const workMs = 15_000

@@ -1,8 +1,8 @@
 /** Anti-entropy on demand: each durable owner of some partitions compares them with each other owner, and sends what that one lacks. */
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import type { Peer } from '../api.ts'
-import type { LocalPeerParts } from '../local-peer.ts'
+import type { Peer } from '../api/peer.ts'
+import type { LocalPeerParts } from '../service/lifecycle.ts'
 import { inspect, partsOf, pause } from './inspect.ts'
 
 const batchPartitions = 32

@@ -5,7 +5,7 @@ import { RecentMap } from '../../core/recent-map.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Traffic } from '../../protocol/inspection/inspector.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
-import { PUT_ERRORS } from '../results.ts'
+import { PUT_ERRORS } from '../requests/results.ts'
 import { by, metric, type Sample } from './prometheus-text.ts'
 
 const boundsSeconds = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, Infinity]

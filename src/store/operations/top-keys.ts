@@ -3,7 +3,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { hotKeysMax } from '../../core/limits.ts'
 import { leaders, ranked, type Rankings } from '../../protocol/inspection/key-stats.ts'
 import type { KeyStats } from '../../protocol/wire/messages.ts'
-import type { Peer } from '../api.ts'
+import type { Peer } from '../api/peer.ts'
 import { inspect, partsOf } from './inspect.ts'
 
 /** Members that are asked at the same time. */

@@ -1,6 +1,6 @@
 /** Backups between a tab and the leader, a chunk at a time. A stream cannot be rewound, so one that has begun fails at a takeover. */
 import { StoreError, type WriteOutcome } from '../../core/errors.ts'
-import type { BackupSource, ImportOptions, ImportResult } from '../device/device-api.ts'
+import type { BackupSource, ImportOptions, ImportResult } from '../api/device.ts'
 import { chunksOf } from '../device/backup-source.ts'
 import type { OpenCalls } from './open-calls.ts'
 import { pulled } from './pulled.ts'

@@ -6,11 +6,11 @@ import { isDeleted, mergeRecords, seenOf, type StoredRecord, type WholeRecord } 
 import { isWhole } from '../../core/versions/record-values.ts'
 import type { Storage } from '../../ports/storage.ts'
 import { decodeRow, keptKey, keyOfRow, rowKey } from '../../protocol/machine/storage-layout.ts'
-import type { GetResult, RangeResult } from '../api.ts'
-import { decodeKept, markOf } from '../kept-rows.ts'
-import type { CheckedRange } from '../options.ts'
-import { getResult } from '../results.ts'
-import { textOf } from '../text.ts'
+import type { GetResult, RangeResult } from '../api/peer.ts'
+import { decodeKept, markOf } from '../local/kept-rows.ts'
+import type { CheckedRange } from '../input/options.ts'
+import { getResult } from '../requests/results.ts'
+import { textOf } from '../runtime/text.ts'
 import type { LastRun } from './last-run.ts'
 
 export type StoredRows = Pick<Storage, 'read' | 'scan'>

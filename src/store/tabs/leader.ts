@@ -1,12 +1,12 @@
 /** The tab that runs the peer, for one term: from getting the lock to losing it. */
-import type { Peer } from '../api.ts'
-import { createPeerOn } from '../create-peer.ts'
-import { LocalPeer } from '../local-peer.ts'
-import type { Platform } from '../platform.ts'
+import type { Peer } from '../api/peer.ts'
+import { createPeerOn } from '../service/start.ts'
+import { LocalPeer } from '../service/lifecycle.ts'
+import type { Platform } from '../runtime/platform.ts'
 import { lastRunRow } from './last-run.ts'
 import { LeaderSession } from './leader-session.ts'
 import type { Link } from './link.ts'
-import { directLink } from './service.ts'
+import { directLink } from '../service/service.ts'
 
 export interface Term {
   /** Aborts when the lock is lost. The storage must refuse everything from then on. */

@@ -1,7 +1,7 @@
 /** How a tab reaches the peer: calls by name, which may call back. The leader's link is direct; a follower's is a channel. */
 import type { RingMember, RingOptions } from '../../core/ring/ring.ts'
-import type { PeerStatus, SyncState } from '../api.ts'
-import type { MemberInfo } from '../member-api.ts'
+import type { PeerStatus, SyncState } from '../api/peer.ts'
+import type { MemberInfo } from '../api/members.ts'
 
 /** The calling tab, as a call sees it. */
 export interface Caller<Question = unknown, Answer = unknown> {

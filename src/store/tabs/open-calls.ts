@@ -2,7 +2,7 @@
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { requestBytesInFlightMax, requestsInFlightMax, tombstoneGraceMsMin } from '../../core/limits.ts'
 import { tickMs, type Caller, type Link } from './link.ts'
-import type { Service } from './service.ts'
+import type { Service } from '../service/service.ts'
 
 /** How long a call without its own `timeoutMs` waits for a leader. A hanging one is replaced well within it. */
 export const leaderWaitMs = 30_000

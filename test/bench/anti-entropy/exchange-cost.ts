@@ -4,7 +4,7 @@ import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { MerkleTrie } from '../../../src/core/merkle/merkle-trie.ts'
 import type { RingPeer } from '../../../src/protocol/ring-peer.ts'
 import { readMessage, writeMessage } from '../../../src/protocol/wire/messages.ts'
-import { compare, peerOf } from '../../protocol/peer-of.ts'
+import { compare, peerOf } from '../../setup/peer-of.ts'
 import { partitions } from './sample.ts'
 
 export interface ExchangeCost {

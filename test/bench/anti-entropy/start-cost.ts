@@ -12,7 +12,7 @@ import { spawn } from '../../../src/protocol/machine/task.ts'
 import { indexOperation } from '../../../src/protocol/partition/index-rows.ts'
 import { KeyIndex } from '../../../src/protocol/partition/key-index.ts'
 import { encodeRow, prefixes, rowKey } from '../../../src/protocol/machine/storage-layout.ts'
-import { storedSums } from '../../../src/store/stored-index.ts'
+import { storedSums } from '../../../src/store/disk/stored-index.ts'
 import { cpuUs, keyOf, partitions, rowOf } from './sample.ts'
 
 const now = { ms: 0, wallMs: 0 }

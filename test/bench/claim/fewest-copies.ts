@@ -4,7 +4,7 @@
  * change. It is a lower bound for a function of the members alone, not a target.
  */
 import type { RingMember } from '../../../src/core/ring/ring.ts'
-import { dueOf, ownersAmong, zonesOf, type Owners } from '../../core/claim-problems.ts'
+import { dueOf, ownersAmong, zonesOf, type Owners } from '../../setup/claim-problems.ts'
 import { Flow } from './flow.ts'
 
 const [SOURCE, SINK, OLD] = [0, 1, 2]

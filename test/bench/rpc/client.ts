@@ -2,7 +2,7 @@
 import { connect } from 'node:net'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { quietHandlers } from '../../adapters/network-peers.ts'
+import { quietHandlers } from '../../setup/network-peers.ts'
 import { MessagePipe, bareHost, meshNetwork, messageBytes, protocol, streamPipe, type Way } from './wire.ts'
 
 export interface Client {

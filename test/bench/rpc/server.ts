@@ -1,6 +1,6 @@
 /** The server process of the request benchmark. */
 import { createServer, type AddressInfo } from 'node:net'
-import { quietHandlers } from '../../adapters/network-peers.ts'
+import { quietHandlers } from '../../setup/network-peers.ts'
 import { MessagePipe, bareHost, listenAddress, meshNetwork, protocol, streamPipe, type Way } from './wire.ts'
 
 /** Answers until the parent process disconnects. */

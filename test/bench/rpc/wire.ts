@@ -10,7 +10,7 @@ import { nodejsNoiseCrypto } from '../../../src/adapters/libp2p/noise-crypto.nod
 import { libp2pNetwork, type Libp2pNetwork } from '../../../src/adapters/libp2p/network.ts'
 import { nodejsIdentity } from '../../../src/adapters/identity/ed25519-identity.nodejs.ts'
 import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs.ts'
-import { testClock, testRandom } from '../../adapters/network-peers.ts'
+import { testClock, testRandom } from '../../setup/network-peers.ts'
 
 export const ways = ['node:net', 'libp2p tcp', 'dynamesh tcp', 'libp2p websocket', 'dynamesh websocket'] as const
 export type Way = (typeof ways)[number]

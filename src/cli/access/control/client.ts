@@ -3,9 +3,9 @@
  */
 import { toBase64Url } from '../../../core/bytes.ts'
 import type { RevokeResult } from '../../../entry/public.ts'
-import type { DeleteOptions, DeleteResult, GetOptions, KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../../store/api.ts'
+import type { DeleteOptions, DeleteResult, GetOptions, KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../../store/api/peer.ts'
 import type { ImportResult } from '../../../entry/public.ts'
-import type { ChangePlan, EvictResult, MemberInfo } from '../../../store/member-api.ts'
+import type { ChangePlan, EvictResult, MemberInfo } from '../../../store/api/members.ts'
 import type { KeyRange, LeaveProgress, LocalAccess } from '../access.ts'
 import type { RepairProgress } from '../../../entry/nodejs-operations.ts'
 import type { TopReport } from '../ring-tools.ts'

@@ -1,0 +1,120 @@
+/**
+ * The format of LevelDB's logs and manifests: blocks of 32 KiB with records of a checksum, a length, a type and a body (`doc/log_format.md`
+ * of LevelDB).
+ *
+ * LevelDB skips what it cannot read, and the rest of the block with it. But each commit is flushed before the next begins, so a crash tears
+ * the last one only: whatever is unreadable before another commit is damage.
+ */
+import { crc32c } from '../../rows/row-checksum.ts'
+
+export const logBlockBytes = 32 * 1024
+const HEADER_BYTES = 7
+/** A commit begins with the sequence number of its first change, and the count of its changes. */
+export const commitHeaderBytes = 12
+/** Types of a record: a whole body, or the first, a middle or the last part of one. */
+const RecordType = { whole: 1, first: 2, middle: 3, last: 4 } as const
+
+/** Records that follow each other without a gap. */
+interface Run {
+  readonly bodies: readonly Buffer[]
+  /** Where the last whole body ends. */
+  readonly end: number
+  /** Offset of the first unreadable record. */
+  readonly stop: number
+}
+
+/** Reads from `from` up to the first damaged record. */
+export function readRun(bytes: Buffer, from: number): Run {
+  const bodies: Buffer[] = []
+  const parts: Buffer[] = []
+  let [at, end] = [from, from]
+  for (;;) {
+    at += padding(at)
+    const next = recordEnd(bytes, at)
+    if (next > bytes.length || next - at > roomAt(at) || isBeginning(bytes, at) !== (parts.length === 0) || !isSound(bytes, at, next)) break
+    parts.push(bytes.subarray(at + HEADER_BYTES, next))
+    if (bytes[at + 6] === RecordType.whole || bytes[at + 6] === RecordType.last) {
+      bodies.push(Buffer.concat(parts.splice(0)))
+      end = next
+    }
+    at = next
+  }
+  return { bodies, end, stop: at }
+}
+
+/** True if only a torn record or zeros follow `at`. LevelDB rejects a manifest with any other ending. */
+export function endsAt(bytes: Buffer, at: number): boolean {
+  return (recordEnd(bytes, at) > bytes.length && at + roomAt(at) >= bytes.length) || bytes.subarray(at).every(byte => byte === 0)
+}
+
+/** All sound commits of a log, and whether others were lost. `flushed` bytes of it are known to have been acknowledged. */
+export function readLog(bytes: Buffer, flushed = 0): { readonly commits: readonly Buffer[]; readonly isDamaged: boolean } {
+  const { bodies, end, stop } = readRun(bytes, 0)
+  let commits = bodies
+  // A last record with only a damaged length looks like a torn record.
+  let isDamaged = end < flushed || (stop + HEADER_BYTES < bytes.length && isSound(bytes, stop, bytes.length))
+  for (let at = stop + 1; at + HEADER_BYTES < bytes.length; at++) {
+    if (!isBeginning(bytes, at)) continue
+    const run = readRun(bytes, at)
+    if (!mayFollow(commits.at(-1), run.bodies[0], at - end)) continue
+    commits = commits.concat(run.bodies)
+    isDamaged = true
+    at = run.stop
+  }
+  return { commits, isDamaged }
+}
+
+/** A log of `commits`. */
+export function writeLog(commits: readonly Buffer[]): Buffer {
+  const records: Buffer[] = []
+  let at = 0
+  for (const commit of commits) {
+    for (let [done, isFirst] = [0, true]; done < commit.length; isFirst = false) {
+      const part = commit.subarray(done, done + roomAt(at) - HEADER_BYTES)
+      done += part.length
+      const [ending, goingOn] = isFirst ? [RecordType.whole, RecordType.first] : [RecordType.last, RecordType.middle]
+      const end = HEADER_BYTES + part.length
+      const record = Buffer.alloc(end + padding(at + end))
+      record.writeUInt16LE(part.length, 4)
+      record[6] = done === commit.length ? ending : goingOn
+      record.set(part, HEADER_BYTES)
+      record.writeUInt32LE(masked(crc32c(record.subarray(6, end), ~0)))
+      records.push(record)
+      at += record.length
+    }
+  }
+  return Buffer.concat(records)
+}
+
+/** Masks a `crc32c` result as LevelDB stores it. */
+export function masked(crc: number): number {
+  return (((~crc >>> 15) | (~crc << 17)) + 0xa282_ead8) >>> 0
+}
+
+/** A stored value may itself contain a log. Sequence numbers tell its records from real ones: they grow by less than one per byte. */
+function mayFollow(last: Buffer | undefined, next: Buffer | undefined, gapBytes: number): boolean {
+  if (next === undefined || next.length < commitHeaderBytes) return false
+  if (last === undefined) return true
+  const skipped = Number(next.readBigUInt64LE() - last.readBigUInt64LE()) - last.readUInt32LE(8)
+  return skipped >= 0 && skipped <= gapBytes
+}
+
+function recordEnd(bytes: Buffer, at: number): number {
+  return at + HEADER_BYTES > bytes.length ? Infinity : at + HEADER_BYTES + bytes.readUInt16LE(at + 4)
+}
+
+function isBeginning(bytes: Buffer, at: number): boolean {
+  return bytes[at + 6] === RecordType.whole || bytes[at + 6] === RecordType.first
+}
+
+function isSound(bytes: Buffer, at: number, end: number): boolean {
+  return masked(crc32c(bytes.subarray(at + 6, end), ~0)) === bytes.readUInt32LE(at)
+}
+
+function roomAt(at: number): number {
+  return logBlockBytes - (at % logBlockBytes)
+}
+
+function padding(at: number): number {
+  return roomAt(at) < HEADER_BYTES ? roomAt(at) : 0
+}

@@ -1,0 +1,17 @@
+/** The defaults of a peer in a browser. */
+import { browserStorageBytesMaxDefault, neighboursMaxBrowser, settleMsBrowser } from '../../core/limits.ts'
+import type { PlatformDefaults } from '../../store/runtime/platform.ts'
+
+/** Workers have no WebRTC. Other tabs reach them through a relay. */
+const listen = typeof RTCPeerConnection === 'undefined' ? ['/p2p-circuit'] : ['/p2p-circuit', '/webrtc']
+
+export const browserDefaults: PlatformDefaults = {
+  weight: 1,
+  durable: false,
+  relay: false,
+  settleMs: settleMsBrowser,
+  listen,
+  listenLocally: listen,
+  storageBytesMax: browserStorageBytesMaxDefault,
+  neighboursMax: neighboursMaxBrowser
+}

@@ -1,0 +1,55 @@
+/** What `createPeer` does in a page or a worker before the engine is loaded. */
+import { readOnlyRows } from '../../adapters/indexeddb/read-only-rows.ts'
+import { systemRandom } from '../../adapters/system/system-random.ts'
+import { workerClock } from '../../adapters/system/worker-clock.ts'
+import { StoreError } from '../../core/errors.ts'
+import type { Peer, PeerOptions } from '../../store/api/peer.ts'
+import { checkPeerOptions } from '../../store/input/options.ts'
+import { libraryVersion } from '../../store/tabs/channel.ts'
+import { TabPeer } from '../../store/tabs/tab-peer.ts'
+import { Tab, type TabPlatform } from '../../store/tabs/tab.ts'
+import { browserDefaults } from './browser-defaults.ts'
+import type * as Engine from './browser-engine.ts'
+
+export async function startInBrowser(given: PeerOptions, importEngine: () => Promise<typeof Engine>): Promise<Peer> {
+  if (!globalThis.isSecureContext) {
+    throw new StoreError(
+      'ERR_INSECURE_CONTEXT',
+      'dynamesh needs a secure context for WebRTC, locks and lasting storage: serve this page over https, or from localhost.'
+    )
+  }
+  // Parsing addresses takes libp2p, so the engine checks those.
+  const checked = checkPeerOptions({ defaults: browserDefaults, isLocal: () => true, checkAddress: () => undefined }, given)
+  const options = { ...given }
+  const engine = (): Promise<typeof Engine> => importEngine().catch(notLoaded)
+  if (typeof checked.storage !== 'string' || checked.storage === 'memory' || options.tabs === 'each')
+    return (await engine()).ownPeer(options)
+  const name = `dynamesh:${checked.storage}`
+  const clock = workerClock()
+  const load: TabPlatform['load'] = async () => (await engine()).prepareToLead(name, clock, options, checked)
+  const platform: TabPlatform = {
+    name,
+    version: libraryVersion,
+    clock,
+    random: systemRandom(),
+    rows: readOnlyRows(name),
+    load: 'ServiceWorkerGlobalScope' in globalThis ? undefined : load,
+    onLifecycle: (away, back) => {
+      const ended = new AbortController()
+      // `freeze` and `resume` are fired at the document and do not bubble.
+      for (const [event, listener] of Object.entries({ pagehide: away, freeze: away, pageshow: back, resume: back }))
+        globalThis.addEventListener(event, listener, { capture: true, signal: ended.signal })
+      return () => {
+        ended.abort()
+        clock.close()
+      }
+    }
+  }
+  const tab = new Tab(platform, checked)
+  await tab.start()
+  return new TabPeer(tab)
+}
+
+function notLoaded(cause: unknown): never {
+  throw new StoreError('ERR_NETWORK', 'A script of this site could not be loaded. Check the connection and reload the page.', { cause })
+}

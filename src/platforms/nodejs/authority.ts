@@ -1,0 +1,47 @@
+/** The cluster's key, and the tickets that it signs. For servers: the key must never reach a browser. */
+import { ed25519Identity } from '../../adapters/identity/ed25519-identity.ts'
+import { systemRandom } from '../../adapters/system/system-random.ts'
+import { fromBase64Url, toBase64Url } from '../../core/bytes.ts'
+import { StoreError } from '../../core/errors.ts'
+import { isKeyId } from '../../core/identifiers.ts'
+import type { Identity } from '../../ports/identity.ts'
+import type { TicketOptions } from '../../store/api/access.ts'
+import { issuedTicket } from '../../store/access/issuing.ts'
+
+const keyPrefix = 'dynamesh-key-'
+
+/**
+ * A new key for a cluster. Whoever has it can issue any ticket, so keep it on your server.
+ *
+ * @example await writeFile('shop.key', createKey(), { mode: 0o600 })
+ */
+export function createKey(): string {
+  return keyPrefix + toBase64Url(systemRandom().bytes(32))
+}
+
+/**
+ * The public half of a key: the option `authority` of every peer. It is no secret.
+ *
+ * @throws StoreError `ERR_OPTIONS` for a text that is no key
+ * @example const authority = authorityOf(createKey())
+ */
+export function authorityOf(key: string): string {
+  return identityOf(key).peerId
+}
+
+/**
+ * A ticket that lets one peer into a cluster. It admits no other peer.
+ *
+ * @throws StoreError `ERR_OPTIONS`
+ * @example issueTicket(createKey(), { cluster: 'shop', peerId: peer.peerId, grants: [{ prefix: 'user:42', read: true, write: true }] })
+ */
+export function issueTicket(key: string, options: TicketOptions): string {
+  return issuedTicket(identityOf(key), options, Date.now(), isKeyId)
+}
+
+function identityOf(key: unknown): Identity {
+  const text = typeof key === 'string' ? key.trim() : ''
+  const seed = text.startsWith(keyPrefix) ? fromBase64Url(text.slice(keyPrefix.length)) : undefined
+  if (seed?.length !== 32) throw new StoreError('ERR_OPTIONS', 'This is not the key of a cluster: createKey() and "dynamesh key" make one.')
+  return ed25519Identity(seed)
+}

@@ -1,0 +1,77 @@
+/**
+ * A blocking channel between two threads. The receiver sleeps until a message arrives, without an event loop.
+ *
+ * A sleeping thread gets no events, so a watcher thread signals the exit of the clusters' thread through shared memory.
+ */
+import { receiveMessageOnPort, type MessagePort } from 'node:worker_threads'
+import { StoreError } from '../../../core/errors.ts'
+
+/**
+ * Shared by both threads: how many messages were sent to the script, how many to the clusters, and whether the clusters' thread has ended.
+ */
+export type Signals = Int32Array<SharedArrayBuffer>
+
+export const toScript = 0
+export const toClusters = 1
+const hasEnded = 2
+
+export const newSignals = (): Signals => new Int32Array(new SharedArrayBuffer(3 * Int32Array.BYTES_PER_ELEMENT))
+
+/** Wakes the script, which will never get an answer. */
+export function tellEnd(signals: Signals): void {
+  Atomics.store(signals, hasEnded, 1)
+  Atomics.add(signals, toScript, 1)
+  Atomics.notify(signals, toScript)
+}
+
+export const isEnded = (signals: Signals): boolean => Atomics.load(signals, hasEnded) === 1
+
+/** One end of a channel. */
+export class Channel<Sent, Received> {
+  readonly port: MessagePort
+  #isClosed = false
+  readonly #signals: Signals
+  readonly #own: number
+
+  /** `own` is the signal that wakes this end. */
+  constructor(port: MessagePort, signals: Signals, own: typeof toScript | typeof toClusters) {
+    this.port = port
+    this.#signals = signals
+    this.#own = own
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  send(message: Sent): void {
+    if (this.#isClosed) throw new StoreError('ERR_CLOSED', 'This simulated cluster was closed.')
+    const other = this.#own === toScript ? toClusters : toScript
+    this.port.postMessage(message)
+    Atomics.add(this.#signals, other, 1)
+    Atomics.notify(this.#signals, other)
+  }
+
+  /** Closes the channel. `last` tells the other end to do the same: it would not notice while this thread has no event loop. */
+  close(last?: Sent): void {
+    if (this.#isClosed) return
+    if (last !== undefined) this.send(last)
+    this.#isClosed = true
+    this.port.close()
+  }
+
+  /** Blocks this thread until the other end has sent something. */
+  receive(): Received {
+    for (;;) {
+      const seen = Atomics.load(this.#signals, this.#own)
+      const received = receiveMessageOnPort(this.port)
+      if (received !== undefined) return received.message as Received
+      if (isEnded(this.#signals))
+        throw new StoreError(
+          'ERR_INTERNAL',
+          'The thread of the simulated clusters has ended; the reason was printed. If it had no memory left, use fewer clusters at a time: `cluster.close()` frees one.'
+        )
+      Atomics.wait(this.#signals, this.#own, seen)
+    }
+  }
+}

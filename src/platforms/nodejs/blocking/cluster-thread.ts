@@ -1,0 +1,58 @@
+/** The thread in which the clusters of a script run: see `blocking-cluster.ts`. Every cluster has its own channel. */
+import { workerData, type MessagePort } from 'node:worker_threads'
+import { assert } from '../../../core/errors.ts'
+import { Cluster, type ClusterOptions } from '../../../simulation/cluster/cluster.ts'
+import { promisesSettled } from '../../../simulation/cluster/promises-settled.ts'
+import type { SimulatedPeer } from '../../../simulation/cluster/simulated-peer.ts'
+import { Channel, toClusters, type Signals } from './channel.ts'
+import { ServedObjects } from './served-objects.ts'
+
+/** Virtual time that a call of a single peer may take. */
+const callMsMax = 1_000_000
+
+/** Virtual time that a peer may take to read its storage. */
+const startMsMax = 1000
+
+/** What the script's thread hands over at the start. */
+export interface ThreadData {
+  /** Ports of new clusters come through it. */
+  readonly door: MessagePort
+  readonly signals: Signals
+}
+
+function serve(port: MessagePort, signals: Signals): void {
+  let cluster: Cluster | undefined
+  const objects = new ServedObjects(new Channel(port, signals, toClusters), {
+    create: async options => {
+      cluster = new Cluster(options as ClusterOptions)
+      await cluster.comeUp()
+      return cluster
+    },
+    wait: async (target, promise) => {
+      // These advance virtual time themselves. For other targets it is advanced here.
+      if (target === cluster || target === cluster?.time) return await promise
+      let isSettled = false
+      const settle = (): void => void (isSettled = true)
+      promise.then(settle, settle)
+      await cluster?.runUntil(() => isSettled, callMsMax)
+      assert(isSettled, 'a call of a simulated peer was never answered')
+      return await promise
+    },
+    settled: async () => {
+      await promisesSettled()
+      if (cluster !== undefined) await started(cluster)
+    }
+  })
+  objects.serve()
+}
+
+/** Waits for newly started peers, because the script may inspect them next. */
+async function started(cluster: Cluster): Promise<void> {
+  const { nowMs } = cluster.time
+  const isReading = ({ isRunning, ringPeer }: SimulatedPeer): boolean => isRunning && ringPeer === undefined
+  const starting = cluster.running().filter(peer => peer.startedAtMs === nowMs && isReading(peer))
+  if (starting.length > 0) await cluster.runUntil(() => !starting.some(isReading), startMsMax)
+}
+
+const { door, signals } = workerData as ThreadData
+door.on('message', (port: MessagePort) => serve(port, signals))

@@ -1,0 +1,162 @@
+/**
+ * Objects of another thread, as the script sees them: each member is read, called or assigned there, while this thread waits.
+ *
+ * Functions that the script hands over stay here. They are called while it waits, and the other thread waits for them; so they can look at
+ * anything and change anything, but nothing that takes virtual time.
+ */
+import { inspect, types, type InspectOptions } from 'node:util'
+import { assert, StoreError } from '../../../core/errors.ts'
+import { pack, unpack, type Reference } from './carried-values.ts'
+import type { Channel } from './channel.ts'
+import { methodMark, type Act, type Callback, type FromClusters, type FromScript } from './requests.ts'
+
+type AnyFunction = (...args: readonly unknown[]) => unknown
+
+/** Clusters that wait for a function of the script at the moment, the innermost last. */
+const waitedFor: RemoteObjects[] = []
+
+/** The remote object behind each proxy, across all clusters. */
+const references = new WeakMap<object, { readonly owner: RemoteObjects; readonly reference: Reference }>()
+
+/** The REPL shows a proxy's traps beside the object. */
+const shownInRepl = { [inspect.custom]: (): string => 'in another thread' }
+
+export class RemoteObjects {
+  readonly #channel: Channel<FromScript, FromClusters>
+  readonly #known = new Map<number, object>()
+  readonly #callbacks = new Map<number, { readonly call: AnyFunction; readonly owner: object | undefined }>()
+  #lastCallback = 0
+  /** What a function of the script threw. */
+  #thrown: { readonly error: unknown } | undefined
+
+  constructor(channel: Channel<FromScript, FromClusters>) {
+    this.#channel = channel
+  }
+
+  /** Asks for something and waits for the answer. */
+  ask(act: Act, target: number, ...args: readonly unknown[]): unknown {
+    const inside = waitedFor.at(-1)
+    if (inside !== undefined && inside !== this)
+      throw new StoreError('ERR_USAGE', 'A function that one simulated cluster waits for cannot call another cluster.')
+    this.#channel.send({ type: 'request', act, target, args: args.map(value => this.#pack(value)) })
+    for (;;) {
+      const message = this.#channel.receive()
+      if (message.type === 'callback') this.#callBack(message)
+      else if (message.type === 'forgotten') this.#callbacks.delete(message.id)
+      else {
+        if (inside === undefined) this.#throwAgain()
+        if (message.type === 'failure') throw this.#unpack(message.error)
+        return this.#unpack(message.value)
+      }
+    }
+  }
+
+  /** Frees the objects, at both ends. */
+  close(): void {
+    if (waitedFor.length > 0)
+      throw new StoreError('ERR_USAGE', 'A simulated cluster cannot be closed inside a function that a cluster waits for.')
+    this.#channel.close({ type: 'closing' })
+  }
+
+  /** Makes `shown` a proxy for an object of the other thread. Its own members stay local. */
+  standIn(shown: object, reference: Reference): object {
+    const { id } = reference
+    const methods = new Map<string, unknown>()
+    Object.defineProperty(shown, inspect.custom, {
+      configurable: true,
+      value: (depth: number, { colors }: InspectOptions) => this.ask('inspect', id, { depth, colors })
+    })
+    const isOwn = (name: string | symbol): name is symbol => typeof name === 'symbol' || name in shown
+    const proxy = new Proxy(shown, {
+      ...shownInRepl,
+      get: (_, name, receiver) => {
+        if (isOwn(name)) return Reflect.get(shown, name, receiver) as unknown
+        if (methods.has(name)) return methods.get(name)
+        if (reference.kind === 'promise') throw cannotWait()
+        const member = this.ask('get', id, name)
+        if (member !== methodMark) return member
+        const method = (...args: readonly unknown[]): unknown => this.ask('call', id, name, ...args)
+        methods.set(name, method)
+        return method
+      },
+      set: (_, name, value) => this.ask('set', id, name, value) === true,
+      has: (_, name) => isOwn(name) || this.ask('has', id, name) === true,
+      deleteProperty: (_, name) => this.ask('deleteProperty', id, name) === true,
+      ownKeys: () => this.ask('ownKeys', id) as string[],
+      getOwnPropertyDescriptor: (_, name) => {
+        if (typeof name === 'symbol') return undefined
+        const descriptor = this.ask('getOwnPropertyDescriptor', id, name) as PropertyDescriptor | undefined
+        return descriptor === undefined ? undefined : { ...descriptor, configurable: true }
+      }
+    })
+    this.#keep(proxy, reference)
+    return proxy
+  }
+
+  #keep(shown: object, reference: Reference): void {
+    this.#known.set(reference.id, shown)
+    references.set(shown, { owner: this, reference })
+  }
+
+  #pack(given: unknown): unknown {
+    return pack(given, (value, owner) => {
+      const known = references.get(value)
+      if (known !== undefined) {
+        if (known.owner === this) return known.reference
+        throw new StoreError('ERR_USAGE', 'An object of one simulated cluster cannot be given to another.')
+      }
+      if (types.isPromise(value)) {
+        // The result is never used; avoid an unhandled rejection.
+        value.catch(() => undefined)
+        throw cannotWait()
+      }
+      if (typeof value !== 'function') return undefined
+      this.#lastCallback += 1
+      this.#callbacks.set(this.#lastCallback, { call: value as AnyFunction, owner })
+      return { kind: 'callback', id: this.#lastCallback }
+    })
+  }
+
+  #unpack(value: unknown): unknown {
+    return unpack(value, reference => {
+      if (reference.kind === 'callback') return this.#callbacks.get(reference.id)?.call
+      const known = this.#known.get(reference.id)
+      if (known !== undefined) return known
+      if (reference.kind !== 'function') return this.standIn({}, reference)
+      const call = (...args: readonly unknown[]): unknown => this.ask('apply', reference.id, ...args)
+      this.#keep(call, reference)
+      return call
+    })
+  }
+
+  #callBack({ id, args }: Callback): void {
+    const callback = this.#callbacks.get(id)
+    assert(callback !== undefined, 'a function that was forgotten is called')
+    waitedFor.push(this)
+    try {
+      const given = args.map(value => this.#unpack(value))
+      const value: unknown = Reflect.apply(callback.call, callback.owner, given)
+      this.#channel.send({ type: 'answer', value: this.#pack(value) })
+    } catch (error) {
+      // The simulation continues as if the callback had returned nothing. The error is rethrown when the script's call returns.
+      this.#thrown ??= { error }
+      this.#channel.send({ type: 'answer', value: undefined })
+    } finally {
+      waitedFor.pop()
+    }
+  }
+
+  /** Rethrows a callback's original error in the script. */
+  #throwAgain(): void {
+    const thrown = this.#thrown
+    this.#thrown = undefined
+    if (thrown !== undefined) throw thrown.error
+  }
+}
+
+function cannotWait(): StoreError {
+  return new StoreError(
+    'ERR_USAGE',
+    'A function that a simulated cluster waits for cannot wait itself: no virtual time passes meanwhile. Use `startPut` and `startGet` in it, and no `async`.'
+  )
+}

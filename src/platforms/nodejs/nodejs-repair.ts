@@ -1,0 +1,36 @@
+/** Repairs the data folder of a stopped peer, for the command line. A separate entry, so that the others need not load this code. */
+import { ed25519Identity } from '../../adapters/identity/ed25519-identity.ts'
+import { repairFolder } from '../../adapters/filesystem/salvage/repair-folder.ts'
+import { describeStorage } from '../../store/disk/storage-state.ts'
+
+/** A prepared repair of a data folder, to apply or discard; see `repairFolder`. */
+export interface DataRepair {
+  readonly problems: readonly string[]
+  /** True when nothing is missing. */
+  readonly isWhole: boolean
+  readonly keys: number
+  readonly hints: number
+  readonly bytes: number
+  /** Bytes that the storage had, or `undefined` where that is lost, too. */
+  readonly bytesBefore: number | undefined
+  /** The peer that the folder belongs to, or `undefined` when its key pair is lost. */
+  readonly peerId: string | undefined
+  readonly cluster: string | undefined
+  apply(): Promise<string>
+  end(): Promise<void>
+}
+
+/** Finds out what can be saved of a peer's data folder. The folder stays as it is until `apply`. */
+export async function repairData(folder: string): Promise<DataRepair> {
+  const { problems, saved, storage, apply, end } = await repairFolder(folder)
+  try {
+    await storage.open()
+    const described = await describeStorage(storage, seed => ed25519Identity(seed).peerId)
+    await storage.close()
+    const { isWhole, bytes, bytesBefore } = saved
+    return { problems, isWhole, bytes, bytesBefore, ...described, apply, end }
+  } catch (error) {
+    await end()
+    throw error
+  }
+}

@@ -1,0 +1,42 @@
+/** How each member is reached, and why not, for `peer.status()`. */
+import { shownAddress } from '../../core/errors.ts'
+import { isGone } from '../../core/members/member-record.ts'
+import type { Obstacle } from '../../ports/network.ts'
+import type { RingPeer } from '../../protocol/ring-peer.ts'
+import type { JoiningNetwork } from '../runtime/platform.ts'
+
+/** How another member is reached. */
+export interface Link {
+  readonly peer: string
+  /** `relayed`: through an edge peer or a TURN server. `on-demand`: in a large cluster, dialled when there is something to send. */
+  readonly way: 'direct' | 'relayed' | 'on-demand' | 'none'
+  /** Why it is not reached directly; `undefined` if it is, and until a first attempt has failed. */
+  readonly obstacle: Obstacle | undefined
+}
+
+/** An address of the option `join` that leads to no peer at present. */
+export interface JoinFailure extends Obstacle {
+  readonly address: string
+}
+
+const noAddress: Obstacle = { reason: 'no-relay', message: 'It has no address and no relay: it must reach an edge peer first.' }
+
+export function links(ringPeer: RingPeer, network: JoiningNetwork): readonly Link[] {
+  const connections = new Map(network.connections().map(connection => [connection.peer, connection]))
+  const others = ringPeer.view.all().filter(({ peerId, status }) => peerId !== ringPeer.self && !isGone(status))
+  return others.map(({ peerId: peer, addresses }) => {
+    const [connection, obstacle] = [connections.get(peer), network.obstacle?.(peer)]
+    if (connection !== undefined) return { peer, way: connection.relayed || obstacle?.reason === 'turn' ? 'relayed' : 'direct', obstacle }
+    if (obstacle === undefined && addresses.length === 0) return { peer, way: 'none', obstacle: noAddress }
+    return { peer, way: obstacle === undefined && ringPeer.neighbourhood.isDistant(peer) ? 'on-demand' : 'none', obstacle }
+  })
+}
+
+/** Empty while any peer is connected: `join` has done its job then. */
+export function joinFailures(join: readonly string[], network: JoiningNetwork): readonly JoinFailure[] {
+  if (network.connections().length > 0) return []
+  return join.flatMap(address => {
+    const obstacle = network.obstacle?.(address)
+    return obstacle === undefined ? [] : [{ address: shownAddress(address), ...obstacle }]
+  })
+}

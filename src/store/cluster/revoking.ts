@@ -1,0 +1,52 @@
+/** The call `revoke`. */
+import { StoreError } from '../../core/errors.ts'
+import { isKeyId, type PeerId } from '../../core/identifiers.ts'
+import { revocationsMax } from '../../core/limits.ts'
+import { memberNamed } from '../../core/members/member-name.ts'
+import type { RingPeer } from '../../protocol/ring-peer.ts'
+import { OptionReader } from '../input/option-reader.ts'
+import type { ReadParts } from '../requests/reads.ts'
+import { kindOf } from '../runtime/text.ts'
+import type { RevokeResult } from '../api/access.ts'
+
+const replaceSecret = 'The revoked peer still knows the secret, and can come back under another id. Replace the secret as well.'
+
+/** @throws `ERR_FORBIDDEN` */
+export function mustBeOperator({ gate, membership }: RingPeer, call: string): void {
+  if (!gate.isOperator(membership.record?.ticket)) throw new StoreError('ERR_FORBIDDEN', `${call} needs a ticket with the role operator.`)
+}
+
+export async function revoke(parts: ReadParts, name: unknown, given: unknown): Promise<RevokeResult> {
+  const reader = new OptionReader('revoke options', given, ['signal', 'onlyClient'])
+  const [signal, onlyClient] = [reader.signal('signal'), reader.boolean('onlyClient', false)]
+  reader.finish()
+  const { ringPeer, calls, driver, options, clock } = parts
+  const { revocations, io } = ringPeer
+  if (typeof name !== 'string') throw new StoreError('ERR_OPTIONS', `revoke needs a peer id, got ${kindOf(name)}.`)
+  if (ringPeer.gate.isOpen)
+    throw new StoreError(
+      'ERR_SECRET_REQUIRED',
+      'This cluster lets everybody in, so nobody can be revoked. Give it a secret or an authority.'
+    )
+  mustBeOperator(ringPeer, 'revoke')
+  const peerId = isKeyId(name) ? (name as PeerId) : memberNamed(ringPeer.view.all(), name).peerId
+  if (peerId === ringPeer.self)
+    throw new StoreError('ERR_MEMBER_SELF', 'A peer cannot revoke itself. Ask another one.', { details: { peerId } })
+  if (onlyClient && ringPeer.view.get(peerId) !== undefined)
+    throw new StoreError('ERR_FORBIDDEN', `${peerId} is a member, not a client. Nothing was revoked.`, { details: { peerId } })
+  const changed = !revocations.has(peerId)
+  if (changed && ringPeer.view.get(peerId) === undefined && !revocations.hasRoom(clock.wallMs()))
+    throw new StoreError(
+      'ERR_MEMBERS_FULL',
+      `${revocationsMax} revocations are in force. Stop issuing tickets to this peer, and let its last one expire.`
+    )
+  let confirmed = false
+  await calls.run({ kind: 'other', signal, bytes: 0, timeoutMs: Number.POSITIVE_INFINITY }, (call, failed) => {
+    const done = (isConfirmed: boolean): void => {
+      confirmed = isConfirmed
+      io.emit({ kind: 'settle', call, outcome: { kind: 'evict' } })
+    }
+    driver.begin(() => revocations.revoke(peerId, options.timeoutMs, done), failed)
+  })
+  return { peerId, changed, confirmed, warnings: options.secrets.length > 0 ? [replaceSecret] : [] }
+}

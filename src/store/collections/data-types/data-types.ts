@@ -1,0 +1,229 @@
+/**
+ * Values that merge by themselves, after Riak's data types (Brown et al. 2014). Callers see plain values. A type turns the difference
+ * between the value read and the value written into dots (`dot-store.ts`).
+ *
+ * Each kind of type names its children with its own first character. So a field whose type changes between versions is never misread.
+ */
+import type { StandardSchemaV1 } from '@standard-schema/spec'
+import { StoreError } from '../../../core/errors.ts'
+import type { OnlyJson } from '../../api/json.ts'
+import { kindOf } from '../../runtime/text.ts'
+import { childOf, compare, emptyNode, latest, parsed, sortedJson, withChildren, type DotNode } from './dot-store.ts'
+import { issuesOf } from './schema.ts'
+
+/** One write of an entry. */
+export interface Edit {
+  readonly actor: string
+  readonly counter: number
+  readonly wallMs: number
+  /** True if the value did not exist. Then defaults are written too. */
+  readonly isNew: boolean
+  /** For error messages. */
+  readonly field?: string
+  readonly isInMap: boolean
+  /** An upgrade does not keep a map entry from a concurrent removal. */
+  readonly isUpgrade?: boolean
+}
+
+/** How a value merges. Made by `record`, `map`, `set`, `counter`, `text`, `flag`, `number` and `register`; its members are internal. */
+export interface DataType<Value> {
+  readonly needsDots: boolean
+  read(node: DotNode): Value
+  write(node: DotNode, value: Value, edit: Edit): DotNode
+}
+
+/** The plain value of a data type: `type Item = ValueOf<typeof item>`. */
+export type ValueOf<Type> = Type extends DataType<infer Value> ? Value : never
+
+/**
+ * Any JSON value, replaced as a whole. An edit wins over all that it has seen; of concurrent edits, the later by the writers' clocks wins.
+ * `fallback` is shown while the field is missing or does not fit `schema`. The stored value is then kept until the field is changed.
+ *
+ * @example register<'kg' | 'l'>('kg', z.enum(['kg', 'l']))
+ */
+export function register<Value>(fallback: Value, schema?: StandardSchemaV1<Value, unknown>, ..._json: OnlyJson<Value>): DataType<Value> {
+  return registerOf(fallback, 'a value that fits its schema', value => value !== undefined && issuesOf(schema, value) === undefined)
+}
+
+/**
+ * A {@link register} of a string. For text that people edit together, see `dynamesh/yjs`.
+ *
+ * @example record({ title: text() })
+ */
+export function text(fallback = ''): DataType<string> {
+  return registerOf(fallback, 'a string', value => typeof value === 'string')
+}
+
+/**
+ * A {@link register} of a number. For amounts that add up, see {@link counter}.
+ *
+ * @example record({ price: number() })
+ */
+export function number(fallback = 0): DataType<number> {
+  return registerOf(fallback, 'a number', Number.isFinite)
+}
+
+/**
+ * A {@link register} of a boolean, false at first.
+ *
+ * @example record({ done: flag() })
+ */
+export function flag(): DataType<boolean> {
+  return registerOf<boolean>(false, 'true or false', value => typeof value === 'boolean')
+}
+
+function registerOf<Value>(fallback: Value, expected: string, fits: (value: unknown) => boolean): DataType<Value> {
+  const read = (node: DotNode): Value => {
+    const held = latest(childOf(node, '=').values)
+    const value = held && parsed(held[3])
+    return fits(value) ? (value as Value) : structuredClone(fallback)
+  }
+  return {
+    needsDots: false,
+    read,
+    write: (node, value, edit) => {
+      need(fits(value), expected, value, edit)
+      const [held, json] = [latest(childOf(node, '=').values), JSON.stringify(value)]
+      const dot = edit.isInMap ? edit : { actor: '', counter: 0 }
+      const timeMs = Math.min(Math.max(edit.wallMs, (held?.[2] ?? 0) + 1), Number.MAX_SAFE_INTEGER)
+      if (edit.isNew || sortedJson(value) !== sortedJson(read(node))) return withChildren(node, [['=', leaf(dot, json, timeMs)]])
+      return node
+    }
+  }
+}
+
+/**
+ * An integer that counts up and down. Concurrent changes add up.
+ *
+ * @example await peer.collection('likes', { of: counter() }).update('post', (likes = 0) => likes + 1)
+ */
+export function counter(): DataType<number> {
+  const sum = (values: DotNode['values']): number => values.reduce((total, value) => total + (Number(value[3]) || 0), 0)
+  return {
+    needsDots: true,
+    read: node => sum(childOf(node, '#').values),
+    write: (node, value, edit) => {
+      need(Number.isSafeInteger(value), 'an integer', value, edit)
+      const { values } = childOf(node, '#')
+      if (value === sum(values)) return node
+      const others = values.filter(([actor]) => actor !== edit.actor)
+      return withChildren(node, [['#', { ...emptyNode, values: [...others, ...leaf(edit, JSON.stringify(value - sum(others))).values] }]])
+    }
+  }
+}
+
+/**
+ * A set of strings or numbers, shown as a sorted array. An add wins over a concurrent removal. Appending an element that is already
+ * there counts as an add.
+ *
+ * @example await peer.collection('tags', { of: set() }).update('post', (tags = []) => [...tags, 'new'])
+ */
+export function set<Element extends string | number = string>(): DataType<readonly NoInfer<Element>[]> {
+  const isElement = (value: unknown): value is Element => typeof value === 'string' || Number.isFinite(value)
+  return {
+    needsDots: true,
+    read: node =>
+      namesIn(node, '+')
+        .map(parsed)
+        .filter(isElement)
+        .sort((a, b) => compare(typeof a, typeof b) || compare(a, b)),
+    write: (node, elements, edit) => {
+      need(Array.isArray(elements) && elements.every(isElement), 'an array of strings or numbers', elements, edit)
+      const removed = new Set(namesIn(node, '+'))
+      const added = elements.map(element => JSON.stringify(element)).filter(name => !removed.delete(name))
+      return withChildren(node, [
+        ...[...removed].map(name => [`+${name}`, emptyNode] as const),
+        ...added.map(name => [`+${name}`, leaf(edit)] as const)
+      ])
+    }
+  }
+}
+
+/**
+ * Named fields, each merged by its own type. Stored fields that are not named here are kept.
+ *
+ * @example record({ title: text(), done: flag(), amount: counter() })
+ */
+export function record<Fields extends Readonly<Record<string, DataType<unknown>>>>(
+  fields: Fields
+): DataType<{ readonly [Name in keyof Fields]: ValueOf<Fields[Name]> }> {
+  const types = Object.entries(fields)
+  for (const [name, type] of types)
+    if (kindOf(type) !== 'an object')
+      throw new StoreError('ERR_OPTIONS', `The field ${name} must be a data type, such as text(), got ${kindOf(type)}.`)
+  return {
+    needsDots: types.some(([, type]) => type.needsDots),
+    read: node =>
+      Object.fromEntries(types.map(([name, type]) => [name, type.read(childOf(node, `.${name}`))])) as {
+        [Name in keyof Fields]: ValueOf<Fields[Name]>
+      },
+    write: (node, value, edit) => {
+      const fits = kindOf(value) === 'an object' && Object.keys(value).every(name => Object.hasOwn(fields, name))
+      need(fits, `an object with only the fields ${Object.keys(fields).join(', ')}`, value, edit)
+      return withChildren(
+        node,
+        types.map(([name, type]) => [`.${name}`, type.write(childOf(node, `.${name}`), value[name], { ...edit, field: name })])
+      )
+    }
+  }
+}
+
+/**
+ * Any keys, with values of one type. An edit wins over a concurrent removal of its key. The entry then has its registers, the set
+ * elements and inner map entries that were written concurrently,
+ * and the whole counts of the devices that counted concurrently.
+ *
+ * @example await peer.collection('polls', { of: map(counter()) }).update('lunch', votes => ({ ...votes, soup: (votes?.soup ?? 0) + 1 }))
+ */
+export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<string, Value>>> {
+  return {
+    needsDots: true,
+    read: node =>
+      Object.fromEntries(
+        namesIn(node, '/')
+          .filter(name => entryOf(node, name) !== emptyNode)
+          .map(name => [name, type.read(childOf(node, `/${name}`))])
+      ),
+    write: (node, entries, edit) => {
+      need(kindOf(entries) === 'an object', 'an object', entries, edit)
+      const written = Object.entries(entries).map(([name, value]): [string, DotNode] => {
+        const held = entryOf(node, name)
+        const isNew = held === emptyNode
+        if (!isNew && sortedJson(type.read(held)) === sortedJson(value)) return [`/${name}`, held]
+        if (!isNew && edit.isUpgrade === true) return [`/${name}`, type.write(held, value, { ...edit, isNew, isInMap: true })]
+        return [`/${name}`, { ...type.write(renewed(held, edit), value, { ...edit, isNew, isInMap: true }), values: leaf(edit).values }]
+      })
+      return withChildren(node, [...namesIn(node, '/').map(name => [`/${name}`, emptyNode] as const), ...written])
+    }
+  }
+}
+
+/**
+ * Gives the registers of a map entry a new dot with their old time, also those that only a newer client knows. They then survive a
+ * concurrent removal of the entry, and still lose to a concurrent edit.
+ */
+function renewed(node: DotNode, edit: Edit): DotNode {
+  const fields = namesIn(node, '.').map(name => [`.${name}`, renewed(childOf(node, `.${name}`), edit)] as const)
+  const held = latest(childOf(node, '=').values)
+  return withChildren(node, held === undefined ? fields : [...fields, ['=', leaf(edit, held[3], held[2])]])
+}
+
+/** An entry exists while it has a dot of its own. What an upgrade added to a removed one does not count. */
+function entryOf(map: DotNode, name: string): DotNode {
+  const entry = childOf(map, `/${name}`)
+  return entry.values.length > 0 ? entry : emptyNode
+}
+
+function leaf(dot: Pick<Edit, 'actor' | 'counter'>, json = '0', timeMs = 0): DotNode {
+  return { ...emptyNode, values: [[dot.actor, dot.counter, timeMs, json]] }
+}
+
+function namesIn(node: DotNode, kind: string): readonly string[] {
+  return [...node.children.keys()].filter(name => name.startsWith(kind)).map(name => name.slice(1))
+}
+
+function need(fits: boolean, expected: string, value: unknown, { field }: Edit): void {
+  if (fits) return
+  const what = field === undefined ? 'The value' : `The field ${field}`
+  throw new StoreError('ERR_VALUE_TYPE', `${what} does not fit its data type: expected ${expected}, got ${kindOf(value)}.`)
+}

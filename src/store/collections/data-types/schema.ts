@@ -1,0 +1,24 @@
+/** Validation by any Standard Schema. Its output is not used: a schema that strips unknown fields would drop a newer client's data. */
+import type { StandardSchemaV1 } from '@standard-schema/spec'
+import { StoreError } from '../../../core/errors.ts'
+
+/** What the schema finds wrong with the value; `undefined` if it is valid. */
+export function issuesOf(schema: StandardSchemaV1 | undefined, value: unknown): readonly StandardSchemaV1.Issue[] | undefined {
+  const result = schema?.['~standard'].validate(value)
+  if (!(result instanceof Promise)) return result?.issues
+  result.catch(() => undefined)
+  throw new StoreError('ERR_OPTIONS', 'The schema is asynchronous. Use one that answers at once.')
+}
+
+/** Returns the value if it is valid. The error names only paths: a schema's messages may quote the value. */
+export function validated<Value>(
+  schema: StandardSchemaV1 | undefined,
+  value: Value,
+  code: 'ERR_VALUE_TYPE' | 'ERR_VALUE_MALFORMED'
+): Value {
+  const paths = issuesOf(schema, value)?.map(({ path = [] }) =>
+    ['$', ...path.map(step => String(typeof step === 'object' ? step.key : step))].join('.')
+  )
+  if (paths === undefined) return value
+  throw new StoreError(code, `The value does not fit the schema at ${paths.join(', ')}. Write a value that does.`, { details: { paths } })
+}

@@ -1,0 +1,208 @@
+/** Callers that wait for an answer, by number. Each is answered exactly once, or refused before its call began. */
+import { StoreError, type WriteOutcome } from '../../core/errors.ts'
+import type { RequestId } from '../../core/identifiers.ts'
+import { InFlightMap } from '../../core/in-flight-map.ts'
+import { requestBytesInFlightMax, requestsInFlightMax } from '../../core/limits.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Metrics } from '../../ports/metrics.ts'
+import type { CallOutcome } from '../../protocol/machine/effect.ts'
+import { CallQueue, type Place, type QueuedCall } from './call-queue.ts'
+
+/** The details of a call that are needed to settle it. */
+export interface CallSubject {
+  readonly kind: QueuedCall['kind']
+  /** The write, for a put that has begun. */
+  readonly request?: () => RequestId
+  readonly signal: AbortSignal | undefined
+  /** Bytes of a write's key and value. */
+  readonly bytes: number
+  readonly timeoutMs: number
+}
+
+/** Starts a call whose turn has come, `timeoutMs` before its caller gives up. */
+export type BeginCall = (call: number, failed: (error: StoreError) => void, timeoutMs: number) => void
+
+/** A call from its place in the queue to its outcome. Not a literal: after a burst, V8 would allocate those in the old generation. */
+class Waiting implements QueuedCall {
+  readonly kind: QueuedCall['kind']
+  readonly bytes: number
+  readonly timeoutMs: number
+  readonly request: CallSubject['request']
+  readonly begin: QueuedCall['begin']
+  readonly refuse: QueuedCall['refuse']
+  readonly place: Place
+  resolve!: (outcome: CallOutcome) => void
+  reject!: (error: StoreError) => void
+  release: (() => void) | undefined
+  hasBegun = false
+
+  constructor(queue: CallQueue, subject: CallSubject, begin: QueuedCall['begin'], refuse: QueuedCall['refuse']) {
+    this.kind = subject.kind
+    this.bytes = subject.bytes
+    this.timeoutMs = subject.timeoutMs
+    this.request = subject.request
+    this.begin = begin
+    this.refuse = refuse
+    this.place = queue.place(this)
+  }
+}
+
+export interface CallsParts {
+  readonly clock: Clock
+  readonly metrics: Metrics
+  /** Called when a caller stops waiting. */
+  abandon(call: number): void
+}
+
+export class Calls {
+  readonly #waiting = new InFlightMap<number, Waiting>()
+  readonly #idle: (() => void)[] = []
+  readonly #parts: CallsParts
+  readonly #queue: CallQueue
+  #operations = 0
+  #last = 0
+  #closed: StoreError | undefined
+  #refusal: { readonly reason: string; readonly atMs: number; readonly error: StoreError } | undefined
+
+  constructor(parts: CallsParts) {
+    this.#parts = parts
+    this.#queue = new CallQueue(parts.clock)
+  }
+
+  /** Caller operations in progress. Each makes a sequence of calls and may wait between them. */
+  get operations(): number {
+    return this.#operations
+  }
+
+  /** Makes room for an operation. At the limit, it refuses the oldest queued call, here or in `others`. */
+  mustHaveRoom(others?: { refuseOldest(error: StoreError): boolean }): void {
+    if (this.#operations < requestsInFlightMax || this.#queue.refuseOldest()) return
+    const error = this.#overloaded(tooMany)
+    if (others?.refuseOldest(error) !== true) throw error
+  }
+
+  /** An operation begins; {@link ended} must follow. */
+  began(): void {
+    this.#operations += 1
+  }
+
+  ended(): void {
+    this.#operations -= 1
+    if (this.#operations === 0) for (const resolve of this.#idle.splice(0)) resolve()
+  }
+
+  /** Starts a call with a fresh number when its turn comes, and waits for its outcome, or for the signal. */
+  run(subject: CallSubject, begin: BeginCall): Promise<CallOutcome> {
+    const { signal, bytes, timeoutMs } = subject
+    if (signal?.aborted === true) return Promise.reject(aborted(undefined, signal))
+    if (this.#closed !== undefined) return Promise.reject(ended(this.#closed, undefined))
+    if (!this.#queue.hasRoom(bytes)) return Promise.reject(this.#overloaded(tooMany))
+    this.#last += 1
+    const call = this.#last
+    const waiting: Waiting = new Waiting(
+      this.#queue,
+      subject,
+      waitedMs => {
+        // Calls that share a signal hear of it one by one, and each frees a slot. Ending this one at once would recurse through the queue.
+        if (signal?.aborted === true) return queueMicrotask(() => this.#abort(call, signal))
+        waiting.hasBegun = true
+        begin(call, error => this.#take(call)?.reject(error), Math.max(Math.floor(timeoutMs - waitedMs), 1))
+      },
+      isLate => this.#take(call)?.reject(isLate ? this.#overloaded(tooLate(timeoutMs)) : this.#overloaded(tooMany))
+    )
+    return new Promise((resolve, reject) => {
+      waiting.resolve = resolve
+      waiting.reject = reject
+      waiting.release = this.#listen(call, signal)
+      this.#waiting.set(call, waiting)
+      this.#queue.join(waiting.place)
+    })
+  }
+
+  settle(call: number, outcome: CallOutcome): void {
+    this.#take(call, !('status' in outcome) || outcome.status === 'ok')?.resolve(outcome)
+  }
+
+  /** Resolves when no operation is under way. */
+  async idle(): Promise<void> {
+    if (this.#operations > 0) await new Promise<void>(resolve => this.#idle.push(resolve))
+  }
+
+  /** Fails all pending calls with the code and message of `reason`, and accepts no more. */
+  close(reason: StoreError): void {
+    this.#closed = reason
+    // End queued calls first, or they would start in the slots that running calls free.
+    const open = [...this.#waiting].toSorted(([, a], [, b]) => Number(a.hasBegun) - Number(b.hasBegun))
+    for (const [call, waiting] of open) {
+      const error = ended(reason, writeOf(waiting))
+      this.#take(call)?.reject(error)
+    }
+  }
+
+  #listen(call: number, signal: AbortSignal | undefined): (() => void) | undefined {
+    if (signal === undefined) return undefined
+    const onAbort = (): void => this.#abort(call, signal)
+    signal.addEventListener('abort', onAbort, { once: true })
+    return () => signal.removeEventListener('abort', onAbort)
+  }
+
+  #abort(call: number, signal: AbortSignal): void {
+    const waiting = this.#waiting.get(call)
+    if (waiting === undefined) return
+    const error = aborted(writeOf(waiting), signal)
+    this.#take(call)
+    this.#parts.abandon(call)
+    waiting.reject(error)
+  }
+
+  #take(call: number, isServed = false): Waiting | undefined {
+    const waiting = this.#waiting.get(call)
+    if (waiting === undefined) return undefined
+    this.#waiting.delete(call)
+    waiting.release?.()
+    this.#queue.leave(waiting.place, isServed)
+    return waiting
+  }
+
+  /** Calls refused together for the same reason share one error: creating it is the main cost of a refusal. */
+  #overloaded(reason: string): StoreError {
+    this.#parts.metrics.count('request.overloaded')
+    const nowMs = this.#parts.clock.monotonicMs()
+    if (this.#refusal?.reason === reason && nowMs - this.#refusal.atMs < sharedMs) return this.#refusal.error
+    const error = new StoreError('ERR_OVERLOADED', `${reason} Nothing was done. Wait for some to finish, then try again.`, {
+      details: { inFlightMax: requestsInFlightMax, bytesInFlightMax: requestBytesInFlightMax }
+    })
+    this.#refusal = { reason, atMs: nowMs, error }
+    return error
+  }
+}
+
+/** How long refusals share one error. */
+const sharedMs = 10
+const tooMany = `This peer has as many requests in flight as it may: ${requestsInFlightMax}, or ${requestBytesInFlightMax} bytes of writes.`
+
+function tooLate(timeoutMs: number): string {
+  return `This request waited ${timeoutMs} ms for its turn: this peer has more in flight than the cluster answers in that time.`
+}
+
+/** The write that may have happened. */
+function writeOf(waiting: Waiting): RequestId | undefined {
+  return waiting.hasBegun ? waiting.request?.() : undefined
+}
+
+/** The error for an aborted call. It includes the request id if a write has started. */
+export function aborted(request: RequestId | undefined, signal: AbortSignal): StoreError {
+  const message = request === undefined ? 'The request was aborted.' : `The request was aborted; ${mayAppear}`
+  return new StoreError('ERR_ABORTED', message, { ...known(request), cause: signal.reason })
+}
+
+function ended({ code, message }: StoreError, request: RequestId | undefined): StoreError {
+  return new StoreError(code, request === undefined ? message : `${message} The write was not acknowledged; ${mayAppear}`, known(request))
+}
+
+const mayAppear = 'it may still become visible. A retry with details.requestId cannot count twice.'
+
+/** The outcome of an interrupted call: its write may have been applied. */
+function known(requestId: RequestId | undefined): { readonly outcome: WriteOutcome; readonly details: Readonly<Record<string, unknown>> } {
+  return requestId === undefined ? { outcome: 'none', details: {} } : { outcome: 'indeterminate', details: { requestId } }
+}

@@ -1,0 +1,33 @@
+/**
+ * Which peers count for a default quorum.
+ *
+ * A closed tab keeps its place in the ring for minutes, and nobody knows whether it comes back. The writes it acknowledged are also on a
+ * durable peer, unless none was reachable then. So absent tabs do not count while a durable peer is reachable: one server serves its
+ * visitors, however many have come and gone.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import { partitionOfKey, type Routing } from '../../protocol/partition/routing.ts'
+
+/** Filters `peers` to those that count for a default quorum. */
+export function countedOf(routing: Routing, peers: readonly PeerId[]): readonly PeerId[] {
+  if (peers.every(peer => routing.isDurable(peer))) return peers
+  const isThere = (peer: PeerId): boolean => routing.isReachable(peer)
+  if (!peers.some(peer => routing.isDurable(peer) && isThere(peer))) return peers
+  return peers.filter(peer => routing.isDurable(peer) || isThere(peer))
+}
+
+/** The counted owners of a key, from whichever ring has fewer: the quorum must be met in both rings. */
+export function countedOwners(routing: Routing, key: Uint8Array): readonly PeerId[] {
+  const { serving, next } = routing.rings()
+  const partition = partitionOfKey(next, key)
+  const counted = countedOf(routing, next.owners(partition))
+  const before = serving === next ? counted : countedOf(routing, serving.owners(partition))
+  return before.length < counted.length ? before : counted
+}
+
+/** W for a put: with sloppy quorums any member may take the place of an owner. */
+export function writeQuorum(routing: Routing, key: Uint8Array, w: number): number {
+  if (countedOwners(routing, key).length >= w) return w
+  const members = routing.ring().members.map(({ peerId }) => peerId)
+  return Math.max(Math.min(w, countedOf(routing, members).length), 1)
+}

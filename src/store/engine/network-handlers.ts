@@ -1,0 +1,96 @@
+/** Network callbacks: frames, connections and gossip become steps of the peer. */
+import { StoreError } from '../../core/errors.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { greetedPeersMax } from '../../core/limits.ts'
+import { RecentMap } from '../../core/recent-map.ts'
+import type { Admission, NetworkHandlers } from '../../ports/network.ts'
+import { encodeHello, judgeHello, type ClusterConfiguration, type Greeting } from '../../protocol/membership/hello.ts'
+import type { RingPeer } from '../../protocol/ring-peer.ts'
+import type { TicketHolder } from '../access/ticket-holder.ts'
+import type { counters } from '../runtime/counters.ts'
+import type { Driver } from './driver.ts'
+import type { Entrance } from './entrance.ts'
+import type { HelloSeal } from './hello-seal.ts'
+import type { CheckedPeerOptions } from '../input/options.ts'
+import type { PeerEventEmitter } from './peer-events.ts'
+import type { JoiningNetwork, Platform } from '../runtime/platform.ts'
+
+export interface HandlerParts {
+  readonly platform: Platform
+  readonly configuration: ClusterConfiguration
+  readonly ringPeer: RingPeer
+  readonly network: JoiningNetwork
+  readonly driver: Driver
+  readonly events: PeerEventEmitter
+  readonly metrics: ReturnType<typeof counters>
+  readonly options: CheckedPeerOptions
+  readonly entrance: Entrance
+  readonly seal: HelloSeal
+  readonly tickets: TicketHolder | undefined
+}
+
+/** The handlers of one run of a peer. */
+export function handlers({
+  platform,
+  configuration,
+  ringPeer,
+  network,
+  driver,
+  events,
+  metrics,
+  options,
+  entrance,
+  seal,
+  tickets
+}: HandlerParts): NetworkHandlers {
+  // Bounded, because a peer that disconnects during the handshake leaves its greeting here.
+  const admitted = new RecentMap<PeerId, Greeting>(greetedPeersMax)
+  return {
+    hello: () => {
+      const [member, time] = [ringPeer.membership.record, ringPeer.time]
+      if (member === undefined) throw new StoreError('ERR_INTERNAL', 'The peer was asked for its hello before it started.')
+      return seal.close(ringPeer.self, encodeHello(configuration, { member, timeMs: time.latestMs }))
+    },
+    admit: (peer, hello): Admission => {
+      // A visitor's clock may be far behind, so it checks only the expiry, in its gate.
+      const nowMs = ringPeer.gate.isClient ? 0 : platform.clock.wallMs()
+      const judged = judgeHello(configuration, peer, () => seal.open(peer, hello), platform.verifier, nowMs)
+      if ('refusal' in judged) return { admit: false, ...judged.refusal }
+      const refusal = ringPeer.gate.refusal(peer, judged.greeting, platform.clock.wallMs())
+      if (refusal !== undefined) return { admit: false, ...refusal }
+      admitted.set(peer, judged.greeting)
+      return { admit: true }
+    },
+    frame: (peer, _lane, frame) => driver.frame(peer, frame),
+    partMoved: peer => driver.step(() => ringPeer.gate.isMember(peer) && ringPeer.detector.partMoved(peer)),
+    connected: peer => {
+      entrance.admitted()
+      const greeting = admitted.take(peer)
+      driver.step(() => ringPeer.connected(peer, greeting))
+      const connection = network.connections().find(candidate => candidate.peer === peer)
+      if (connection !== undefined) events.emit('connection:opened', connection)
+    },
+    disconnected: peer => {
+      driver.step(() => ringPeer.disconnected(peer))
+      events.emit('connection:closed', { peer })
+    },
+    refused: (peer, refusal) => {
+      metrics.count('hello.refused')
+      if (refusal.by === 'other' && refusal.code === 'ERR_NOT_ADMITTED') tickets?.doubt()
+      // If this peer refuses members and has no other connection, the cluster has rotated its secret: this peer is the one locked out.
+      const isMember = peer !== undefined && ringPeer.view.get(peer) !== undefined
+      if ((!refusal.isGuest || (isMember && !entrance.isOpen)) && entrance.refused(peer, refusal)) return
+      const { code, message } = refusal
+      options.logger.warn('a peer was refused', { peer, code, message })
+      events.emit('peer:refused', { peer, code, message })
+    },
+    clients: ringPeer.gate.clients,
+    distant: peer => (ringPeer.neighbourhood.isDistant(peer) ? ringPeer.view.get(peer)?.addresses : undefined),
+    unreachable: peer => driver.step(() => ringPeer.detector.unreachable(peer)),
+    gossip: (peer, bytes) =>
+      driver.step(() => (ringPeer.gate.isMember(peer) ? ringPeer.membership.gossip(peer, bytes) : 'ignore')) ?? 'ignore',
+    addresses: addresses => {
+      driver.step(() => ringPeer.membership.setAddresses(addresses))
+    }
+  }
+}

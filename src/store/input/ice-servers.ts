@@ -1,0 +1,36 @@
+/** The option `iceServers`. It is checked at the start, because WebRTC would throw only at a dial, where nobody sees it. */
+import { iceServersMax } from '../../core/limits.ts'
+import type { IceServer } from '../../ports/network.ts'
+import type { OptionReader } from './option-reader.ts'
+
+/** Problems are reported without quoting the option, which holds credentials. */
+export function iceServersOption(reader: OptionReader): readonly IceServer[] {
+  const given = reader.get('iceServers') ?? []
+  const servers = reader.check('iceServers', () =>
+    Array.isArray(given) && given.length <= iceServersMax ? Array.from(given, iceServer) : undefined
+  )
+  if (servers?.every(server => server !== undefined) === true) return servers
+  reader.problem(
+    'ERR_OPTIONS',
+    `iceServers must be an array of at most ${iceServersMax} of { urls: 'stun:host' } or { urls: 'turn:host', username, credential }`
+  )
+  return []
+}
+
+function iceServer(given: unknown): IceServer | undefined {
+  const { urls: named, username, credential } = (given ?? {}) as Partial<Record<keyof IceServer, unknown>>
+  const urls: readonly unknown[] = [named].flat()
+  if (urls.length === 0 || !urls.every(isIceUrl)) return undefined
+  if (urls.every(url => url.startsWith('stun'))) return { urls }
+  return typeof username === 'string' && typeof credential === 'string' && username !== '' && credential !== ''
+    ? { urls, username, credential }
+    : undefined
+}
+
+function isIceUrl(url: unknown): url is string {
+  return (
+    typeof url === 'string' &&
+    /^(stuns?:[^\s/?@]+|turns?:[^\s/?@]+(\?transport=(udp|tcp))?)$/.test(url) &&
+    URL.canParse(url.replace(':', '://'))
+  )
+}

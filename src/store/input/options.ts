@@ -1,0 +1,385 @@
+/** The options of a peer and of its requests: read once, checked once, all problems reported together. */
+import { shownAddress } from '../../core/errors.ts'
+import { type RequestId, isKeyId, type PeerId } from '../../core/identifiers.ts'
+import {
+  clusterKeysMax,
+  evictAfterMsDefault,
+  joinAddressesMax,
+  keptBytesMaxDefault,
+  keysMaxDefault,
+  nameBytesMax,
+  partitionsMax,
+  partitionsMin,
+  rangeLimitMax,
+  replicasMax,
+  timeoutMsMax,
+  tombstoneGraceMsDefault,
+  tombstoneGraceMsMin,
+  weightMax
+} from '../../core/limits.ts'
+import type { Logger } from '../../ports/logger.ts'
+import type { IceServer } from '../../ports/network.ts'
+import type { Storage } from '../../ports/storage.ts'
+import { iceServersOption } from './ice-servers.ts'
+import type { TicketSource } from '../api/access.ts'
+import { OptionReader } from './option-reader.ts'
+import type { Platform } from '../runtime/platform.ts'
+import { partBytes } from './key-input.ts'
+import { secretProblem } from './secret.ts'
+import { kindOf } from '../runtime/text.ts'
+
+/** {@link PeerOptions} with every default filled in. */
+export interface CheckedPeerOptions {
+  readonly cluster: string
+  /** The first is the new one. */
+  readonly secrets: readonly string[]
+  readonly authorities: readonly PeerId[]
+  readonly ticket: string | TicketSource | undefined
+  /** True if the cluster has neither a secret nor an authority, and is not open. */
+  readonly isLocalOnly: boolean
+  readonly join: readonly string[]
+  readonly storage: string | Storage
+  readonly partitions: number
+  readonly replicas: number
+  readonly r: number
+  readonly w: number
+  readonly timeoutMs: number
+  readonly weight: number
+  readonly durable: boolean
+  readonly zone: string | undefined
+  readonly listen: readonly string[]
+  readonly announce: readonly string[]
+  readonly relay: boolean
+  readonly iceServers: readonly IceServer[]
+  readonly storageBytesMax: number | undefined
+  readonly keysMax: number
+  readonly keptBytesMax: number
+  readonly evictAfterMs: number
+  readonly settleMs: number
+  readonly tombstoneGraceMs: number
+  readonly logger: Logger
+}
+
+const PEER_OPTIONS = [
+  'cluster',
+  'secret',
+  'authority',
+  'ticket',
+  'open',
+  'join',
+  'storage',
+  'tabs',
+  'partitions',
+  'replicas',
+  'r',
+  'w',
+  'timeoutMs',
+  'weight',
+  'durable',
+  'zone',
+  'listen',
+  'announce',
+  'relay',
+  'iceServers',
+  'storageBytesMax',
+  'keysMax',
+  'keptBytesMax',
+  'evictAfterMs',
+  'settleMs',
+  'tombstoneGraceMs',
+  'logger'
+] as const
+
+const silent: Logger = { debug: () => undefined, info: () => undefined, warn: () => undefined }
+
+/**
+ * Checks the options of a peer.
+ *
+ * @throws `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR` (when no `join` address is usable): the code of the
+ * first problem, with all problems in message and details
+ */
+export function checkPeerOptions(platform: Pick<Platform, 'defaults' | 'isLocal' | 'checkAddress'>, options: unknown): CheckedPeerOptions {
+  const reader = new OptionReader('createPeer options', options === undefined ? {} : options, PEER_OPTIONS)
+  const { defaults } = platform
+  if (reader.get('cluster') === undefined) reader.problem('ERR_OPTIONS', 'cluster is missing: name the cluster')
+  const replicas = reader.integer('replicas', 3, 1, replicasMax)
+  const secrets = secretsOption(reader)
+  const authority = authorityOptions(reader)
+  const isLocalOnly = secrets.length + authority.authorities.length === 0 && !reader.boolean('open', false)
+  // Other peers should not wait for a peer that loses its data on exit.
+  const keepsData = reader.get('storage') !== 'memory'
+  const checked: CheckedPeerOptions = {
+    cluster: reader.text('cluster', 'unnamed', nameBytesMax),
+    secrets,
+    ...authority,
+    isLocalOnly,
+    join: joinOption(reader, 'join'),
+    storage: storageOption(reader),
+    partitions: partitionsOption(reader),
+    replicas,
+    r: reader.integer('r', Math.min(2, replicas), 1, replicas, 'ERR_QUORUM_RANGE'),
+    w: reader.integer('w', Math.min(2, replicas), 1, replicas, 'ERR_QUORUM_RANGE'),
+    timeoutMs: reader.integer('timeoutMs', 5000, 1, timeoutMsMax, 'ERR_TIMEOUT_RANGE'),
+    weight: reader.integer('weight', keepsData ? defaults.weight : 1, 0, weightMax),
+    durable: reader.boolean('durable', keepsData && defaults.durable),
+    zone: reader.get('zone') === undefined ? undefined : reader.text('zone', 'unnamed', nameBytesMax),
+    listen: reader.texts('listen', isLocalOnly ? defaults.listenLocally : defaults.listen, joinAddressesMax),
+    announce: reader.texts('announce', [], joinAddressesMax),
+    relay: reader.boolean('relay', defaults.relay),
+    iceServers: iceServersOption(reader),
+    storageBytesMax: storageBytesOption(reader, defaults.storageBytesMax),
+    keysMax: reader.integer('keysMax', keysMaxDefault, 1, Number.MAX_SAFE_INTEGER),
+    keptBytesMax: reader.integer('keptBytesMax', keptBytesMaxDefault, 0, Number.MAX_SAFE_INTEGER),
+    evictAfterMs: reader.integer('evictAfterMs', evictAfterMsDefault, 1000, Number.MAX_SAFE_INTEGER),
+    settleMs: reader.integer('settleMs', defaults.settleMs ?? 0, 0, Number.MAX_SAFE_INTEGER),
+    tombstoneGraceMs: reader.integer('tombstoneGraceMs', tombstoneGraceMsDefault, tombstoneGraceMsMin, Number.MAX_SAFE_INTEGER),
+    logger: loggerOption(reader)
+  }
+  if (![undefined, 'shared', 'each'].some(known => known === reader.get('tabs')))
+    reader.problem('ERR_OPTIONS', "tabs must be 'shared' or 'each'")
+  if (isLocalOnly) {
+    const outside = [...checked.listen, ...checked.join].find(address => !platform.isLocal(address))
+    if (outside !== undefined) reader.problem('ERR_SECRET_REQUIRED', beyond(outside))
+  }
+  const { usable, problems } = sortAddresses(platform, checked.join)
+  if (checked.join.length > 0 && usable.length === 0) reader.problem('ERR_BOOTSTRAP_ADDR', noneUsable(problems))
+  const announced = sortAddresses(platform, checked.announce)
+  if (announced.usable.some(address => /^https?:/i.test(address)))
+    reader.problem('ERR_OPTIONS', 'announce takes multiaddrs like /dns4/edge.example/tcp/443/wss, not URLs')
+  if (announced.problems.length > 0)
+    reader.problem('ERR_OPTIONS', `announce has addresses that nobody can reach: ${announced.problems.join('; ')}`)
+  reader.finish()
+  return checked
+}
+
+function joinOption(reader: OptionReader, name: string): readonly string[] {
+  const given = reader.get(name)
+  return typeof given === 'string' ? [given] : reader.texts(name, [], joinAddressesMax)
+}
+
+function beyond(address: string): string {
+  return `${JSON.stringify(shownAddress(address))} reaches beyond this machine, and this cluster has no secret: give all its peers the same one (option secret; "npx dynamesh secret" makes one), or say open: true to let in everybody`
+}
+
+/** A wrong authority is not quoted: it may be the key. */
+function authorityOptions(reader: OptionReader): Pick<CheckedPeerOptions, 'authorities' | 'ticket'> {
+  const [given, ticket] = [reader.get('authority'), reader.get('ticket')]
+  if (given === undefined && ticket === undefined) return { authorities: [], ticket }
+  const authorities = (typeof given === 'string' ? [given] : reader.texts('authority', [], clusterKeysMax)).map(
+    text => text.trim() as PeerId
+  )
+  if (authorities.length === 0 || !authorities.every(isKeyId))
+    reader.problem('ERR_OPTIONS', 'authority must be what authorityOf(key) returns, and never the key itself')
+  if (typeof ticket !== 'string' && typeof ticket !== 'function')
+    reader.problem('ERR_OPTIONS', `ticket must be a text or a function that fetches one, got ${kindOf(ticket)}`)
+  if (reader.get('secret') !== undefined || reader.get('open') === true)
+    reader.problem('ERR_OPTIONS', 'a cluster with an authority has no secret and is not open')
+  return { authorities, ticket: ticket as string | TicketSource }
+}
+
+/** Returns the valid secrets. Invalid ones are reported without being quoted. */
+function secretsOption(reader: OptionReader): readonly string[] {
+  const given = reader.get('secret')
+  if (given === undefined) return []
+  const secrets = (Array.isArray(given) ? given : [given]).map((secret: unknown) => (typeof secret === 'string' ? secret.trim() : secret))
+  if (secrets.length === 0 || secrets.length > clusterKeysMax)
+    reader.problem('ERR_OPTIONS', `secret must be a text, or 1..${clusterKeysMax} of them`)
+  for (const secret of secrets) {
+    const problem = secretProblem(secret)
+    if (problem !== undefined) reader.problem('ERR_SECRET_WEAK', `the secret ${problem}: "npx dynamesh secret" makes a strong one`)
+  }
+  return secrets.filter(secret => typeof secret === 'string').slice(0, clusterKeysMax)
+}
+
+/** Addresses to join by that can be used, and what is wrong with the others. */
+export interface SortedAddresses {
+  readonly usable: readonly string[]
+  readonly problems: readonly string[]
+}
+
+/** Separates usable addresses from bad ones. A bad address is only logged if another is usable. */
+export function sortAddresses(platform: Pick<Platform, 'checkAddress'>, addresses: readonly string[]): SortedAddresses {
+  const usable: string[] = []
+  const problems: string[] = []
+  for (const address of addresses) {
+    const reason = platform.checkAddress(address)
+    if (reason === undefined) usable.push(address)
+    else problems.push(`${JSON.stringify(shownAddress(address))}: ${reason}`)
+  }
+  return { usable, problems }
+}
+
+/**
+ * Checks the argument of `join`.
+ *
+ * @throws `ERR_OPTIONS` when it is not a list of strings, `ERR_SECRET_REQUIRED` for an address beyond this machine in a cluster without a
+ * secret, `ERR_BOOTSTRAP_ADDR` when no address in it can be used
+ */
+export function checkJoin(platform: Platform, addresses: unknown, { isLocalOnly }: CheckedPeerOptions): SortedAddresses {
+  const reader = new OptionReader('join', { addresses: addresses ?? null }, ['addresses'])
+  const sorted = sortAddresses(platform, joinOption(reader, 'addresses'))
+  const outside = isLocalOnly ? sorted.usable.find(address => !platform.isLocal(address)) : undefined
+  if (outside !== undefined) reader.problem('ERR_SECRET_REQUIRED', beyond(outside))
+  if (sorted.usable.length === 0 && sorted.problems.length > 0) reader.problem('ERR_BOOTSTRAP_ADDR', noneUsable(sorted.problems))
+  reader.finish()
+  return sorted
+}
+
+function noneUsable(problems: readonly string[]): string {
+  return `join has no usable address: ${problems.join('; ')}`
+}
+
+/** Options of one request with every default filled in. */
+export interface CheckedRequestOptions {
+  readonly r: number
+  readonly w: number
+  readonly timeoutMs: number
+  readonly sloppy: boolean
+  readonly force: boolean
+  readonly signal: AbortSignal | undefined
+  readonly requestId: RequestId | undefined
+  /** 0 for never; `undefined` if the caller did not say. */
+  readonly expiresAtMs?: number | undefined
+  /** Options that the caller gave. */
+  readonly named: readonly string[]
+}
+
+/** In 1973. A smaller number is a duration or in seconds, and would delete the value at once. */
+const expiresAtMsMin = 100_000_000_000
+
+/** Which options a request takes. */
+export const requestOptions = {
+  get: ['r', 'timeoutMs', 'signal', 'sloppy'],
+  range: ['r', 'timeoutMs', 'signal', 'sloppy', 'from', 'to', 'limit', 'reverse'],
+  put: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt'],
+  delete: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'force'],
+  update: ['r', 'w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt']
+} as const
+
+/**
+ * Checks the options of a request against the peer's.
+ *
+ * @throws `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`
+ */
+export function checkRequestOptions(peer: CheckedPeerOptions, kind: keyof typeof requestOptions, options: unknown): CheckedRequestOptions {
+  if (options === undefined) return defaultRequest(peer)
+  const reader = new OptionReader(`${kind} options`, options, requestOptions[kind])
+  const checked: CheckedRequestOptions = {
+    r: reader.integer('r', peer.r, 1, peer.replicas, 'ERR_QUORUM_RANGE'),
+    w: reader.integer('w', peer.w, 1, peer.replicas, 'ERR_QUORUM_RANGE'),
+    timeoutMs: reader.integer('timeoutMs', peer.timeoutMs, 1, timeoutMsMax, 'ERR_TIMEOUT_RANGE'),
+    sloppy: reader.boolean('sloppy', true),
+    force: reader.boolean('force', false),
+    signal: reader.signal('signal'),
+    requestId: requestIdOption(reader),
+    expiresAtMs: reader.get('expiresAt') === Infinity ? 0 : reader.integer('expiresAt', undefined, expiresAtMsMin, Number.MAX_SAFE_INTEGER),
+    named: reader.names
+  }
+  reader.finish()
+  return checked
+}
+
+/** Which items of a list a caller asks for; see `RangeOptions`. */
+export interface CheckedRange {
+  readonly list: Uint8Array
+  readonly from: Uint8Array | undefined
+  readonly to: Uint8Array | undefined
+  readonly limit: number
+  readonly reverse: boolean
+}
+
+const rangeLimitDefault = 100
+
+/**
+ * Checks which items of a list are asked for.
+ *
+ * @throws `ERR_OPTIONS`, `ERR_KEY_*` for the list and the bounds
+ */
+export function checkRange(list: unknown, options: unknown): CheckedRange {
+  const reader = new OptionReader('range options', options, requestOptions.range)
+  const bound = (name: 'from' | 'to'): Uint8Array | undefined => (reader.get(name) === undefined ? undefined : partBytes(reader.get(name)))
+  const checked = {
+    list: partBytes(list),
+    from: bound('from'),
+    to: bound('to'),
+    limit: reader.integer('limit', rangeLimitDefault, 1, rangeLimitMax),
+    reverse: reader.boolean('reverse', false)
+  }
+  reader.finish()
+  return checked
+}
+
+/** True for a strict quorum (`sloppy: false`), or an explicit one above 1. Any other is best effort. */
+export function mustBeMet(request: CheckedRequestOptions, quorum: 'r' | 'w'): boolean {
+  return (request.named.includes(quorum) && request[quorum] > 1) || !request.sloppy
+}
+
+const defaultRequests = new WeakMap<CheckedPeerOptions, CheckedRequestOptions>()
+
+/** What a request without options asks for; made once per peer. */
+function defaultRequest(peer: CheckedPeerOptions): CheckedRequestOptions {
+  const known = defaultRequests.get(peer)
+  if (known !== undefined) return known
+  const { r, w, timeoutMs } = peer
+  const made = { r, w, timeoutMs, sloppy: true, force: false, signal: undefined, requestId: undefined, named: [] }
+  defaultRequests.set(peer, made)
+  return made
+}
+
+function requestIdOption(reader: OptionReader): RequestId | undefined {
+  const value = reader.get('requestId')
+  if (value === undefined) return undefined
+  if (typeof value === 'string' && /^[0-9a-f]{32}$/.test(value)) return value as RequestId
+  reader.problem('ERR_OPTIONS', 'requestId must be 32 lower-case hexadecimal digits')
+  return undefined
+}
+
+function partitionsOption(reader: OptionReader): number {
+  const partitions = reader.integer('partitions', 1024, partitionsMin, partitionsMax)
+  if (Number.isInteger(Math.log2(partitions))) return partitions
+  reader.problem('ERR_OPTIONS', `partitions must be a power of two, got ${partitions}`)
+  return 1024
+}
+
+const STORAGE_FUNCTIONS = ['open', 'close', 'read', 'write', 'scan', 'status'] as const
+
+function storageOption(reader: OptionReader): string | Storage {
+  const given = reader.get('storage')
+  if (typeof given === 'string' && given.length > 0) return given
+  const storage = reader.parts<Storage>('storage', STORAGE_FUNCTIONS)
+  if (storage !== undefined) return storage
+  const got =
+    given === ''
+      ? 'an empty text'
+      : typeof given === 'object' && given !== null
+        ? 'an object without all of open, close, read, write, scan, status'
+        : kindOf(given)
+  reader.problem('ERR_OPTIONS', `storage must be a folder or database name, 'memory' or a Storage, got ${got}`)
+  return 'memory'
+}
+
+function storageBytesOption(reader: OptionReader, fallback: number | undefined): number | undefined {
+  const bytesMax = reader.integer('storageBytesMax', fallback, 1, Number.MAX_SAFE_INTEGER)
+  if (reader.get('storageBytesMax') !== undefined && typeof reader.get('storage') === 'object') {
+    reader.problem('ERR_OPTIONS', 'storageBytesMax applies only to a storage given by name; set the limit on your own Storage directly')
+  }
+  return bytesMax
+}
+
+/** Wraps the caller's logger, so that an exception in it cannot break the operation being logged. */
+function loggerOption(reader: OptionReader): Logger {
+  if (reader.get('logger') === undefined) return silent
+  const logger = reader.parts<Logger>('logger', ['debug', 'info', 'warn'])
+  if (logger === undefined) reader.problem('ERR_OPTIONS', 'logger must have the functions debug, info and warn')
+  return logger === undefined ? silent : { debug: guarded(logger, 'debug'), info: guarded(logger, 'info'), warn: guarded(logger, 'warn') }
+}
+
+function guarded(logger: Logger, level: keyof Logger): Logger['warn'] {
+  return (message, details) => {
+    try {
+      logger[level](message, details)
+    } catch {
+      // A failing logger cannot be reported anywhere.
+    }
+  }
+}

@@ -1,0 +1,341 @@
+/**
+ * An on-disk cache of keys that were read or written through this peer and are not in its replica. It serves reads while the owners are
+ * unreachable.
+ *
+ * A kept copy is not a replica. It serves only local callers and takes no part in anti-entropy or handoff, so it cannot resurrect deleted
+ * values. The absence of a key is cached too. The least recently used copies are evicted at the byte limit and when the storage is full.
+ */
+import { equalBytes, toMapKey } from '../../core/bytes.ts'
+import { isStoreError } from '../../core/errors.ts'
+import { InFlightMap } from '../../core/in-flight-map.ts'
+import { commitBytesMax, keptRowBytesMin } from '../../core/limits.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
+import { emptyRecord, isDeleted, mergeRecords, recordHash, type WholeRecord } from '../../core/versions/record.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Storage, StorageOperation } from '../../ports/storage.ts'
+import { keptKey, keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
+import { intactRows } from '../disk/intact-rows.ts'
+import { decodeKept, encodeKept, MARKS, marksOf } from './kept-rows.ts'
+
+/** A use rewrites the row only if it is older than this: the LRU order on disk need not be exact. */
+const usedEveryMs = 24 * 3_600_000
+
+interface Entry {
+  readonly key: Uint8Array
+  readonly bytes: number
+  readonly usedMs: number
+  /** Hash of the record, to detect changes. */
+  readonly hash: string
+}
+
+/** A pending row write; a deletion if it has no value. */
+interface Unwritten {
+  readonly key: Uint8Array
+  readonly value: Uint8Array | undefined
+}
+
+export class KeptCopies {
+  /** Told of a failed write. A device that owns nothing writes little else, so this is how it learns that its storage is gone. */
+  onFailure: ((error: unknown) => void) | undefined
+  readonly #storage: Storage
+  readonly #clock: Clock
+  readonly #bytesMax: number
+  /** Least recently used first. */
+  #entries = new Map<string, Entry>()
+  /** For each list, the keys of its items (except those cached as absent) and of its marks. */
+  readonly #lists = new Map<string, Map<string, Uint8Array>>()
+  #bytes = 0
+  readonly #unwritten = new Map<string, Unwritten>()
+  /** The latest change of each row among the batches that may be retried once there is room. */
+  readonly #latest = new InFlightMap<string, StorageOperation>()
+  #writing: Promise<void> | undefined
+  #loading: Promise<void> | undefined
+  #isLoaded = false
+  /** Items of lists that were evicted or could not be kept. */
+  itemsLost = 0
+
+  /** `bytesMax` 0 keeps nothing. */
+  constructor(storage: Storage, clock: Clock, bytesMax: number) {
+    this.#storage = storage
+    this.#clock = clock
+    this.#bytesMax = bytesMax
+  }
+
+  get size(): number {
+    return this.#entries.size
+  }
+
+  /** Indexes the copies kept by the last run. Copies can be read and kept meanwhile. */
+  load(): Promise<void> {
+    this.#loading ??= this.#load().catch(() => undefined)
+    return this.#loading
+  }
+
+  /** The copy of a key: an empty record if the key was absent, `undefined` if it is unknown or the storage fails. */
+  async find(key: Uint8Array): Promise<WholeRecord | undefined> {
+    const unwritten = this.#unwritten.get(toMapKey(key))
+    try {
+      const value = unwritten === undefined ? (await this.#storage.read([keptKey(key)]))[0] : unwritten.value
+      return value === undefined ? undefined : decodeKept(value)?.record
+    } catch {
+      return undefined
+    }
+  }
+
+  /** Keys of the items of a list that are kept here. Complete once {@link load} has ended. */
+  items(list: Uint8Array): Iterable<Uint8Array> {
+    return this.#lists.get(toMapKey(list))?.values() ?? []
+  }
+
+  /** Replaces the key's kept copy with `record`. */
+  keep(key: Uint8Array, record: WholeRecord): void {
+    const mapKey = toMapKey(key)
+    const known = this.#entries.get(mapKey)
+    const usedMs = this.#clock.wallMs()
+    const hash = recordHash(record)
+    if (known?.hash === hash && Math.abs(usedMs - known.usedMs) < usedEveryMs) {
+      this.#entries.delete(mapKey)
+      this.#entries.set(mapKey, known)
+      return
+    }
+    const value = encodeKept(usedMs, record)
+    if (value === undefined || accounted(key, value) > this.#bytesMax) {
+      this.#lost({ key, hash })
+      return this.forget(key)
+    }
+    this.#remove(mapKey)
+    this.#add(mapKey, { key, bytes: accounted(key, value), usedMs, hash })
+    this.#write(mapKey, { key, value })
+    this.#evict(this.#bytes - this.#bytesMax)
+  }
+
+  /** True when there is a copy of the key, as far as {@link load} has found out. */
+  has(key: Uint8Array): boolean {
+    return this.#entries.size > 0 && this.#entries.has(toMapKey(key))
+  }
+
+  /** Merges `record` into the key's kept copy. */
+  async add(key: Uint8Array, record: WholeRecord): Promise<void> {
+    const mapKey = toMapKey(key)
+    let entry: Entry | undefined
+    let before: WholeRecord | undefined
+    do {
+      entry = this.#entries.get(mapKey)
+      before = this.mayHave(key) ? await this.find(key) : undefined
+      // Retry if the copy changed during the read.
+    } while (this.#entries.get(mapKey) !== entry)
+    this.keep(key, before === undefined ? record : mergeRecords(before, record))
+  }
+
+  /** Keeps a copy that the replica dropped, unless the cache is full. A tombstone only updates a key that is already kept. */
+  dropped(key: Uint8Array, record: WholeRecord): void {
+    const isNews = !isDeleted(record) && this.hasRoom(keptRowBytesMin)
+    if (isNews || this.has(key)) void this.add(key, record)
+  }
+
+  /** True if `bytes` fit without evicting a copy. */
+  hasRoom(bytes: number): boolean {
+    return this.#bytes + bytes <= this.#bytesMax
+  }
+
+  /** Removes a copy, because the replica now holds the key or its state is unknown. */
+  forget(key: Uint8Array): void {
+    if (!this.mayHave(key)) return
+    const mapKey = toMapKey(key)
+    this.#remove(mapKey)
+    this.#write(mapKey, { key, value: undefined })
+  }
+
+  /** Wraps the storage for all other writers: when it is full, kept copies are evicted to make room. */
+  makingRoom(): Storage {
+    const storage = this.#storage
+    return {
+      open: () => storage.open(),
+      close: () => storage.close(),
+      read: keys => storage.read(keys),
+      scan: range => storage.scan(range),
+      status: () => storage.status(),
+      write: batch =>
+        this.#isLoaded && this.#entries.size + this.#latest.size === 0 && this.#writing === undefined
+          ? storage.write(batch)
+          : this.#writeWithRoom(batch)
+    }
+  }
+
+  /** Resolves when all pending writes are on disk. */
+  async written(): Promise<void> {
+    await this.#loading
+    await this.#writing
+  }
+
+  async #writeWithRoom(batch: readonly StorageOperation[]): Promise<void> {
+    const changes = new Map(batch.map(operation => [toMapKey(operation.key), operation]))
+    for (const [name, operation] of changes) this.#latest.set(name, operation)
+    try {
+      await this.#writeEvicting(batch, () => [...changes].some(([name, operation]) => !isSameChange(operation, this.#latest.get(name))))
+    } finally {
+      for (const [name, operation] of changes) if (this.#latest.get(name) === operation) this.#latest.delete(name)
+    }
+  }
+
+  /** Rows must change in the order of their batches, so a batch that `isOvertaken` by a later one is not retried. */
+  async #writeEvicting(batch: readonly StorageOperation[], isOvertaken: () => boolean): Promise<void> {
+    // First as much as the batch needs, then everything.
+    for (const bytes of [bytesOf(batch), Number.POSITIVE_INFINITY]) {
+      try {
+        return await this.#storage.write(batch)
+      } catch (error) {
+        if (!isFull(error)) throw error
+        await this.#loading
+        // Another write may have made room already.
+        if (this.#entries.size === 0 && this.#writing === undefined) throw error
+        this.#evict(bytes)
+        await this.#writing
+        if (isOvertaken()) throw error
+      }
+    }
+    return this.#storage.write(batch)
+  }
+
+  async #load(): Promise<void> {
+    const found: (readonly [mapKey: string, entry: Entry])[] = []
+    const damaged = (storageKey: Uint8Array): void =>
+      this.#write(toMapKey(keyOfRow(storageKey)), { key: keyOfRow(storageKey), value: undefined })
+    for await (const row of intactRows(this.#storage, { prefix: prefixes.kept }, damaged)) {
+      const key = keyOfRow(row.key).slice()
+      const kept = decodeKept(row.value)
+      if (kept === undefined) damaged(row.key.slice())
+      else found.push([toMapKey(key), { key, bytes: accounted(key, row.value), usedMs: kept.usedMs, hash: recordHash(kept.record) }])
+    }
+    const newer = this.#entries
+    this.#entries = new Map()
+    this.#bytes = 0
+    // Changes made since the scan began take precedence.
+    const older = found.filter(([mapKey]) => !newer.has(mapKey) && !this.#unwritten.has(mapKey))
+    for (const [mapKey, entry] of older.sort(([, a], [, b]) => a.usedMs - b.usedMs)) this.#add(mapKey, entry)
+    for (const [mapKey, entry] of newer) this.#add(mapKey, entry)
+    this.#isLoaded = true
+    this.#evict(this.#bytes - this.#bytesMax)
+  }
+
+  /** False when there is certainly no copy of the key. */
+  mayHave(key: Uint8Array): boolean {
+    return this.#bytesMax > 0 && (!this.#isLoaded || this.has(key))
+  }
+
+  #add(mapKey: string, entry: Entry): void {
+    this.#entries.set(mapKey, entry)
+    this.#bytes += entry.bytes
+    const list = listOf(entry)
+    if (list !== undefined) this.#lists.set(list, (this.#lists.get(list) ?? new Map<string, Uint8Array>()).set(mapKey, entry.key))
+  }
+
+  #remove(mapKey: string): void {
+    const entry = this.#entries.get(mapKey)
+    if (entry === undefined) return
+    this.#bytes -= entry.bytes
+    this.#entries.delete(mapKey)
+    const list = listOf(entry) ?? ''
+    const items = this.#lists.get(list)
+    items?.delete(mapKey)
+    if (items?.size === 0) this.#lists.delete(list)
+  }
+
+  /** A list that has lost an item may wrongly look empty, so remove its marks. */
+  #lost(entry: Pick<Entry, 'key' | 'hash'> | undefined): void {
+    const list = entry && listOfItem(entry)
+    if (list === undefined) return
+    this.itemsLost += 1
+    for (const mark of this.items(marksOf(list))) this.forget(mark)
+  }
+
+  /** Evicts at least `bytes` bytes, or everything if there is less. */
+  #evict(bytes: number): void {
+    let left = bytes
+    for (const [mapKey, entry] of this.#entries) {
+      if (left <= 0) return
+      left -= entry.bytes
+      this.#lost(entry)
+      this.#remove(mapKey)
+      this.#write(mapKey, { key: entry.key, value: undefined })
+    }
+  }
+
+  #write(mapKey: string, unwritten: Unwritten): void {
+    this.#unwritten.set(mapKey, unwritten)
+    this.#writing ??= this.#writeAll().finally(() => {
+      this.#writing = undefined
+    })
+  }
+
+  /** Flushes pending rows one batch at a time, coalescing repeated changes of a key. */
+  async #writeAll(): Promise<void> {
+    // Collect all changes of one step into one batch.
+    await Promise.resolve()
+    while (this.#unwritten.size > 0) {
+      const batch = this.#nextBatch()
+      const isCurrent = ([mapKey, unwritten]: readonly [string, Unwritten]): boolean => this.#unwritten.get(mapKey) === unwritten
+      try {
+        await this.#storage.write(batch.map(([, unwritten]) => operationOf(unwritten)))
+      } catch (error) {
+        this.onFailure?.(error)
+        // Forget the copies that were not written. If the storage is full, evict older ones to make room for the next write.
+        for (const [mapKey] of batch.filter(isCurrent)) {
+          this.#lost(this.#entries.get(mapKey))
+          this.#remove(mapKey)
+        }
+        if (isFull(error)) this.#evict(bytesOf(batch.map(([, unwritten]) => operationOf(unwritten))))
+      }
+      for (const row of batch) if (isCurrent(row)) this.#unwritten.delete(row[0])
+    }
+  }
+
+  #nextBatch(): readonly (readonly [mapKey: string, unwritten: Unwritten])[] {
+    const batch: [string, Unwritten][] = []
+    let bytes = 0
+    for (const row of this.#unwritten) {
+      bytes += rowBytes(row[1])
+      if (batch.length > 0 && bytes > commitBytesMax) break
+      batch.push(row)
+    }
+    return batch
+  }
+}
+
+/** The list of an item that exists or was recently deleted. */
+function listOfItem({ key, hash }: Pick<Entry, 'key' | 'hash'>): Uint8Array | undefined {
+  const list = partsOf(key)?.[0]
+  return list !== undefined && hash !== recordHash(emptyRecord) ? list : undefined
+}
+
+/** Name of the list that an item or a mark is found under. */
+function listOf(entry: Entry): string | undefined {
+  const list = partsOf(entry.key)?.[0]
+  if (list === undefined) return undefined
+  return listOfItem(entry) !== undefined || equalBytes(list.subarray(0, MARKS.length), MARKS) ? toMapKey(list) : undefined
+}
+
+function operationOf({ key, value }: Unwritten): StorageOperation {
+  return value === undefined ? { type: 'delete', key: keptKey(key) } : { type: 'put', key: keptKey(key), value }
+}
+
+function isSameChange(a: StorageOperation, b: StorageOperation | undefined): boolean {
+  return a.type === 'put' && b?.type === 'put' ? equalBytes(a.value, b.value) : a.type === b?.type
+}
+
+function bytesOf(batch: readonly StorageOperation[]): number {
+  return batch.reduce((bytes, operation) => bytes + operation.key.length + (operation.type === 'put' ? operation.value.length : 0), 0)
+}
+
+function rowBytes({ key, value }: Unwritten): number {
+  return key.length + (value?.length ?? 0)
+}
+
+/** The size charged against the limit. Small copies are charged extra for their in-memory entry. */
+function accounted(key: Uint8Array, value: Uint8Array): number {
+  return Math.max(rowBytes({ key, value }), keptRowBytesMin)
+}
+
+function isFull(error: unknown): boolean {
+  return isStoreError(error) && error.code === 'ERR_QUOTA'
+}

@@ -1,0 +1,51 @@
+/** The rows of kept copies (`kept-copies.ts`). */
+import { concatBytes } from '../../core/bytes.ts'
+import { encodeUtf8, Reader, Writer } from '../../core/codec.ts'
+import { isStoreError } from '../../core/errors.ts'
+import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
+import type { WholeRecord } from '../../core/versions/record.ts'
+import { readWholeRecord, writeRecord } from '../../core/versions/record-codec.ts'
+import type { CheckedRange } from '../input/options.ts'
+
+/** Key of a mark: an empty copy that records that a range of a list was read to its end. */
+export function markOf({ list, from, to }: Pick<CheckedRange, 'list'> & Partial<CheckedRange>): Uint8Array {
+  return itemKey(marksOf(list), concatBytes(...[from, to].map(bound => listPrefix(bound ?? new Uint8Array(0)))))
+}
+
+/** The marks of a list are a list of their own. No text begins with 0xff. */
+export function marksOf(list: Uint8Array): Uint8Array {
+  return concatBytes(MARKS, list)
+}
+
+export const MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
+
+/** `undefined` if the record exceeds the storage limits. */
+export function encodeKept(usedMs: number, record: WholeRecord): Uint8Array | undefined {
+  const out = new Writer()
+  try {
+    out.uint(1, Math.max(Math.floor(usedMs), 0))
+    out.message(2, body => writeRecord(body, record))
+    return out.finish()
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    return undefined
+  }
+}
+
+/** `undefined` for malformed bytes: the copy counts as lost. */
+export function decodeKept(value: Uint8Array): { readonly usedMs: number; readonly record: WholeRecord } | undefined {
+  try {
+    const reader = new Reader(value)
+    let usedMs = 0
+    let record: WholeRecord | undefined
+    for (let field = reader.field(); field !== 0; field = reader.field()) {
+      if (field === 1) usedMs = reader.uint()
+      else if (field === 2) record = readWholeRecord(reader.message(value.length))
+      else reader.unknown(field)
+    }
+    return record === undefined ? undefined : { usedMs, record }
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    return undefined
+  }
+}

@@ -1,0 +1,183 @@
+/** Outcomes of the protocol as callers see them: results, or typed errors. */
+import { counted } from '../../core/counted.ts'
+import { formatDot } from '../../core/versions/dot.ts'
+import { StoreError, type ErrorCode } from '../../core/errors.ts'
+import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
+import { readBytesMax, recordBytesMax, siblingsMax } from '../../core/limits.ts'
+import { writerOf, type ReplicaId } from '../../core/identifiers.ts'
+import { maximalSiblings, type Sibling, type WholeRecord } from '../../core/versions/record.ts'
+import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
+import type { Context, GetResult, PutResult, SiblingInfo, WatchChange } from '../api/peer.ts'
+import type { Reading } from './reads.ts'
+import { textOf } from '../runtime/text.ts'
+
+/** Finds the member that has a replica. */
+interface Writers {
+  ofReplica(replica: ReplicaId): { readonly peerId: string } | undefined
+}
+
+/** The siblings that callers see, deletes included. Values are copies. */
+function siblingInfos(record: WholeRecord, view: Writers): readonly SiblingInfo[] {
+  return maximalSiblings(record).map(sibling => siblingInfo(sibling, view))
+}
+
+function siblingInfo({ dot, request, value, wallTime, expiresAtMs }: Sibling<Uint8Array>, view: Writers): SiblingInfo {
+  const writerReplica = writerOf(request)
+  const bytes = value?.slice()
+  return {
+    value: bytes,
+    text: bytes === undefined ? undefined : textOf(bytes),
+    writer: view.ofReplica(writerReplica)?.peerId,
+    writerReplica,
+    wallTimeMs: wallTimeMs(wallTime),
+    hybridTime: wallTime,
+    expiresAt: expiresAtMs,
+    requestId: request,
+    dot: formatDot(dot)
+  }
+}
+
+/** Seals a context once, when it is asked for: most reads are never written back, and a seal costs more than the rest of the result. */
+export type SealedContext = () => Uint8Array
+
+const seal = Symbol('seal')
+/** One getter for all results. A getter of its own would keep each result alive until the next full garbage collection. */
+const contextProperty = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [seal]: SealedContext }): Uint8Array {
+    return this[seal]()
+  }
+}
+
+function withContext<Result>(result: Result, context: SealedContext): Result & { readonly context: Context } {
+  let sealed: Uint8Array | undefined
+  Object.defineProperty(result, seal, { value: () => (sealed ??= context()) })
+  return Object.defineProperty(result, 'context', contextProperty) as Result & { readonly context: Context }
+}
+
+export function getResult(outcome: Reading, view: Writers, context: SealedContext): GetResult {
+  const { values, texts, siblings, from } = contents(outcome, view)
+  return withContext({ values, texts, siblings, from, replied: outcome.replied, r: outcome.r, n: outcome.n }, context)
+}
+
+export function watchChange(key: Uint8Array, reading: Reading, view: Writers, context: SealedContext): WatchChange {
+  return withContext({ key: key.slice(), ...contents(reading, view) }, context)
+}
+
+function contents({ record, from }: Reading, view: Writers): Pick<GetResult, 'values' | 'texts' | 'siblings' | 'from'> {
+  const siblings = siblingInfos(record, view)
+  const live = siblings.filter(({ value }) => value !== undefined)
+  return { values: live.map(({ value }) => value as Uint8Array), texts: live.map(({ text }) => text), siblings, from }
+}
+
+/** The result of a put that was acknowledged. */
+export function putResult(outcome: PutOutcome, context: SealedContext): PutResult {
+  const { dot, acknowledged, hinted, durable, coordinator, request, siblings, w, n } = outcome
+  if (dot === undefined || coordinator === undefined) throw putError(outcome)
+  // Copy the arrays: the coordinator keeps the originals for retries of the request.
+  return withContext(
+    { acknowledged: [...acknowledged], hinted: [...hinted], durable, coordinator, requestId: request, dot: formatDot(dot), siblings, w, n },
+    context
+  )
+}
+
+/**
+ * The error of a get that missed its quorum. With an explicit quorum, `details` has the partial result; otherwise nothing is known of the
+ * key. If a key has more values than a read returns, or than arrived in time, `details` has the first ones.
+ */
+export function getError(outcome: GetOutcome, partial: GetResult, isFirm: boolean): StoreError {
+  const details = { needed: outcome.r, n: outcome.n, replied: outcome.replied, values: partial.values, context: partial.context }
+  if (outcome.status === 'too-large')
+    return new StoreError('ERR_TOO_MANY_SIBLINGS', `The key has more values than a read returns (${readBytesMax} bytes). ${mergeFirst}`, {
+      details
+    })
+  if (outcome.status === 'unfinished')
+    return new StoreError('ERR_READ_QUORUM', `Not all values of the key came in time. Read with a longer timeoutMs. Or: ${mergeFirst}`, {
+      details
+    })
+  if (outcome.status === 'overloaded') return new StoreError('ERR_OVERLOADED', tooBusy, { details })
+  if (!isFirm)
+    return new StoreError('ERR_NOT_KNOWN_YET', notKnownYet, { details: { needed: outcome.r, n: outcome.n, replied: outcome.replied } })
+  return new StoreError('ERR_READ_QUORUM', `${readShort(outcome)} Try again, or read with a smaller r. details.values holds what came.`, {
+    details
+  })
+}
+
+/** R replies may not be enough: a fallback or an owner with incomplete copies cannot rule out a newer version. */
+function readShort({ replied, r, n }: Pick<GetOutcome, 'replied' | 'r' | 'n'>): string {
+  const needs = `This read needs replies of ${r} of the ${counted(n, 'owner')} (R)`
+  if (replied.length < r) return `${needs}, and ${counted(replied.length, 'peer')} replied in time.`
+  return `${needs}. ${counted(replied.length, 'peer')} replied, but too few of them are owners that have all copies: others are away, or still receive theirs.`
+}
+
+/** The error of a range that did not reach its quorum. */
+export function rangeError(replied: readonly string[], r: number, n: number, isFirm: boolean): StoreError {
+  const details = { needed: r, n, replied: [...replied] }
+  if (!isFirm) return new StoreError('ERR_NOT_KNOWN_YET', notKnownYet.replace('this key has a value', 'this list has items'), { details })
+  const message = `${readShort({ replied: replied as GetOutcome['replied'], r, n })} Try again, or read with a smaller r.`
+  return new StoreError('ERR_READ_QUORUM', message, { details })
+}
+
+const mergeFirst = 'details.values holds the first of them: merge these, write the result with details.context, and read again.'
+const notKnownYet =
+  'Whether this key has a value is not known yet: its owners cannot be reached, and this peer keeps no copy of it. Show that it is loading, and try again. Or put without a context, which writes beside whatever is there (with w: 1 where only this peer is left).'
+
+const tooBusy =
+  'The peers that store this key have too much to do at the moment. Try again in a few seconds, and not more often than before.'
+
+export const PUT_ERRORS: { readonly [Status in Exclude<PutOutcome['status'], 'ok'>]: readonly [code: ErrorCode, message: string] } = {
+  quorum: ['ERR_WRITE_QUORUM', ''],
+  overloaded: ['ERR_OVERLOADED', tooBusy],
+  forbidden: ['ERR_FORBIDDEN', 'The ticket that the owners know of this peer has no grant to write this key.'],
+  full: ['ERR_QUOTA', 'No reachable peer has room for this write. Delete something or raise storageBytesMax, then try again.'],
+  failed: [
+    'ERR_IO',
+    'No reachable peer could store this write: their storage fails. Their logs and `dynamesh status` say why. Mend it, then try again.'
+  ],
+  'hints-full': [
+    'ERR_HINTS_FULL',
+    'The reachable peers hold as many hints as they may for the owners that are away. Bring the owners back, or evict them.'
+  ],
+  'max-keys': [
+    'ERR_MAX_KEYS',
+    'The peers that store this key hold as many keys as they may. Existing keys can still be written; delete some, or raise keysMax.'
+  ],
+  'not-owner': [
+    'ERR_NOT_OWNER',
+    'The peers asked do not consider themselves owners of this key: their view of the ring differs. Try again in a moment.'
+  ],
+  'too-many-siblings': [
+    'ERR_TOO_MANY_SIBLINGS',
+    `The key has as many concurrent values, or bytes of them, as it may (${siblingsMax} values, ${recordBytesMax} bytes). Read it, merge the values (details.values) and write with the context (details.context).`
+  ]
+}
+
+/** The error of a put that was not acknowledged. */
+export function putError(outcome: PutOutcome, extra: Readonly<Record<string, unknown>> = {}): StoreError {
+  const { status, mayHaveHappened, acknowledged, w, request, dot } = outcome
+  const [code, message] = PUT_ERRORS[status === 'ok' ? 'quorum' : status]
+  const details = {
+    acknowledged: [...acknowledged],
+    acked: acknowledged.length,
+    needed: w,
+    requestId: request,
+    dot: dot === undefined ? undefined : formatDot(dot),
+    ...extra
+  }
+  return new StoreError(code, message === '' ? quorumMessage(outcome) : message, {
+    outcome: mayHaveHappened ? 'indeterminate' : 'none',
+    details
+  })
+}
+
+function quorumMessage({ acknowledged, w, mayHaveHappened }: PutOutcome): string {
+  const known = mayHaveHappened
+    ? 'the write may still become visible; a retry with details.requestId cannot count twice'
+    : 'nothing was written'
+  const stored =
+    acknowledged.length < w ? `${counted(acknowledged.length, 'peer')} stored it in time` : 'not all that had to confirm it did so in time'
+  const advice =
+    w > 1 ? 'Try again, or write with a smaller w.' : 'Try again. A peer of weight 0 stores nothing itself, so it cannot write offline.'
+  return `This write needs ${counted(w, 'peer')} to store it (W), and ${stored}: ${known}. ${advice} members() shows who is away; evict who will not come back.`
+}

@@ -1,0 +1,93 @@
+/**
+ * Serialises the updates of a key in call order, so that each reads what the previous one wrote. Without that, a peer would conflict with
+ * itself whenever its user is quicker than the network.
+ */
+import { toMapKey } from '../../core/bytes.ts'
+import { StoreError } from '../../core/errors.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { aborted } from '../engine/calls.ts'
+
+/** Limits on the wait for a turn. */
+export interface WaitLimits {
+  readonly signal: AbortSignal | undefined
+  /** `undefined` waits until all earlier updates have ended. */
+  readonly timeoutMs: number | undefined
+}
+
+/** Maps each queued update's resolve function to its reject function. */
+type Queue = Map<() => void, (error: StoreError) => void>
+
+export class Turns {
+  readonly #clock: Clock
+  /** Updates that wait for each busy key, in order. */
+  readonly #queues = new Map<string, Queue>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /**
+   * Runs `action` once all earlier actions for the same key have settled.
+   *
+   * @throws `ERR_ABORTED`, or `ERR_OVERLOADED` when the turn did not come in time; then `action` was not begun
+   */
+  async run<Result>(key: Uint8Array, limits: WaitLimits, action: () => Promise<Result>): Promise<Result> {
+    const mapKey = toMapKey(key)
+    const queue = this.#queues.get(mapKey)
+    if (queue === undefined) this.#queues.set(mapKey, new Map())
+    else await this.#turn(queue, limits)
+    try {
+      return await action()
+    } finally {
+      this.#end(mapKey)
+    }
+  }
+
+  /** True while an update of the key would have to wait. */
+  isTaken(key: Uint8Array): boolean {
+    return this.#queues.has(toMapKey(key))
+  }
+
+  /** Refuses the first update that waits; false when none does. */
+  refuseOldest(error: StoreError): boolean {
+    for (const queue of this.#queues.values()) {
+      const [refuse] = queue.values()
+      refuse?.(error)
+      if (refuse !== undefined) return true
+    }
+    return false
+  }
+
+  async #turn(queue: Queue, { signal, timeoutMs }: WaitLimits): Promise<void> {
+    if (signal?.aborted === true) throw aborted(undefined, signal)
+    const over = new AbortController()
+    try {
+      await new Promise<void>((resolve, reject) => {
+        const giveUp = (error: StoreError): void => {
+          queue.delete(resolve)
+          reject(error)
+        }
+        queue.set(resolve, giveUp)
+        signal?.addEventListener('abort', () => giveUp(aborted(undefined, signal)), { once: true, signal: over.signal })
+        if (timeoutMs === undefined) return
+        const cancel = this.#clock.schedule(timeoutMs, () => giveUp(tooLate(timeoutMs)))
+        over.signal.addEventListener('abort', cancel, { once: true })
+      })
+    } finally {
+      over.abort()
+    }
+  }
+
+  #end(mapKey: string): void {
+    const queue = this.#queues.get(mapKey)
+    const [next] = queue?.keys() ?? []
+    if (next === undefined) this.#queues.delete(mapKey)
+    else queue?.delete(next)
+    next?.()
+  }
+}
+
+function tooLate(timeoutMs: number): StoreError {
+  const message = `Other updates of this key were still under way after ${timeoutMs} ms (timeoutMs). Nothing was done; try again.`
+  return new StoreError('ERR_OVERLOADED', message, { details: { timeoutMs } })
+}

@@ -1,0 +1,49 @@
+/** Values that change, in the form that UI frameworks subscribe to. */
+import { StoreError } from '../../core/errors.ts'
+
+/** A Svelte store, a source for `from` of Solid 1, and the two arguments of React's `useSyncExternalStore`. */
+export interface Live<Value> {
+  /**
+   * Calls `listener` now and after every change. Returns a function that unsubscribes. Nothing is read while nobody is subscribed.
+   *
+   * @example const stop = items.live().subscribe(({ entries }) => render(entries))
+   */
+  readonly subscribe: (listener: (value: Value) => void) => () => void
+  /**
+   * The latest value: the same object until it changes.
+   *
+   * @example const { entries } = list.snapshot()
+   */
+  readonly snapshot: () => Value
+}
+
+/** Runs `follow` from the first subscriber on. Its signal aborts when the last one has gone. */
+export function live<Value>(first: Value, follow: (set: (value: Value) => void, signal: AbortSignal) => void): Live<Value> {
+  const listeners = new Set<() => Promise<void>>()
+  let current = first
+  let following: AbortController | undefined
+  return {
+    snapshot: () => current,
+    subscribe: listener => {
+      if (typeof listener !== 'function') throw new StoreError('ERR_OPTIONS', 'subscribe needs a function.')
+      if (following === undefined) {
+        following = new AbortController()
+        const { signal } = following
+        follow(value => {
+          if (signal.aborted || value === current) return
+          current = value
+          for (const tell of listeners) void tell()
+        }, signal)
+      }
+      // Async, so that a listener's exception is reported by the platform and stops no other listener.
+      const tell = async (): Promise<void> => listener(current)
+      listeners.add(tell)
+      void tell()
+      return () => {
+        if (!listeners.delete(tell) || listeners.size > 0) return
+        following?.abort()
+        following = undefined
+      }
+    }
+  }
+}

@@ -1,0 +1,31 @@
+/** The decoder of backups: whole files, and blocks under a correct checksum. */
+import { sha256 } from '../../../src/core/hash.ts'
+import { BackupWriter, readBackup } from '../../../src/store/device/backup-format.ts'
+import { written, type Target } from './fuzz.ts'
+import { key, records } from './samples.ts'
+
+const head = new BackupWriter().head({ cluster: 'shop', wallMs: 1e12, clusterMs: 5, copies: 1 })
+const blocks = records.map(record => new BackupWriter().block([{ key, record, kind: 'replica', isContinued: false }]).slice(4, -32))
+
+function backupOf(block: Uint8Array): Uint8Array {
+  return written(out => {
+    out.raw(head)
+    for (const body of [block, new Uint8Array()]) {
+      const sum = sha256(Buffer.concat([out.view().subarray(-32), body]))
+      out.uint32(body.length)
+      out.raw(body)
+      out.raw(sum)
+    }
+  })
+}
+
+async function blockOf(backup: Uint8Array): Promise<Uint8Array> {
+  const read = []
+  for await (const block of readBackup(backup)) read.push(block)
+  return new BackupWriter().block(read.flatMap(({ entries }) => entries)).subarray(4, -32)
+}
+
+export const targets: readonly Target[] = [
+  { name: 'backup: file', form: 'sealed', seeds: blocks.map(backupOf), read: blockOf },
+  { name: 'backup: block', seeds: blocks, read: bytes => blockOf(backupOf(bytes)) }
+]

@@ -1,0 +1,145 @@
+/** Decoders of what is on a disk. Where a checksum would refuse nearly every mutant, the content is also fuzzed under a correct one. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { ClassicLevel } from 'classic-level'
+import { decodeClosingNote, encodeClosingNote } from '../../../src/adapters/filesystem/closing-note.ts'
+import { readLog, readRun, writeLog } from '../../../src/adapters/filesystem/salvage/level-log.ts'
+import { readManifest } from '../../../src/adapters/filesystem/salvage/level-manifest.ts'
+import { isTableSound, rescueTable } from '../../../src/adapters/filesystem/salvage/level-table.ts'
+import { pack, unpack, type Packed } from '../../../src/adapters/indexeddb/packed-rows.ts'
+import * as checksummed from '../../../src/adapters/rows/row-checksum.ts'
+import type { ReplicaId } from '../../../src/core/identifiers.ts'
+import { extentRow } from '../../../src/protocol/absence/discard.ts'
+import { decodeNumber, decodeRow, encodeNumber, encodeRow, hintKey, parseHintKey } from '../../../src/protocol/machine/storage-layout.ts'
+import { noteRow } from '../../../src/protocol/membership/contact-note.ts'
+import { leftRow } from '../../../src/protocol/membership/minting-id.ts'
+import { encodeSum, sumOfRow } from '../../../src/protocol/partition/partition-sums.ts'
+import { parseTombstoneKey, tombstoneKey } from '../../../src/protocol/replica/tombstone-index.ts'
+import { rowCodec } from '../../../src/protocol/wire/fields.ts'
+import { parts } from '../../../src/protocol/wire/messages.ts'
+import { heartbeatsOf } from '../../../src/store/collections/presence.ts'
+import { editRow } from '../../../src/store/local/edit-dots.ts'
+import { decodeKept, encodeKept } from '../../../src/store/local/kept-rows.ts'
+import { parseDescription } from '../../../src/store/disk/storage-state.ts'
+import type { Target } from './fuzz.ts'
+import { key, records, replicaTicket, signer } from './samples.ts'
+
+function rows<Row>(
+  name: string,
+  codec: { encode(row: Row): Uint8Array; decode(bytes: Uint8Array): Row | undefined },
+  samples: readonly NoInfer<Row>[]
+): Target {
+  const read: Target['read'] = bytes => {
+    const row = codec.decode(bytes)
+    return row === undefined ? undefined : codec.encode(row)
+  }
+  return { name: `disk: ${name}`, seeds: samples.map(row => codec.encode(row)), read }
+}
+
+/** Lenient readers of JSON. */
+function jsonRows(name: string, decode: (bytes: Uint8Array) => readonly unknown[], sample: readonly unknown[]): Target {
+  const encode = (row: readonly unknown[]): Uint8Array => Buffer.from(JSON.stringify(row))
+  return { ...rows(name, { encode, decode }, [sample]), form: 'stable' }
+}
+
+/** The files of a small real database. */
+async function levelFiles(): Promise<Record<'table' | 'log' | 'manifest', Buffer>> {
+  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-fuzz-'))
+  // The second opening turns the first log into a table.
+  for (const run of [1, 2]) {
+    const level = new ClassicLevel<Uint8Array, Uint8Array>(folder, { keyEncoding: 'view', valueEncoding: 'view', compression: false })
+    for (const name of 'abcdef') await level.put(Buffer.from(`r${name}${run}`), checksummed.encodeRow(Buffer.from(`${name}${run}`), key))
+    await level.close()
+  }
+  const file = (pattern: RegExp): Buffer => readFileSync(join(folder, readdirSync(folder).find(name => pattern.test(name)) ?? ''))
+  const files = { table: file(/\.ldb$/), log: file(/\.log$/), manifest: file(/^MANIFEST/) }
+  rmSync(folder, { recursive: true })
+  return files
+}
+
+const { table, log, manifest } = await levelFiles()
+const partitions = new Set([0, 9, 30])
+const { peerId } = signer
+const packed: Packed = {
+  rows: [
+    ['a', checksummed.encodeRow(key, key)],
+    ['b', undefined],
+    ['', replicaTicket]
+  ],
+  total: 77
+}
+
+/** Packed rows without their checksum, which is put in front for the decoder. */
+const unsealedRows = {
+  encode: (row: Packed): Uint8Array => pack(row).subarray(4),
+  decode(bytes: Uint8Array): Packed | undefined {
+    const sealed = Buffer.concat([Buffer.alloc(4), bytes])
+    if (bytes.length >= 4) sealed.writeInt32BE(~checksummed.crc32c(sealed.subarray(4, sealed.readUInt32BE(4)), 0xffff_ffff))
+    return unpack(sealed)
+  }
+}
+
+export const targets: readonly Target[] = [
+  rows(
+    'replica row',
+    { encode: encodeRow, decode: decodeRow },
+    records.map((record, minted) => ({ epoch: 7, minted, record }))
+  ),
+  rows<NonNullable<ReturnType<typeof decodeKept>>>(
+    'kept copy',
+    { encode: ({ usedMs, record }) => encodeKept(usedMs, record) ?? new Uint8Array(), decode: decodeKept },
+    records.map(record => ({ usedMs: 1e12, record }))
+  ),
+  rows('number', { encode: encodeNumber, decode: decodeNumber }, [0, 1, 2 ** 40]),
+  rows('contact note', noteRow, [
+    { timeMs: 9, countedMs: 8, knownMs: 7, confirmedMs: 6, isInDoubt: true, vouchers: [{ owner: peerId, partitions }] }
+  ]),
+  rows('sum', { encode: encodeSum, decode: sumOfRow }, [{ high: 1, low: 2, count: 3 }]),
+  rows('edit dot', editRow, [{ replicaId: 'ab'.repeat(8), actor: 'cd'.repeat(8), counter: 7 }]),
+  rows('closing note', { encode: encodeClosingNote, decode: decodeClosingNote }, [new Map([['000003.log', 77]])]),
+  jsonRows('cluster description', parseDescription, ['shop', 1024, 3]),
+  jsonRows('presence', bytes => heartbeatsOf(Buffer.from(bytes).toString()), [{ id: 'a', peerId, count: 1, name: 'Ada', state: { x: 1 } }]),
+  rows('extent of a discard', extentRow, [{ keptFrom: 7, partitions }]),
+  rows('minting id', leftRow, [{ id: 'ab'.repeat(8) as ReplicaId, run: '1.2', wallMs: 1e12 }]),
+  rows('revocation', rowCodec('a revocation', parts.Revocation), [
+    { peer: peerId, atMs: 1e12, wasMember: true, issuer: peerId, signature: signer.sign(key), ticket: replicaTicket }
+  ]),
+  // A scan gives only keys with the right first letter.
+  rows<NonNullable<ReturnType<typeof parseHintKey>>>(
+    'key of a hint',
+    { encode: hint => hintKey(hint.target, hint.key).subarray(1), decode: bytes => parseHintKey(Buffer.concat([Buffer.from('h'), bytes])) },
+    [{ target: peerId, key }]
+  ),
+  rows<NonNullable<ReturnType<typeof parseTombstoneKey>>>(
+    'key of a tombstone',
+    {
+      encode: row => tombstoneKey(row.atMs, row.key).subarray(1),
+      decode: bytes => parseTombstoneKey(Buffer.concat([Buffer.from('d'), bytes]))
+    },
+    [{ atMs: 1e12, key }]
+  ),
+  {
+    name: 'disk: checksum of a row',
+    form: 'sealed',
+    seeds: [checksummed.encodeRow(key, replicaTicket)],
+    read: bytes => checksummed.decodeRow(key, bytes)
+  },
+  rows('packed rows of IndexedDB', unsealedRows, [packed]),
+  { name: 'disk: LevelDB log', form: 'stable', seeds: [log], read: bytes => writeLog(readLog(Buffer.from(bytes)).commits) },
+  {
+    name: 'disk: LevelDB manifest',
+    form: 'stable',
+    seeds: [Buffer.concat(readRun(manifest, 0).bodies)],
+    read: bytes => readManifest(writeLog([Buffer.from(bytes)])) && bytes
+  },
+  {
+    name: 'disk: LevelDB table',
+    form: 'stable',
+    seeds: [table],
+    read: bytes => {
+      rescueTable(Buffer.from(bytes))
+      return isTableSound(Buffer.from(bytes)) ? bytes : undefined
+    }
+  }
+]

@@ -1,0 +1,31 @@
+/** Valid values that several formats contain. */
+import fc from 'fast-check'
+import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { issueTicket } from '../../../src/core/members/ticket.ts'
+import { toldWhole } from '../../../src/core/versions/record-values.ts'
+import type { WholeRecord } from '../../../src/core/versions/record.ts'
+import type { MemberSigner } from '../../../src/core/members/member-record.ts'
+import type { Random } from '../../../src/ports/random.ts'
+import { peerName, simulatedSigner } from '../../../src/simulation/cluster/simulated-identity.ts'
+import { messagesByType } from '../../setup/message-arbitraries.ts'
+
+export function some<Value>(arbitrary: fc.Arbitrary<Value>): readonly Value[] {
+  return fc.sample(arbitrary, { seed: 1, numRuns: 12 })
+}
+
+export const key: Uint8Array = encodeUtf8('cart:42')
+export const signer: MemberSigner = simulatedSigner(peerName(0))
+export const fixedRandom: Random = { bytes: length => new Uint8Array(length).fill(7) }
+export const records: readonly WholeRecord[] = some(messagesByType.replicate).map(({ record }) => toldWhole(record))
+
+const grants = [
+  { prefix: key, read: true, write: true },
+  { prefix: new Uint8Array(), read: true, write: false }
+]
+export const clientTicket: Uint8Array = issueTicket('shop', signer.peerId, [signer], {
+  role: 'client',
+  grants,
+  expiresMs: 2e12,
+  issuedMs: 1e12
+})
+export const replicaTicket: Uint8Array = issueTicket('shop', signer.peerId, [signer])

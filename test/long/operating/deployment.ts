@@ -1,0 +1,217 @@
+/**
+ * `npm run deployment [-- prometheus service container]`: the files of `src/cli/deploy/` with the real tools.
+ *
+ * For Linux, as root. On Debian: `apt-get install prometheus buildah systemd`. No image is downloaded.
+ */
+import assert from 'node:assert/strict'
+import { execFileSync, spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
+import { once } from 'node:events'
+import { chmodSync, chownSync, cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { freePorts } from '../../../src/cli/start/listen.ts'
+import { createSecret } from '../../../src/platforms/secret.ts'
+import { RunningPeer } from '../../setup/program-process.ts'
+import { runCommand } from '../../setup/test-terminal.ts'
+import { installProject, run, type InstalledProject } from '../../setup/installed.ts'
+import { projectFolder } from '../../setup/project.ts'
+import { deployFile, poll, scrape, urlOf } from '../../setup/scrape.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'dynamesh-deployment-'))
+const children: ChildProcess[] = []
+const user = 1000
+let project: InstalledProject | undefined
+chmodSync(folder, 0o755)
+process.on('exit', () => {
+  for (const child of children) child.kill()
+  project?.dispose()
+  rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
+})
+
+const output = (program: string, ...words: readonly string[]): string =>
+  execFileSync(program, words, { encoding: 'utf8', stdio: 'pipe' }).trim()
+const isOk = (url: string): Promise<boolean> =>
+  fetch(url).then(
+    ({ ok }) => ok,
+    () => false
+  )
+
+function background(program: string, words: readonly string[], options: SpawnOptions = {}): ChildProcess {
+  const child = spawn(program, words, { stdio: ['ignore', 'pipe', 'inherit'], ...options })
+  children.push(child)
+  return child
+}
+
+function saved(name: string, text: string): string {
+  writeFileSync(join(folder, name), text)
+  return join(folder, name)
+}
+
+function usersFolder(name: string): string {
+  mkdirSync(join(folder, name), 0o700)
+  chownSync(join(folder, name), user, user)
+  return join(folder, name)
+}
+
+async function prometheus(): Promise<void> {
+  const rules = join(projectFolder, 'src/cli/deploy/alerts.yml')
+  console.log(output('promtool', 'check', 'rules', rules))
+  console.log(output('promtool', 'test', 'rules', join(import.meta.dirname, 'alert-tests.yml')))
+  const flags = ['--cluster', 'shop', '--metrics-port', '0']
+  const first = new RunningPeer(join(folder, 'first'), flags)
+  children.push(first.child)
+  const second = new RunningPeer(join(folder, 'second'), [...flags, '--join', (await first.addresses())[0] ?? ''])
+  children.push(second.child)
+  await first.knows([second])
+  execFileSync('promtool', ['check', 'metrics'], { input: await scrape(first) })
+  const targets = [(await urlOf(first)).host, (await urlOf(second)).host]
+  const config = {
+    global: { scrape_interval: '1s', evaluation_interval: '1s' },
+    rule_files: [rules],
+    scrape_configs: [{ job_name: 'dynamesh', static_configs: [{ targets }] }]
+  }
+  const host = `127.0.0.1:${(await freePorts('127.0.0.1', 1)).join()}`
+  const server = background('prometheus', [
+    `--config.file=${saved('prometheus.yml', JSON.stringify(config))}`,
+    `--storage.tsdb.path=${join(folder, 'series')}`,
+    `--web.listen-address=${host}`,
+    '--log.level=error'
+  ])
+  await poll('Prometheus', () => isOk(`http://${host}/-/ready`))
+  const hasData = (query: string): Promise<void> =>
+    poll(query, async () => {
+      await runCommand(['put', 'key', '--value', 'value', '--w', '1', '--r', '1', '--data', first.data])
+      const reply = await fetch(`http://${host}/api/v1/query?query=${encodeURIComponent(query)}`)
+      const { data } = (await reply.json()) as { data: { result: { value: [number, string] }[] } }
+      return data.result.some(({ value }) => value[1] !== 'NaN')
+    })
+  const { panels } = JSON.parse(deployFile('dashboard.json')) as { panels: { targets: { expr: string }[] }[] }
+  const shown = panels
+    .flatMap(panel => panel.targets)
+    .map(({ expr }) => expr.replaceAll('$instance', '.+').replaceAll('$__rate_interval', '1m'))
+  const measured = [...deployFile('alerts.yml').matchAll(/expr: (.+) (?:==|<|>) [\d.]+$/gm)].map(
+    ([, withoutThreshold = '']) => withoutThreshold
+  )
+  for (const query of [...shown, ...measured]) await hasData(query)
+  await second.stop('SIGKILL')
+  for (const name of ['DynameshDown', 'DynameshServerUnreachable']) await hasData(`ALERTS{alertname="${name}"}`)
+  server.kill()
+  await Promise.all([once(server, 'exit'), first.stop()])
+  console.log(
+    `prometheus: the metrics pass promtool; ${shown.length} dashboard queries and ${measured.length} rules have data; a kill makes two alerts pending`
+  )
+}
+
+async function service(): Promise<void> {
+  project ??= installProject()
+  chmodSync(dirname(project.folder), 0o755)
+  const { folder: installed } = project
+  const state = usersFolder('state')
+  const moved = (text: string): string =>
+    text.replaceAll('/opt/dynamesh', installed).replaceAll('/etc/dynamesh', folder).replaceAll('/var/lib/dynamesh', state)
+  const unit = moved(deployFile('dynamesh.service'))
+  assert.deepEqual(run(folder, 'systemd-analyze', ['verify', saved('dynamesh.service', unit)]), { exitCode: 0, stdout: '', stderr: '' })
+  saved('config.json', moved(/^echo '(.*)'/m.exec(deployFile('README.md'))?.[1] ?? ''))
+  chownSync(saved('secret', createSecret()), user, user)
+  chmodSync(join(folder, 'secret'), 0o400)
+  cpSync(process.execPath, join(folder, 'node'))
+  const [program = '', ...words] = /^ExecStart=(.*)$/m.exec(unit)?.[1]?.split(' ') ?? []
+  const child = background(program, [...words, '--port', '0', '--ws-port', '0'], { uid: user, gid: user, cwd: '/', env: { PATH: folder } })
+  await poll('/ready', () => isOk('http://127.0.0.1:4303/ready'))
+  child.kill('SIGTERM')
+  assert.deepEqual(await once(child, 'exit'), [0, null])
+  console.log('service: systemd-analyze has no complaint; ExecStart gets ready as an unprivileged user, and exits with 0 on SIGTERM')
+}
+
+/** What the recipe needs of `node:24-slim`, from this machine: Node.js, npm, a shell, their libraries and the user `node`. */
+function baseFiles(tarball: string): string {
+  const root = join(folder, 'base')
+  const copy = (from: string, to = from): void => cpSync(realpathSync(from), join(root, to), { recursive: true })
+  const tools = ['/bin/sh', '/bin/mkdir', '/bin/chown', '/usr/bin/env']
+  for (const file of new Set([...tools, ...(output('ldd', process.execPath, ...tools).match(/\/\S+(?= \()/g) ?? [])])) copy(file)
+  copy(process.execPath, '/bin/node')
+  copy(join(realpathSync(output('which', 'npm')), '../..'), '/npm')
+  copy(tarball, '/dynamesh.tgz')
+  symlinkSync('/npm/bin/npm-cli.js', join(root, 'bin/npm'))
+  mkdirSync(join(root, 'etc'))
+  saved('base/etc/passwd', `root:x:0:0::/:/bin/sh\nnode:x:${user}:${user}::/:/bin/sh\n`)
+  saved('base/etc/group', `root:x:0:\nnode:x:${user}:\n`)
+  return root
+}
+
+async function container(): Promise<void> {
+  project ??= installProject()
+  const store = ['--root', join(folder, 'images'), '--runroot', join(folder, 'running'), '--storage-driver', 'vfs']
+  const buildah = (...words: readonly string[]): string => output('buildah', ...store, ...words)
+  const base = buildah('from', 'scratch')
+  buildah('copy', base, baseFiles(project.tarball), '/')
+  // The install above has filled npm's cache, so the build needs no network.
+  const variables = [
+    'PATH=/bin:/usr/bin',
+    'npm_config_offline=true',
+    'npm_config_cache=/cache',
+    `npm_config_registry=${output('npm', 'config', 'get', 'registry')}`
+  ]
+  buildah('config', ...variables.map(each => `--env=${each}`), base)
+  buildah('commit', '--rm', '--format=docker', base, 'base')
+  const inputs = [
+    '--build-arg=BASE=localhost/base',
+    '--build-arg=PACKAGE=/dynamesh.tgz',
+    `--volume=${output('npm', 'config', 'get', 'cache')}:/cache`
+  ]
+  buildah(
+    'build',
+    '--isolation=chroot',
+    '--format=docker',
+    '--pull-never',
+    '--tag=edge',
+    ...inputs,
+    join(project.folder, 'node_modules/dynamesh/src/cli/deploy')
+  )
+  const { config } = (
+    JSON.parse(buildah('inspect', '--type=image', 'edge')) as {
+      Docker: { config: { Entrypoint: string[]; Healthcheck: { Test: string[] } } }
+    }
+  ).Docker
+  const inside = [
+    'run',
+    '--isolation=chroot',
+    `--volume=${usersFolder('volume')}:/data`,
+    `--env=DYNAMESH_SECRET=${createSecret()}`,
+    buildah('from', '--pull-never', 'edge'),
+    '--'
+  ]
+  const checkHealth = (): string => buildah(...inside, ...config.Healthcheck.Test.slice(1))
+  assert.equal(buildah(...inside, 'node', '-p', 'process.getuid()'), String(user))
+  for (const isFirst of [true, false]) {
+    assert.throws(checkHealth)
+    const child = background('buildah', [
+      ...store,
+      ...inside,
+      ...config.Entrypoint,
+      '--cluster',
+      'shop',
+      '--port',
+      '0',
+      '--ws-port',
+      '0',
+      '--json'
+    ])
+    let printed = ''
+    child.stdout?.on('data', chunk => (printed += String(chunk)))
+    await poll('the peer', () => printed.includes('"pid"'))
+    try {
+      checkHealth()
+      if (isFirst) buildah(...inside, 'dynamesh', 'put', 'hello', '--value', 'world')
+      assert.equal(buildah(...inside, 'dynamesh', 'get', 'hello'), 'world')
+    } finally {
+      process.kill(Number(/"pid":(\d+)/.exec(printed)?.[1]), 'SIGTERM')
+    }
+    assert.deepEqual(await once(child, 'exit'), [0, null])
+  }
+  console.log('container: built; runs unprivileged; healthy only while the peer runs; exits with 0 on SIGTERM; the volume keeps a value')
+}
+
+const checks: Readonly<Record<string, () => Promise<void>>> = { prometheus, service, container }
+for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(checks))
+  await (checks[name] ?? assert.fail(`the checks are: ${Object.keys(checks).join(', ')}`))()

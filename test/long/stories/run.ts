@@ -1,0 +1,22 @@
+/**
+ * Runs stories (`test/long/stories/`), one seed after the other, and prints those that fail.
+ *
+ *   npm run stories                        seeds 1 to 100
+ *   npm run stories -- --seeds 101..500    others
+ *   npm run stories -- --seeds 42          one, step by step
+ */
+import { parseArgs } from 'node:util'
+import { runStory } from './story.ts'
+
+const { seeds } = parseArgs({ options: { seeds: { type: 'string', default: '1..100' } } }).values
+const [first = 1, last = first] = seeds.split('..').map(Number)
+const startedAtMs = performance.now()
+let failed = 0
+for (let seed = first; seed <= last; seed++) {
+  const { problems, steps } = await runStory({ seed })
+  if (problems.length > 0) failed += 1
+  if (problems.length > 0 || first === last) console.log([`story ${seed}`, ...steps, ...problems].join('\n  '))
+}
+const perSecond = ((last - first + 1) * 1000) / (performance.now() - startedAtMs)
+console.log(`${last - first + 1} stories, of which ${failed} ended badly; ${perSecond.toFixed(1)} per second`)
+process.exitCode = failed === 0 ? 0 : 1

@@ -1,0 +1,58 @@
+/** The cluster of a story, drawn from its seed. */
+import { tombstoneGraceMsDefault } from '../../../src/core/limits.ts'
+import type { Prng } from '../../../src/core/prng.ts'
+import type { ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
+import type { PeerProfile } from '../../../src/simulation/cluster/peer-parts.ts'
+
+export interface Setting extends ClusterOptions {
+  readonly peers: number
+  readonly replicas: number
+  readonly tombstoneGraceMs: number
+  profile(index: number): PeerProfile
+  /** A peer's profile after its operator has reconfigured it. */
+  changedProfile(random: Prng): PeerProfile
+}
+
+/** Grace periods that outages can exceed, and the default, which none reaches. */
+const gracesMs = [120_000, 120_000, 300_000, tombstoneGraceMsDefault]
+
+export function drawSetting(random: Prng): Setting {
+  const draw = <Item>(items: readonly [Item, ...Item[]]): Item => items[random.below(items.length)] ?? items[0]
+  const peers = draw([3, 4, 5, 5, 6, 7, 11])
+  const tabs = draw(['none', 'none', 'some', 'some', 'all'] as const)
+  const zones = draw([0, 0, 3])
+  const isDurable = (index: number): boolean => tabs === 'none' || (tabs === 'some' && index % 3 !== 1)
+  const zoneOf = (number: number): Pick<PeerProfile, 'zone'> => (zones === 0 ? {} : { zone: `zone ${number % (zones + 1)}` })
+  return {
+    peers,
+    replicas: peers > 3 ? draw([2, 3, 3, 3, 3, 3]) : 3,
+    partitions: draw([8, 16, 64]),
+    tombstoneGraceMs: gracesMs[random.below(gracesMs.length)] ?? tombstoneGraceMsDefault,
+    evictAfterMs: draw([20_000, 60_000, 600_000]),
+    // Some values are then large ones, which travel in parts.
+    ...draw([{}, {}, { partBytesMax: 256 }]),
+    network: draw([false, false, true]) ? drawBadNetwork(random) : {},
+    trace: false,
+    profile: index => ({ durable: isDurable(index), weight: 1 + ((index * 3) % 4), ...zoneOf(index % 3) }),
+    changedProfile: changes => ({ durable: changes.below(2) === 0, weight: 1 + changes.below(8), ...zoneOf(changes.below(4)) })
+  }
+}
+
+function drawBadNetwork(random: Prng): NonNullable<ClusterOptions['network']> {
+  return {
+    lossPerMille: random.below(40),
+    duplicatePerMille: random.below(40),
+    tailPerMille: random.below(20),
+    tailMs: 5000,
+    delayMaxMs: 2 + random.below(100),
+    detectionMs: 100 + random.below(15_000)
+  }
+}
+
+/** One line for whoever reads the story. */
+export function describeSetting({ peers, replicas, tombstoneGraceMs, evictAfterMs = 0, network, profile }: Setting): string {
+  const tabs = Array.from({ length: peers }, (_, index) => profile(index)).filter(({ durable }) => durable === false).length
+  const graceText = `deletes remembered for ${tombstoneGraceMs / 1000} s`
+  const loss = network?.lossPerMille === undefined ? '' : `, ${network.lossPerMille} of 1000 messages lost`
+  return `${peers} peers, ${tabs} of them tabs, N=${replicas}, ${graceText}, tabs evicted after ${evictAfterMs / 1000} s${loss}`
+}

@@ -1,0 +1,166 @@
+import { describe, expect, test } from 'vitest'
+import { HandshakeTurns } from '../../../src/adapters/libp2p/handshake-turns.ts'
+import { Strangers, type Stranger } from '../../../src/adapters/libp2p/strangers.ts'
+import { handshakesAtOnceMax, handshakesPerSecondMax, strangerBytesMax, strangersMax, strangersOfHostMax } from '../../../src/core/limits.ts'
+import { testClock } from '../../setup/network-peers.ts'
+import { virtualClock, type VirtualClock } from '../../setup/virtual-clock.ts'
+
+/** Records the name of each stranger that is disconnected. */
+function entrance(): {
+  readonly strangers: Strangers
+  readonly ended: string[]
+  come(host: string, port: number): ReturnType<Strangers['came']>
+} {
+  const [strangers, ended] = [new Strangers(testClock), [] as string[]]
+  return { strangers, ended, come: (host, port) => strangers.came(host, port, () => ended.push(`${host} ${port}`)) }
+}
+
+describe('connection slots for strangers', () => {
+  test('are bounded per address, and the oldest is dropped', () => {
+    const { ended, come } = entrance()
+    for (let port = 0; port <= strangersOfHostMax; port++) come('a', port)
+    expect(ended).toEqual(['a 0'])
+  })
+
+  test('are bounded in total, and the address with the most loses its oldest', () => {
+    const { strangers, ended, come } = entrance()
+    for (let port = 0; port < 10; port++) come('busy', port)
+    for (let host = 0; host <= strangersMax - 10; host++) come(`host ${host}`, 1)
+    expect(ended).toEqual(['busy 0'])
+    expect(strangers.count).toBe(strangersMax)
+  })
+
+  test('are counted per subnet for IPv6, where addresses are cheap', () => {
+    const { ended, come } = entrance()
+    for (let host = 0; host <= strangersOfHostMax; host++) come(`2001:db8::${(host + 1).toString(16)}`, 1)
+    for (let host = 0; host < 100; host++) come(`::ffff:a00:${host}`, 1)
+    expect(ended).toEqual(['2001:db8::1 1'])
+  })
+
+  test('are counted for each socket, even when several come from one port', () => {
+    const { strangers, come } = entrance()
+    come('a', 1)
+    come('a', 1).left()
+    expect(strangers.count).toBe(1)
+  })
+
+  test('are free again once the peer is admitted, and its bytes no longer count', () => {
+    const { strangers, ended, come } = entrance()
+    const member = come('a', 1)
+    strangers.admitted('a', 1)
+    member.sent(strangerBytesMax + 1)
+    member.left()
+    expect([strangers.count, ended]).toEqual([0, []])
+  })
+
+  test('are taken from a stranger that sends more than a hello', () => {
+    const { ended, come } = entrance()
+    come('quiet', 1).sent(strangerBytesMax)
+    const loud = come('loud', 1)
+    loud.sent(strangerBytesMax)
+    expect(ended).toEqual([])
+    loud.sent(1)
+    expect(ended).toEqual(['loud 1'])
+  })
+})
+
+describe('a newcomer', () => {
+  test.each(['have had their turn', 'come from addresses of members'])('keeps its slot among strangers that all %s', async how => {
+    const clock = virtualClock()
+    const [strangers, ended] = [new Strangers(clock), [] as string[]]
+    const come = (host: string): Stranger => strangers.came(host, 1, () => ended.push(host))
+    for (let host = 0; host < strangersMax; host++) {
+      if (how === 'come from addresses of members') strangers.admitted(`host ${host}`, 2)
+      come(`host ${host}`).speaks(() => {})
+    }
+    if (how === 'have had their turn') await clock.advance(20_000)
+    come('newcomer')
+    come('next')
+    expect(ended).toEqual(['host 0', 'host 1'])
+  })
+
+  test('with two tabs keeps both slots among strangers with one each', () => {
+    const { ended, come } = entrance()
+    for (let host = 0; host < strangersMax; host++) come(`host ${host}`, 1)
+    for (const port of [1, 2]) come('newcomer', port)
+    expect(ended).toEqual(['host 0 1', 'host 1 1'])
+  })
+
+  test('that has begun its handshake outlasts any number of silent sockets', () => {
+    const { ended, come } = entrance()
+    come('newcomer', 1).speaks(() => {})
+    for (let host = 0; host < 2 * strangersMax; host++) come(`host ${host}`, 1)
+    expect(ended).not.toContain('newcomer 1')
+  })
+
+  test('gets more time for its handshake only while it makes progress, up to a limit', async () => {
+    const clock = virtualClock()
+    const [strangers, ended] = [new Strangers(clock), [] as string[]]
+    const come = (host: string): Stranger => strangers.came(host, 1, () => ended.push(host))
+    const [silent, dripping, done] = [come('silent'), come('dripping'), come('done')]
+    for (const stranger of [silent, dripping, done]) stranger.owesHandshake()
+    strangers.secured('done', 1)
+    for (const expected of [[], ['silent'], ['silent'], ['silent', 'dripping']]) {
+      dripping.sent(1)
+      await clock.advance(5000)
+      expect(ended).toEqual(expected)
+    }
+    expect(clock.pending).toBe(0)
+  })
+})
+
+describe('handshakes with strangers', () => {
+  const everyMs = 1000 / handshakesPerSecondMax
+
+  /** The handshake queue after a flood has used up its burst, and the handshakes begun since. */
+  function busyTurns(): { readonly clock: VirtualClock; readonly begun: string[]; wait(host: string, name: string): () => void } {
+    const clock = virtualClock()
+    const [turns, begun] = [new HandshakeTurns(clock), [] as string[]]
+    for (let count = 0; count < handshakesAtOnceMax; count++) turns.wait('flood', () => begun.push('first'))
+    expect(begun.splice(0)).toHaveLength(handshakesAtOnceMax)
+    return { clock, begun, wait: (host, name) => turns.wait(host, () => begun.push(name)) }
+  }
+
+  test('begin at once while there are few, and are then rate-limited', async () => {
+    const { clock, begun, wait } = busyTurns()
+    for (let count = 0; count < 1000; count++) wait('a', 'later')
+    expect(begun).toEqual([])
+    await clock.advance(1000)
+    expect(begun).toHaveLength(handshakesPerSecondMax)
+  })
+
+  test('take turns by address, newest first', async () => {
+    const { clock, begun, wait } = busyTurns()
+    for (const name of ['a1', 'a2', 'a3']) wait('a', name)
+    wait('b', 'b1')
+    await clock.advance(4 * everyMs)
+    expect(begun).toEqual(['b1', 'a3', 'a2', 'a1'])
+  })
+
+  test('give priority, once, to an address that gave up waiting and came back', async () => {
+    const { clock, begun, wait } = busyTurns()
+    wait('newcomer', 'in vain')()
+    for (const host of ['one', 'newcomer', 'newcomer', 'two']) wait(host, host)
+    await clock.advance(4 * everyMs)
+    expect(begun).toEqual(['newcomer', 'two', 'one', 'newcomer'])
+  })
+
+  test('skip strangers that have disconnected', async () => {
+    const { clock, begun, wait } = busyTurns()
+    const leave = wait('a', 'gone')
+    wait('a', 'here')
+    leave()
+    await clock.advance(4 * everyMs)
+    expect(begun).toEqual(['here'])
+    expect(clock.pending).toBe(0)
+  })
+
+  test('give priority to addresses that members have used', async () => {
+    const clock = virtualClock()
+    const [turns, begun] = [new HandshakeTurns(clock, host => host === 'home'), [] as string[]]
+    for (let count = 0; count < handshakesAtOnceMax; count++) turns.wait('flood', () => {})
+    for (const host of ['one', 'home', 'two', 'three']) turns.wait(host, () => begun.push(host))
+    await clock.advance(4 * everyMs)
+    expect(begun).toEqual(['home', 'three', 'two', 'one'])
+  })
+})

@@ -1,0 +1,48 @@
+import { readFile, stat, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { errorOf, startPeer, temporaryFolder, until } from '../../setup/peers.ts'
+import { RunningPeer, runProcess } from '../../setup/program-process.ts'
+import { runCommand } from '../../setup/test-terminal.ts'
+
+test('an operator makes a key, admits an edge peer and revokes a client, and only its user can read the files', async () => {
+  const folder = await temporaryFolder()
+  const [keyFile, ticketFile, data] = [join(folder, 'shop.key'), join(folder, 'edge.ticket'), join(folder, 'data')]
+  const printed = async (...words: readonly string[]): Promise<string> => {
+    const { code, text, stderr } = await runCommand(words)
+    expect(code, stderr).toBe(0)
+    return text.trim()
+  }
+  const authority = await printed('key', keyFile)
+  expect(await printed('key', keyFile)).toBe(authority)
+  const asEdge = ['--cluster', 'test', '--authority', authority, '--ticket-file', ticketFile]
+  const asOperator = ['--cluster', 'test', '--key-file', keyFile]
+  const { stderr } = await runProcess(['start', '--data', data, '--port', '0', '--ws-port', '0', ...asEdge])
+  await writeFile(ticketFile, await printed('ticket', /12D3KooW\w+/.exec(stderr)?.[0] ?? stderr, '--role', 'replica', ...asOperator))
+  const edge = new RunningPeer(data, asEdge)
+  onTestFinished(async () => void (await edge.stop()))
+  const [address = ''] = await edge.addresses()
+
+  const client = await startPeer({
+    authority,
+    join: [address],
+    ticket: ({ peerId }) => printed('ticket', peerId, '--write', 'inbox', '--lifetime', '2d', ...asOperator)
+  })
+  await client.put('inbox/1', null, 'hello')
+  expect((await errorOf(() => client.get('inbox/1'))).code).toBe('ERR_FORBIDDEN')
+  expect(await printed('get', 'inbox/1', '--data', data)).toBe('hello')
+  expect((await runCommand(['revoke', client.peerId, '--data', data])).stderr).toMatch(/role operator[^]*--key-file/)
+  expect(await printed('revoke', client.peerId, '--join', address, ...asOperator)).toBe(`${client.peerId} is revoked`)
+  await until(client, () => client.status().connections.length === 0)
+
+  for (const path of [keyFile, data]) expect((await stat(path)).mode & 0o077).toBe(0)
+  const key = (await readFile(keyFile, 'utf8')).trim()
+  for (const words of [
+    ['key', key],
+    ['ticket', client.peerId, '--cluster', 'test', '--key-file', key]
+  ]) {
+    const refusal = (await runCommand(words, { folder })).stderr
+    expect(refusal).toMatch(/not the key itself/)
+    expect(refusal).not.toContain(key)
+  }
+})

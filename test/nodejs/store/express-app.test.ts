@@ -1,0 +1,106 @@
+/** A public app over real sockets and disks. Its login route and its visitors are the code of the documents. */
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import express, { type Router } from 'express'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { authorityOf, createKey, encrypted, issueTicket, record, text, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import { readmeBlocks } from '../../setup/readme-blocks.ts'
+import { addressOf, errorOf, startCluster, startPeer, temporaryFolder, until } from '../../setup/peers.ts'
+
+async function documented<Exports>(file: string): Promise<Exports> {
+  const path = join(await temporaryFolder(), 'block.mjs')
+  const code = readmeBlocks().find(block => block.file === file)?.text ?? ''
+  const [library, framework] = ['../../../src/entry/nodejs.ts', 'express'].map(name => `'${import.meta.resolve(name)}'`) as [string, string]
+  await writeFile(path, code.replace("'dynamesh'", library).replace("'express'", framework))
+  return (await import(path)) as Exports
+}
+
+async function bytesBelow(folder: string): Promise<Buffer> {
+  const files = (await readdir(folder, { recursive: true, withFileTypes: true })).filter(entry => entry.isFile())
+  return Buffer.concat(await Promise.all(files.map(file => readFile(join(file.parentPath, file.name)))))
+}
+
+test('two users and a public page: each has only what is theirs, one is revoked while writing, and no disk holds a private text', async () => {
+  const key = createKey()
+  const authority = authorityOf(key)
+  vi.stubEnv('DYNAMESH_KEY', key)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const as = (role: 'replica' | 'operator'): Partial<PeerOptions> => ({
+    cluster: 'shop',
+    authority,
+    ticket: ({ peerId }) => issueTicket(key, { cluster: 'shop', peerId, role })
+  })
+  const folder = await temporaryFolder()
+  const edges = await startCluster(3, index => ({
+    ...as('replica'),
+    storage: join(folder, `${index}`),
+    listen: ['/ip4/127.0.0.1/tcp/0/ws']
+  }))
+  const server = await startPeer({ ...as('operator'), weight: 0, durable: false, join: edges.map(addressOf) })
+  await server.put('news', null, 'Open on Sundays', { w: 3 })
+
+  const sessions = new Map([
+    ['of-ann', { id: '4' }],
+    ['of-bob', { id: '42' }]
+  ])
+  const app = express()
+    .use((request, _response, next) => {
+      Object.assign(request, { user: sessions.get(request.headers.cookie ?? '') })
+      next()
+    })
+    .use((await documented<{ tickets: Router }>('tickets.js')).tickets)
+    .listen(0, '127.0.0.1')
+  onTestFinished(() => void app.close())
+  await once(app, 'listening')
+  const { visit } = await documented<{ visit: (options: object) => Promise<Peer> }>('visitor.js')
+  const site = `http://127.0.0.1:${(app.address() as AddressInfo).port}`
+  const visitors = await Promise.all(
+    ['of-ann', 'of-bob', ''].map((cookie, index) =>
+      visit({ site, authority, storage: 'memory', join: [addressOf(edges[index] as Peer)], headers: { cookie } })
+    )
+  )
+  for (const visitor of visitors) onTestFinished(() => visitor.stop())
+  const [ann, bob, guest] = visitors as [Peer, Peer, Peer]
+  for (const visitor of visitors) await until(visitor, () => visitor.status().connections.length === 3)
+
+  const notes = (peer: Peer, user: string) =>
+    peer.collection('user', { of: encrypted(record({ title: text() }), [{ id: '1', key: randomBytes(32) }]) }).in(user)
+  for (const [peer, user] of [
+    [ann, '4'],
+    [bob, '42']
+  ] as const) {
+    const mine = notes(peer, user)
+    await mine.put('diary', { title: 'Nobody may know' }, { w: 3 })
+    expect(await mine.get('diary', { r: 3 })).toMatchObject({ value: { title: 'Nobody may know' } })
+    for (const other of visitors.filter(visitor => visitor !== peer))
+      for (const call of [() => other.range(`user:${user}`), () => other.put([`user:${user}`, 'diary'], null, 'x')])
+        expect((await errorOf(call)).code).toBe('ERR_FORBIDDEN')
+  }
+  expect((await guest.get('news', { r: 3 })).texts).toEqual(['Open on Sundays'])
+  expect((await errorOf(() => guest.put('news', null, 'Closed'))).code).toBe('ERR_FORBIDDEN')
+
+  let written = 0
+  let revoked: Promise<unknown> | undefined
+  const ended = await errorOf(async () => {
+    for (; ; written++) {
+      await bob.put(['user:42:log', `${written}`], null, 'line', { w: 2 })
+      if (written === 5) revoked = server.revoke(bob.peerId, { onlyClient: true })
+    }
+  })
+  expect([ended.code, await revoked]).toMatchObject(['ERR_WRITE_QUORUM', { confirmed: true }])
+  await until(bob, () => bob.status().refusal !== undefined)
+  expect(bob.status().refusal?.message).toMatch(/revoked/)
+  expect(await bob.put('user:42/late', null, 'x')).toMatchObject({ durable: false })
+  for (let line = 0; line < written; line++) expect((await server.get(['user:42:log', `${line}`])).texts).toEqual(['line'])
+  expect((await server.get('user:42/late')).texts).toEqual([])
+  expect(await ann.put('user:4/still', null, 'here')).toMatchObject({ durable: true })
+
+  for (const [index, edge] of edges.entries()) {
+    await edge.stop()
+    const disk = await bytesBelow(join(folder, `${index}`))
+    expect(['Open on Sundays', 'diary', 'Nobody may know', key].map(words => disk.includes(words))).toEqual([true, true, false, false])
+  }
+})

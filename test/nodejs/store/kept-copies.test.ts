@@ -1,0 +1,160 @@
+import { describe, expect, test } from 'vitest'
+import { actorOf, type ReplicaId, type RequestId } from '../../../src/core/identifiers.ts'
+import { itemKey } from '../../../src/core/ring/two-part-key.ts'
+import { emptyContext } from '../../../src/core/versions/causal-context.ts'
+import { emptyRecord, isDeleted, mergeRecords, putSibling, type WholeRecord } from '../../../src/core/versions/record.ts'
+import { memoryStorage, type Storage } from '../../../src/entry/nodejs.ts'
+import { keptKey } from '../../../src/protocol/machine/storage-layout.ts'
+import { KeptCopies } from '../../../src/store/local/kept-copies.ts'
+import { markOf } from '../../../src/store/local/kept-rows.ts'
+import { virtualClock } from '../../setup/virtual-clock.ts'
+import { bytes } from '../../setup/peers.ts'
+import { rottingStorage } from './rotting-storage.ts'
+
+const actor = actorOf('0123456789abcdef' as ReplicaId, 1)
+const request = 'a'.repeat(32) as RequestId
+
+/** The record of a key that was written once; a value of 2,000 bytes, so that a copy counts about as much. */
+function written(counter: number): WholeRecord {
+  const dot = { actor, counter }
+  return putSibling(emptyRecord, emptyContext, { dot, request, wallTime: 0, clusterMs: 1, value: new Uint8Array(2000) })
+}
+
+/** The same, deleted by somebody who has seen it. */
+function deleted(counter: number): WholeRecord {
+  const before = written(counter)
+  const dot = { actor, counter: counter + 100 }
+  return putSibling(before, before.context, { dot, request: 'b'.repeat(32) as RequestId, wallTime: 0, clusterMs: 1, value: undefined })
+}
+
+async function opened(storage: Storage): Promise<Storage> {
+  await storage.open()
+  return storage
+}
+
+async function known(kept: KeptCopies, keys: readonly string[]): Promise<readonly string[]> {
+  const found = await Promise.all(keys.map(async key => kept.find(bytes(key))))
+  return keys.filter((_, index) => found[index] !== undefined)
+}
+
+const five = ['a', 'b', 'c', 'd', 'e']
+
+describe('kept copies', () => {
+  test('are evicted past the bound, least recently used first, even after a restart', async () => {
+    const storage = await opened(memoryStorage())
+    const clock = virtualClock()
+    const kept = new KeptCopies(storage, clock, 11_000)
+    await kept.load()
+    for (const [index, key] of five.entries()) {
+      kept.keep(bytes(key), written(index + 1))
+      await clock.advance(1000)
+    }
+    kept.keep(bytes('a'), written(1))
+    kept.keep(bytes('f'), written(6))
+    expect(await known(kept, [...five, 'f'])).toEqual(['a', 'c', 'd', 'e', 'f'])
+    await kept.written()
+    const again = new KeptCopies(storage, clock, 7000)
+    await again.load()
+    expect(await known(again, [...five, 'f'])).toEqual(['d', 'e', 'f'])
+    expect(await again.find(bytes('f'))).toEqual(written(6))
+  })
+
+  test('make room for everything else when the storage is full, and never take the last room', async () => {
+    const storage = await opened(memoryStorage({ bytesMax: 11_000 }))
+    const kept = new KeptCopies(storage, virtualClock(), 1_000_000)
+    await kept.load()
+    for (const [index, key] of five.entries()) kept.keep(bytes(key), written(index + 1))
+    await kept.written()
+    const others = kept.makingRoom()
+    await others.write([{ type: 'put', key: bytes('x'), value: new Uint8Array(3000) }])
+    expect(await known(kept, five)).toEqual(['c', 'd', 'e'])
+    await others.write([{ type: 'put', key: bytes('y'), value: new Uint8Array(7900) }])
+    expect(await known(kept, five)).toEqual([])
+    await expect(others.write([{ type: 'put', key: bytes('z'), value: new Uint8Array(200) }])).rejects.toMatchObject({ code: 'ERR_QUOTA' })
+    kept.keep(bytes('a'), written(1))
+    await kept.written()
+    expect(await known(kept, five)).toEqual([])
+  })
+
+  test('distinguish absent keys from unknown keys, and discard damaged rows', async () => {
+    const storage = rottingStorage()
+    await storage.open()
+    const kept = new KeptCopies(storage, virtualClock(), 1_000_000)
+    kept.keep(bytes('empty'), emptyRecord)
+    kept.keep(bytes('a'), written(1))
+    await kept.written()
+    expect([await kept.find(bytes('empty')), await kept.find(bytes('unknown'))]).toEqual([emptyRecord, undefined])
+    storage.rot(keptKey(bytes('a')))
+    expect(await kept.find(bytes('a'))).toBeUndefined()
+    const again = new KeptCopies(storage, virtualClock(), 1_000_000)
+    await again.load()
+    await again.written()
+    expect(storage.rotten).toBe(0)
+    expect(await known(again, ['a', 'empty'])).toEqual(['empty'])
+  })
+
+  test('take over records that the replica drops if there is room, and deletes of keys already shown', async () => {
+    const storage = await opened(memoryStorage())
+    const kept = new KeptCopies(storage, virtualClock(), 5500)
+    await kept.load()
+    kept.keep(bytes('b'), written(2))
+    kept.dropped(bytes('a'), written(1))
+    kept.dropped(bytes('b'), deleted(2))
+    kept.dropped(bytes('c'), deleted(4))
+    await kept.written()
+    expect(await known(kept, five)).toEqual(['a', 'b'])
+    expect(isDeleted((await kept.find(bytes('b'))) ?? emptyRecord)).toBe(true)
+    kept.keep(bytes('d'), written(5))
+    kept.dropped(bytes('e'), written(6))
+    await kept.written()
+    expect(await known(kept, five)).toEqual(['a', 'b', 'd'])
+  })
+
+  test('make room for several writes at once', async () => {
+    const storage = await opened(memoryStorage({ bytesMax: 11_000 }))
+    const kept = new KeptCopies(storage, virtualClock(), 1_000_000)
+    await kept.load()
+    const large = written(1).siblings.map(sibling => ({ ...sibling, value: new Uint8Array(9000) }))
+    kept.keep(bytes('a'), { context: written(1).context, siblings: large })
+    await kept.written()
+    const others = kept.makingRoom()
+    await Promise.all(['x', 'y'].map(async key => others.write([{ type: 'put', key: bytes(key), value: new Uint8Array(4000) }])))
+    expect(await known(kept, ['a'])).toEqual([])
+  })
+
+  test('lose no record from the owners that arrives while a write is being added', async () => {
+    const kept = new KeptCopies(await opened(memoryStorage()), virtualClock(), 1_000_000)
+    kept.keep(bytes('a'), written(1))
+    await kept.written()
+    const adding = kept.add(bytes('a'), written(3))
+    kept.keep(bytes('a'), mergeRecords(written(1), written(2)))
+    await adding
+    expect((await kept.find(bytes('a')))?.siblings.map(({ dot }) => dot.counter)).toEqual([1, 2, 3])
+  })
+
+  test('with a bound of 0 keep nothing', async () => {
+    const storage = await opened(memoryStorage())
+    const before = new KeptCopies(storage, virtualClock(), 5000)
+    before.keep(bytes('a'), written(1))
+    await before.written()
+    const kept = new KeptCopies(storage, virtualClock(), 0)
+    await kept.load()
+    kept.keep(bytes('b'), written(2))
+    await kept.written()
+    expect(storage.status().bytes).toBe(0)
+  })
+})
+
+test.each([
+  ['is evicted', 4000],
+  ['is too large', 1500]
+])('a list is no longer marked as read when one of its items %s', async (_what, bytesMax) => {
+  const kept = new KeptCopies(await opened(memoryStorage()), virtualClock(), bytesMax)
+  await kept.load()
+  const list = bytes('list')
+  kept.keep(itemKey(list, bytes('a')), written(1))
+  kept.keep(markOf({ list }), emptyRecord)
+  expect(kept.has(markOf({ list }))).toBe(true)
+  kept.keep(itemKey(list, bytes('b')), written(2))
+  expect(kept.has(markOf({ list }))).toBe(false)
+})

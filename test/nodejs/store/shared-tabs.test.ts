@@ -1,0 +1,181 @@
+/** Tabs that share a peer, in one process: Node.js has Web Locks and BroadcastChannel too. */
+import { afterEach, expect, test, vi } from 'vitest'
+import { createSecret, json, memoryStorage, nodejsPlatform, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import { checkPeerOptions } from '../../../src/store/input/options.ts'
+import { compareVersions, libraryVersion } from '../../../src/store/tabs/channel.ts'
+import { lead, type Term } from '../../../src/store/tabs/leader.ts'
+import { TabPeer } from '../../../src/store/tabs/tab-peer.ts'
+import { Tab } from '../../../src/store/tabs/tab.ts'
+import { readText } from '../../setup/project.ts'
+import { errorOf, keyTexts, nextEvent } from '../../setup/peers.ts'
+
+const peers: Peer[] = []
+afterEach(async () => {
+  for (const peer of peers.splice(0).toReversed()) await peer.stop()
+})
+
+/** Each freezes a tab, and returns a function that wakes it so many milliseconds later by its wall clock. */
+const freezers = new WeakMap<Peer, () => (afterMs: number) => void>()
+
+/** Returns a function that opens a tab of a new origin. */
+function origin(): (more?: Partial<PeerOptions>, version?: string) => Promise<Peer> {
+  const [name, storage, platform] = [crypto.randomUUID(), memoryStorage(), nodejsPlatform()]
+  return async (more, version = libraryVersion) => {
+    const options = { cluster: 'tabs', storage: 'tabs', durable: false, listen: [], partitions: 64, ...more }
+    const load = async () => (term: Term) => lead({ ...platform, storage: () => storage }, options, term)
+    const page = { sleptMs: 0, away: (): void => undefined, back: (): void => undefined }
+    const clock = { ...platform.clock, wallMs: () => platform.clock.wallMs() + page.sleptMs }
+    const onLifecycle = (away: () => void, back: () => void): (() => void) => {
+      Object.assign(page, { away, back })
+      return () => undefined
+    }
+    const tab = new Tab({ ...platform, clock, name, version, rows: storage, load, onLifecycle }, checkPeerOptions(platform, options))
+    await tab.start()
+    const peer = new TabPeer(tab)
+    peers.push(peer)
+    freezers.set(peer, () => {
+      page.away()
+      return sleptMs => Object.assign(page, { sleptMs }).back()
+    })
+    return peer
+  }
+}
+
+async function twoTabs(): Promise<readonly [leader: Peer, follower: Peer]> {
+  const open = origin()
+  return [await open(), await open()]
+}
+
+/** Loses the next result between tabs that has this field. */
+function loseResult(field: string): Promise<void> {
+  const { postMessage } = BroadcastChannel.prototype
+  return new Promise(resolve => {
+    const spy = vi.spyOn(BroadcastChannel.prototype, 'postMessage')
+    spy.mockImplementation(function (this: BroadcastChannel, message: { readonly result?: unknown }) {
+      if (field in Object(message.result)) resolve(spy.mockRestore())
+      else postMessage.call(this, message)
+    })
+  })
+}
+
+test('a follower has the calls, events and errors of the leader', async () => {
+  const [leader, follower] = await twoTabs()
+  const changed = nextEvent(follower, 'key:changed')
+  const { context } = await follower.put('a', null, '1')
+  expect(await changed).toEqual({ key: Uint8Array.of(97) })
+  expect(await follower.get('a')).toEqual({ ...(await leader.get('a')) })
+  expect(await follower.delete('a', context)).toMatchObject({ existed: true })
+  const view = (peer: Peer): unknown => [peer.peerId, peer.members(), peer.ring(), peer.place('a'), peer.planChange({ join: [{}] }).moves]
+  expect(view(follower)).toEqual(view(leader))
+  expect(await errorOf(() => follower.put('b', context, '2'))).toMatchObject({
+    code: 'ERR_CONTEXT_FOREIGN',
+    name: 'ContextError',
+    outcome: 'none'
+  })
+  const own = new RangeError('mine')
+  await expect(
+    follower.update('a', () => {
+      throw own
+    })
+  ).rejects.toBe(own)
+})
+
+test('the leader sends nothing over a channel for its own calls', async () => {
+  const leader = await origin()()
+  const posted = vi.spyOn(BroadcastChannel.prototype, 'postMessage')
+  await leader.update('a', () => '1')
+  expect(posted).not.toHaveBeenCalled()
+})
+
+test.each([
+  ['before', 'seen'],
+  ['after', 'acknowledged']
+])('an update counts once when its leader goes away %s writing it', async (_when, field) => {
+  const [leader, follower] = await twoTabs()
+  const sums = follower.collection('sums', { codec: json<number>(), merge: values => values.reduce((a, b) => a + b) })
+  const change = vi.fn((sum: number | undefined) => (sum ?? 0) + 1)
+  const lost = loseResult(field)
+  const updates = [sums.update('a', change), sums.update('a', change)]
+  await lost
+  await leader.stop()
+  await Promise.all(updates)
+  expect(await sums.get('a')).toMatchObject({ values: [2] })
+  expect(change).toHaveBeenCalledTimes(2)
+})
+
+test('a put without an answer is repeated under its request id, or ends as indeterminate', async () => {
+  const [leader, follower] = await twoTabs()
+  const giveUp = new AbortController()
+  void loseResult('acknowledged').then(() => giveUp.abort())
+  const { outcome, details } = await errorOf(() => follower.put('a', null, '1', { signal: giveUp.signal }))
+  expect(outcome).toBe('indeterminate')
+  await follower.put('a', null, '1', { requestId: String(details['requestId']) })
+  void loseResult('acknowledged').then(() => leader.stop())
+  await follower.put('a', null, '2')
+  expect((await follower.get('a')).texts.toSorted()).toEqual(['1', '2'])
+})
+
+test('a tab that wakes after an hour does not repeat a delete over what was written since', async () => {
+  const [leader, follower] = await twoTabs()
+  const lost = loseResult('existed')
+  const deleted = follower.delete('a', null, { force: true }).catch((error: unknown) => error)
+  await lost
+  const wake = freezers.get(follower)?.()
+  await leader.put('a', null, 'new')
+  wake?.(3_600_000)
+  expect([await deleted, (await leader.get('a')).texts]).toMatchObject([{ outcome: 'indeterminate' }, ['new']])
+})
+
+test('the next user starts right after a sign-out, while the leader still waits for a slow tab', async () => {
+  const [open, secret] = [origin(), createSecret()]
+  const [, follower, slow] = [await open({ secret }), await open({ secret }), await open({ secret })]
+  const lost = loseResult('values')
+  slow.get('a').catch(() => undefined)
+  await lost
+  await follower.forget({ force: true, timeoutMs: 0 })
+  expect((await open({ secret: createSecret() })).peerId).not.toBe(follower.peerId)
+})
+
+test('a watch and a listing go on at the next leader', async () => {
+  const [leader, follower] = await twoTabs()
+  for (const key of 'abcd') await leader.put(key, null, 'old')
+  const watch = follower.watch('a')[Symbol.asyncIterator]()
+  await watch.next()
+  await leader.update('a', () => 'new')
+  const listed = []
+  for await (const { text } of follower.keys({ limit: 3 })) {
+    listed.push(text)
+    await leader.stop()
+    await keyTexts(follower)
+  }
+  expect(listed).toEqual(['a', 'b', 'c'])
+  expect((await watch.next()).value).toMatchObject({ texts: ['new'] })
+  await follower.stop()
+  expect((await watch.next()).done).toBe(true)
+})
+
+test('tabs share only with the same cluster and a common secret, which is never sent', async () => {
+  const posted = vi.spyOn(BroadcastChannel.prototype, 'postMessage')
+  const [open, secret] = [origin(), createSecret()]
+  const { peerId } = await open({ secret })
+  for (const other of [{}, { secret: createSecret() }, { secret, cluster: 'other' }, { secret, w: 3 }])
+    expect((await errorOf(() => open(other))).code).toBe('ERR_STORE_CLUSTER')
+  expect((await errorOf(() => open({ secret, join: ['nonsense'] }))).code).toBe('ERR_BOOTSTRAP_ADDR')
+  expect((await open({ secret: [createSecret(), secret] })).peerId).toBe(peerId)
+  expect(JSON.stringify(posted.mock.calls)).not.toContain(secret)
+})
+
+test('an older version does not start beside a newer one', async () => {
+  const open = origin()
+  await open({}, '0.10.0')
+  expect((await errorOf(() => open({}, '0.9.0'))).code).toBe('ERR_STORE_VERSION')
+  expect(compareVersions('1.0.0-rc.1', '1.0.0')).toBe(-1)
+  expect(JSON.parse(readText('package.json')), 'change libraryVersion too').toMatchObject({ version: libraryVersion })
+})
+
+test('leaving in one tab stops all', async () => {
+  const open = origin()
+  const tabs = [await open(), await open(), await open()]
+  await tabs[1]?.leave()
+  await expect.poll(() => tabs.map(tab => tab.status().state), { timeout: 20_000 }).toEqual(['stopped', 'stopped', 'stopped'])
+})

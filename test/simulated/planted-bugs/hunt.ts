@@ -1,0 +1,40 @@
+/**
+ * Simulates seeds on one copy of the sources until one fails, and reports each to the parent. It is a separate process, because each
+ * copy has its own modules, and a planted bug may loop for ever or exhaust the memory.
+ *
+ *   node hunt.ts FOLDER SEED,SEED,…
+ *
+ * The seeds mean the same runs as in `test/simulated/simulation/run.ts`.
+ */
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+
+/** Sent to the parent after each seed. A seed that passed has no problems. */
+export interface HuntMessage {
+  readonly seed: number
+  readonly problems: readonly string[]
+}
+
+/** Client calls in a run. */
+const operations = 300
+
+type Simulate = (options: { readonly seed: number; readonly operations: number }) => Promise<{ readonly problems: readonly string[] }>
+
+const [folder = '', seeds = ''] = process.argv.slice(2)
+const { simulate } = (await import(pathToFileURL(join(folder, 'src', 'simulation', 'run', 'simulate.ts')).href)) as { simulate: Simulate }
+
+for (const seed of seeds.split(',').map(Number)) {
+  const problems = await problemsOf(seed)
+  // Flush the message now: the next seed may block the event loop for ever.
+  await new Promise(resolve => process.send?.({ seed, problems } satisfies HuntMessage, resolve))
+  if (problems.length > 0) break
+}
+process.disconnect()
+
+async function problemsOf(seed: number): Promise<readonly string[]> {
+  try {
+    return (await simulate({ seed, operations })).problems
+  } catch (error) {
+    return [`the run broke: ${error instanceof Error ? error.message : String(error)}`]
+  }
+}

@@ -1,0 +1,844 @@
+/**
+ * One-line bugs that the simulator must find. If you change one of these lines, move its bug to the code that now has the same job. A bug
+ * that the simulator no longer finds shows a hole in its workload, its faults or its checkers.
+ *
+ * Some bugs are left to `test/simulated/scenarios`, because few seeds reach them: a hint counts although its write failed; one damaged row causes the
+ * loss of others; a copy whose actor was truncated restarts its counter; epochs are leased twice.
+ */
+
+export interface PlantedBug {
+  readonly name: string
+  readonly breaks: string
+  /** File below `src/`. */
+  readonly file: string
+  /** Text that occurs exactly once in the file. */
+  readonly find: string
+  readonly replace: string
+  /** The test below `test/` that finds the bug, if seeds rarely reach it. */
+  readonly foundBy?: string
+}
+
+export const plantedBugs: readonly PlantedBug[] = [
+  // Members that lie.
+  {
+    name: 'forged-stamps-kept',
+    breaks: 'forged stamps push honest actors out of a context for good',
+    file: 'core/versions/causal-context.ts',
+    find: 'highestStamp(context) <= ceiling',
+    replace: 'ceiling > 0',
+    foundBy: 'simulated/simulation/lies.test.ts'
+  },
+  {
+    name: 'hash-ignores-request',
+    breaks: 'anti-entropy does not see that a dot has two values',
+    file: 'core/versions/record-hash.ts',
+    find: 'addWords(wordOf(request, 24), wordOf(request, 28) ^ (value?.length ?? -1))',
+    replace: 'void [request, value]',
+    foundBy: 'simulated/simulation/lies.test.ts'
+  },
+  {
+    name: 'flood-takes-reserve',
+    breaks: 'a flood leaves no room for honest writes',
+    file: 'protocol/replica/reserves.ts',
+    find: 'Math.floor(max * reservedShare)',
+    replace: '0',
+    foundBy: 'simulated/simulation/lies.test.ts'
+  },
+  {
+    name: 'births-not-counted',
+    breaks: 'new keys that arrive together exceed the limit',
+    file: 'protocol/replica/replica-operation.ts',
+    find: 'index.keys + this.#births',
+    replace: 'index.keys',
+    foundBy: 'simulated/simulation/lies.test.ts'
+  },
+  {
+    name: 'retry-sent-as-own',
+    breaks: 'a coordinator is accused of the lies that its retry passes on',
+    file: 'protocol/requests/put-coordinator.ts',
+    find: ' && this.#write.wallTime > 0',
+    replace: '',
+    foundBy: 'simulated/simulation/lies.test.ts'
+  },
+  {
+    name: 'giver-waited-for-ever',
+    breaks: 'a peer that claims to have more keeps others from repairing an owner',
+    file: 'protocol/partition/comparison-server.ts',
+    find: 'this.nowMs - sinceMs < waitMsMax',
+    replace: 'waitMsMax > 0',
+    foundBy: 'simulated/simulation/lies.test.ts'
+  },
+  {
+    name: 'withheld-value-waited-for',
+    breaks: 'one owner that withholds a value fails every read',
+    file: 'protocol/requests/get-coordinator.ts',
+    find: 'const patienceShare = 0.8',
+    replace: 'const patienceShare = 2',
+    foundBy: 'simulated/simulation/lies.test.ts'
+  },
+  {
+    name: 'lost-value-still-supersedes',
+    breaks: 'a read is empty when the holder of the latest value loses it',
+    file: 'protocol/requests/get-coordinator.ts',
+    find: 'this.#mergeAgain()\n    return this.#firstMissing()',
+    replace: 'this.#merged = siblingsAlone(this.#merged.siblings.filter(held => held.dot !== dot)); return this.#firstMissing()',
+    foundBy: 'simulated/scenarios/digest-reads.test.ts'
+  },
+  {
+    name: 'any-incarnation-taken',
+    breaks: 'a forged eviction cannot be refuted',
+    file: 'protocol/membership/membership.ts',
+    find: 'incarnation <= ceilingAt(this.io.now.wallMs)',
+    replace: 'true',
+    foundBy: 'simulated/simulation/lies.test.ts'
+  },
+  // Versions: what a write supersedes, and what a merge keeps.
+  {
+    name: 'merge-forgets-sibling',
+    breaks: 'a merge drops a sibling that the other side has not seen',
+    file: 'core/versions/record.ts',
+    find: '(order === 0 || (order < 0 && !covers(b.context, mine.dot)))',
+    replace: 'order === 0'
+  },
+  {
+    name: 'last-write-by-the-wall-clock',
+    breaks: 'under last-write-wins, a write loses to an earlier one after the wall clock was set back',
+    file: 'core/versions/hybrid-clock.ts',
+    find: 'Math.max(latest, time + 1)',
+    replace: 'Math.max(latest, 0)'
+  },
+  {
+    name: 'part-knows-all',
+    breaks: 'one part of a large record supersedes the siblings in the other parts',
+    file: 'core/versions/record-parts.ts',
+    find: 'record: siblingsAlone(siblings), hasValues',
+    replace: 'record: { context: record.context, siblings }, hasValues'
+  },
+  {
+    name: 'large-record-in-one-piece',
+    breaks: 'a record is sent in one piece however large it is',
+    file: 'core/versions/record-parts.ts',
+    find: 'sizeOf(record.siblings) <= bytesMax',
+    replace: 'sizeOf(record.siblings) <= bytesMax * 1000'
+  },
+  {
+    name: 'context-names-no-writes',
+    breaks: 'a retried write comes back when the next coordinator holds only its other dot',
+    file: 'protocol/replica/replica-operation.ts',
+    find: 'deltaOf(record, seen, {',
+    replace: 'deltaOf(record, { ...seen, writes: [] }, {'
+  },
+  {
+    name: 'merge-revives-superseded',
+    breaks: 'a merge keeps a sibling that the other side has superseded',
+    file: 'core/versions/record.ts',
+    find: 'order > 0 && !covers(a.context, theirs.dot)',
+    replace: 'order > 0'
+  },
+  {
+    name: 'merge-drops-context',
+    breaks: 'a merge joins the siblings, and keeps the context of one side',
+    file: 'core/versions/record.ts',
+    find: 'truncated(joinContexts(a.context, b.context), dots, actorsMax)',
+    replace: 'truncated(joinContexts(a.context, a.context), dots, actorsMax)'
+  },
+  {
+    name: 'merge-drops-loose-dots',
+    breaks: 'a merge drops the loose dots of one side',
+    file: 'core/versions/causal-context.ts',
+    find: 'normalised(vector, [...a.loose, ...b.loose].sort(compareDots))',
+    replace: 'normalised(vector, [...a.loose].sort(compareDots))'
+  },
+  {
+    name: 'merge-takes-last-counter',
+    breaks: 'a merge of version vectors takes the counter that came last, not the highest',
+    file: 'core/versions/version-vector.ts',
+    find: 'counter: Math.max(a.counter, b.counter)',
+    replace: 'counter: b.counter'
+  },
+  {
+    name: 'dot-claims-its-past',
+    breaks: 'a caller who has seen one write counts as having seen all earlier ones of that replica',
+    file: 'core/versions/causal-context.ts',
+    find: 'if (dot.counter === counter + 1) folded',
+    replace: 'if (dot.counter > counter) folded'
+  },
+  {
+    name: 'put-ignores-context',
+    breaks: 'a put does not supersede what its context has seen',
+    file: 'core/versions/record.ts',
+    find: 'withDots(context, seen,',
+    replace: 'withDots(emptyContext, seen.slice(-1),'
+  },
+  {
+    name: 'put-erases-unseen',
+    breaks: 'a put supersedes what the coordinator has seen, not what the caller has',
+    file: 'core/versions/record.ts',
+    find: 'const dropped = supersededBy(record.siblings, context, writes)',
+    replace: 'const dropped = supersededBy(record.siblings, record.context, writes)'
+  },
+  {
+    name: 'delta-has-whole-context',
+    breaks: "a put is replicated with the coordinator's whole context, and erases siblings that its caller has never seen",
+    file: 'protocol/replica/replica-operation.ts',
+    find: 'record: merged }, dot, delta,',
+    replace: 'record: merged }, dot, { context: merged.context, siblings: delta.siblings },'
+  },
+  {
+    name: 'last-write-wins',
+    breaks: 'an incoming record replaces the copy instead of being merged',
+    file: 'protocol/replica/replica-operation.ts',
+    find: 'mergeHeld(copy, theirs)',
+    replace: 'mergeHeld(emptyRecord, theirs)'
+  },
+  {
+    name: 'retry-writes-again',
+    breaks: 'a retry is written again although the record has its first write',
+    file: 'protocol/replica/replica-operation.ts',
+    find: 'if (repeated !== undefined) return',
+    replace: 'if (repeated !== undefined && this.nowMs < 0) return'
+  },
+  {
+    name: 'superseded-retry-writes-again',
+    breaks: 'a retry of a write that was superseded is written once more',
+    file: 'core/versions/record.ts',
+    find: 'current.superseded.find(write => write.request === request)',
+    replace: 'current.superseded.find(write => write.request === current.request)'
+  },
+  {
+    name: 'context-forgets-nobody',
+    breaks: 'a context remembers every actor that ever wrote the key',
+    file: 'core/versions/causal-context.ts',
+    find: 'if (vector.size <= actorsMax && loose.length <= dotsMax) return context',
+    replace: 'if (vector.size <= actorsMax || loose.length <= dotsMax) return context'
+  },
+
+  // Actors and epochs: no dot twice.
+  {
+    name: 'epoch-not-in-actor',
+    breaks: 'a recreated copy mints under the actor of the previous copy',
+    file: 'protocol/replica/replica-operation.ts',
+    find: 'actorOf(this.mintingId, mint.epoch)',
+    replace: 'actorOf(this.mintingId, Math.min(mint.epoch, 1))'
+  },
+
+  // Durability: no acknowledgement before the write is on disk.
+  {
+    name: 'effects-before-durable',
+    breaks: 'effects that wait for a write are performed before it is durable',
+    file: 'protocol/replica/replica.ts',
+    find: "this.io.emit({ kind: 'write', batch, then, done,",
+    replace: "for (const early of then) this.io.emit(early); this.io.emit({ kind: 'write', batch, done,"
+  },
+  {
+    name: 'same-dot-after-failed-write',
+    breaks: 'a replicated dot is minted again after a failed write at its coordinator',
+    file: 'protocol/replica/replica-operation.ts',
+    find: 'if (isMinted) this.mintingId',
+    replace: "if (isMinted && failure === 'overloaded') this.mintingId"
+  },
+  {
+    name: 'anybody-coordinates',
+    breaks: 'a tab coordinates writes although a durable peer is reachable',
+    file: 'protocol/partition/routing.ts',
+    find: 'routing.isDurable(peer) && isCandidate(peer)',
+    replace: 'isCandidate(peer)'
+  },
+  {
+    name: 'reads-before-durable',
+    breaks: 'a read is answered with a row that is not durable yet',
+    file: 'protocol/replica/replica.ts',
+    find: 'writing = { row, operations: applied, change }',
+    replace: 'writing = { row: (slot.row = row), operations: applied, change }'
+  },
+  {
+    name: 'endless-queue',
+    breaks: 'any number of calls may wait at a peer',
+    file: 'store/engine/calls.ts',
+    find: 'this.#operations < requestsInFlightMax ||',
+    replace: 'this.#operations >= 0 ||'
+  },
+  {
+    name: 'gone-disk-not-noticed',
+    breaks: 'a peer treats the loss of its storage as single failed calls',
+    file: 'store/engine/driver.ts',
+    find: 'if (isStoreError(error) && goneCodes.has(code)) this.#parts.storageGone(error)',
+    replace: "if (isStoreError(error) && code === 'ERR_STORE_LOCKED') this.#parts.storageGone(error)"
+  },
+  {
+    name: 'failed-write-stays',
+    breaks: 'a row whose write failed is kept in memory as if it were stored',
+    file: 'protocol/replica/replica.ts',
+    find: 'if (slot.writing !== undefined) this.parts.hints.written(slot.key, false)',
+    replace: 'if (slot.writing !== undefined) this.#hold(slot, slot.writing.row)'
+  },
+
+  // Quorums.
+  {
+    name: 'one-peer-counts-twice',
+    breaks: 'a duplicated acknowledgement counts twice',
+    file: 'core/quorum-tally.ts',
+    find: 'if (tally.acknowledged.includes(peer)) return tally',
+    replace: 'if (tally.failed.includes(peer)) return tally'
+  },
+  {
+    name: 'one-short-of-a-quorum',
+    breaks: 'a write is acknowledged one peer short of W',
+    file: 'protocol/requests/put-coordinator.ts',
+    find: 'return acknowledged.length >= needed && isHeldIn',
+    replace: 'return acknowledged.length + 1 >= needed && isHeldIn'
+  },
+  {
+    name: 'asked-counts-as-answered',
+    breaks: 'a peer that was asked counts as one that acknowledged',
+    file: 'protocol/requests/put-coordinator.ts',
+    find: 'return acknowledged.length >= needed && isHeldIn',
+    replace: 'return acknowledged.length + pending.length >= needed && isHeldIn'
+  },
+  {
+    name: 'refusal-counts',
+    breaks: 'a replica that refused counts as one that acknowledged',
+    file: 'protocol/requests/put-coordinator.ts',
+    find: "this.heard(from, status === 'ok')",
+    replace: "this.heard(from, status !== 'overloaded')"
+  },
+  {
+    name: 'retry-gets-smaller-quorum',
+    breaks: 'a retry that asks for a larger W gets the answer of the first try',
+    file: 'protocol/requests/put-coordinator.ts',
+    find: 'if (remembered !== undefined && remembered.acknowledged.length >= enoughOf(remembered.n))',
+    replace: 'if (remembered !== undefined)'
+  },
+  {
+    name: 'doubt-is-denied',
+    breaks: 'a write whose coordinator vanished is reported as not stored',
+    file: 'protocol/requests/put-request.ts',
+    find: 'return this.#isLost || this.#forwards.length > 0',
+    replace: 'return this.#forwards.length > 0'
+  },
+  {
+    name: 'forward-taken-twice',
+    breaks: 'a duplicate of a forwarded put is coordinated again',
+    file: 'protocol/requests/replica-server.ts',
+    find: 'if (this.#forwards.get(name) === true) return',
+    replace: '',
+    foundBy: 'simulated/scenarios/coordination.test.ts'
+  },
+  {
+    name: 'empty-fallback-answers',
+    breaks: 'fallbacks that hold nothing answer "not found" by themselves',
+    file: 'protocol/requests/quorum-read.ts',
+    find: 'if (countedIn(serving) === 0 && !isHeld) return false',
+    replace: ''
+  },
+  {
+    name: 'read-by-one-ring',
+    breaks: 'during a ring change, a read needs a quorum only in the next ring',
+    file: 'protocol/requests/quorum-read.ts',
+    find: 'if (hasQuorum(serving) && (serving === next || hasQuorum(next))) return true',
+    replace: 'if (hasQuorum(next)) return true',
+    foundBy: 'simulated/scenarios/reads-while-moving.test.ts'
+  },
+  {
+    name: 'write-by-one-ring',
+    breaks: 'during a ring change, a write needs a quorum only in the next ring',
+    file: 'protocol/requests/put-coordinator.ts',
+    find: 'isHeldIn(rings.next) && (rings.serving === rings.next || isHeldIn(rings.serving))',
+    replace: 'isHeldIn(rings.next)',
+    foundBy: 'simulated/scenarios/writes-while-joining.test.ts'
+  },
+  {
+    name: 'newcomer-vouches',
+    breaks: 'an owner with gaps replies as if it had none',
+    file: 'protocol/requests/replica-server.ts',
+    find: 'hadGaps || (record === undefined && gaps.isIn(partition))',
+    replace: 'false',
+    foundBy: 'simulated/scenarios/lost-copies.test.ts'
+  },
+  // Repairs.
+  {
+    name: 'reads-repair-nothing',
+    breaks: 'a read does not repair stale owners',
+    file: 'protocol/requests/read-repair.ts',
+    find: 'if (merged === emptyRecord) return []',
+    replace: 'if (merged !== emptyRecord) return []'
+  },
+  {
+    name: 'reads-repair-no-tombstone',
+    breaks: 'a read does not repair an owner that lacks a delete',
+    file: 'protocol/requests/read-repair.ts',
+    find: 'if (merged === emptyRecord) return []',
+    replace: 'if (merged === emptyRecord || merged.siblings.every(({ value }) => value === undefined)) return []'
+  },
+  {
+    name: 'reads-repair-fallbacks',
+    breaks: 'a read repairs fallbacks too, which own nothing',
+    file: 'protocol/requests/read-repair.ts',
+    find: 'const stale = owners.filter(',
+    replace: 'const stale = [...replies.keys(), ...owners.slice(0, 0)].filter('
+  },
+  {
+    name: 'differences-not-given',
+    breaks: 'anti-entropy finds the copies that a co-owner lacks, and does not hand them off',
+    file: 'protocol/anti-entropy/anti-entropy.ts',
+    find: 'sender.give(peer, lasting)',
+    replace: 'sender.give(peer, [])',
+    foundBy: 'simulated/scenarios/anti-entropy.test.ts'
+  },
+  {
+    name: 'comparisons-never-begin',
+    breaks: 'replicas that nobody reads are never compared',
+    file: 'protocol/anti-entropy/anti-entropy.ts',
+    find: 'peer === undefined || !index.isComplete',
+    replace: 'peer === undefined || index.isComplete',
+    foundBy: 'simulated/scenarios/anti-entropy.test.ts'
+  },
+  {
+    name: 'compares-once',
+    breaks: 'anti-entropy treats a write under way as lost, because it does not check that the difference lasts',
+    file: 'protocol/anti-entropy/anti-entropy.ts',
+    find: 'found.lacking.filter(difference => seen.has(nameOf(difference)))',
+    replace: 'found.lacking',
+    foundBy: 'simulated/scenarios/anti-entropy.test.ts'
+  },
+  {
+    name: 'trie-misses-writes',
+    breaks: 'the Merkle trie in memory is not told of a write',
+    file: 'protocol/partition/key-index.ts',
+    find: 'this.trie.replace(place, before &&',
+    replace: 'if (after === undefined) this.trie.replace(place, before &&'
+  },
+  {
+    name: 'index-row-not-written',
+    breaks: 'the Merkle sum of a write is not kept on the disk',
+    file: 'protocol/replica/replica.ts',
+    find: 'batch.push(...change.operations, ',
+    replace: 'batch.push(...(row === undefined ? change.operations : []), '
+  },
+  {
+    name: 'compares-other-partitions',
+    breaks: 'co-owners with different rings compare sums over different partitions',
+    file: 'protocol/partition/comparison-server.ts',
+    find: ': ring === routing.ring().digest)',
+    replace: ": ring !== '')",
+    foundBy: 'simulated/scenarios/membership-disagreement.test.ts'
+  },
+  {
+    name: 'trie-keeps-old-sums',
+    breaks: 'the Merkle trie adds the new hash of a key without subtracting the old one',
+    file: 'core/merkle/trie-node.ts',
+    find: '} else subtractAt(node, at)',
+    replace: '}'
+  },
+
+  // Hints.
+  {
+    name: 'hint-gone-before-acknowledged',
+    breaks: 'a hint is deleted when it is sent, not when it is acknowledged',
+    file: 'protocol/handoff/hinted-handoff.ts',
+    find: "if (typeof reply === 'string') return reply",
+    replace: "if (typeof reply === 'string') return yield* all(entries, ({ key, copy }) => this.#dropHint(target, key, copy)), reply"
+  },
+  {
+    name: 'hint-gone-though-refused',
+    breaks: 'a hint is deleted though its target could not store it',
+    file: 'protocol/handoff/hinted-handoff.ts',
+    find: 'new Set(reply.stored)',
+    replace: 'new Set(entries.keys())'
+  },
+  {
+    name: 'hint-gone-though-copy-changed',
+    breaks: 'a hint is deleted although the copy has changed since its delivery',
+    file: 'protocol/handoff/hinted-handoff.ts',
+    find: ' || recordHash(row.record) !== recordHash(delivered)',
+    replace: '',
+    foundBy: 'simulated/scenarios/late-messages.test.ts'
+  },
+  {
+    name: 'hint-lost-when-deletion-fails',
+    breaks: 'a hint whose deletion failed is forgotten in memory and stays on the disk',
+    file: 'protocol/handoff/hint-book.ts',
+    find: 'if (!isDurable) this.#set',
+    replace: 'if (!isDurable && !isRemoved) this.#set'
+  },
+  {
+    name: 'copy-goes-with-first-hint',
+    breaks: 'a fallback drops its copy while other owners still wait for theirs',
+    file: 'protocol/handoff/hinted-handoff.ts',
+    find: 'isInCharge(routing, key) || this.holds(key)',
+    replace: 'isInCharge(routing, key)',
+    foundBy: 'simulated/scenarios/hints.test.ts'
+  },
+  {
+    name: 'hint-counts-twice',
+    breaks: 'a hint that is stored again counts twice, so the copy is never dropped',
+    file: 'protocol/handoff/hint-book.ts',
+    find: 'Number(before !== undefined)',
+    replace: 'Number(before !== undefined && hint === undefined)'
+  },
+  {
+    name: 'hints-forgotten-at-start',
+    breaks: 'a peer that restarts does not know its hints',
+    file: 'protocol/ring-peer.ts',
+    find: 'for (const row of options.hintRows) this.hints.restore(row)',
+    replace: ''
+  },
+  {
+    name: 'stray-hints-wait-for-ever',
+    breaks: 'a hint still waits for a target that no longer owns the key',
+    file: 'protocol/handoff/hinted-handoff.ts',
+    find: 'owners.length > 0 && !owners.includes(target)',
+    replace: 'owners.length < 0'
+  },
+  {
+    name: 'no-hint-for-silent-owner',
+    breaks: 'a silent owner gets no hint when no fallback is left',
+    file: 'protocol/requests/put-coordinator.ts',
+    find: 'if (this.#write !== undefined) spawn',
+    replace: 'if (this.#write === undefined) spawn'
+  },
+  {
+    name: 'fallback-coordinator-hints-once',
+    breaks: 'a fallback that coordinates keeps hints only for owners that cannot be reached at the moment',
+    file: 'protocol/requests/sending-plan.ts',
+    find: 'isFallback || routing.isClosed() ? others :',
+    replace: 'routing.isClosed() ? others : isFallback ? others.filter(owner => !recipients.has(owner)) :',
+    foundBy: 'simulated/scenarios/last-copies.test.ts'
+  },
+  {
+    name: 'kept-by-non-owner',
+    breaks: 'a non-owner accepts a handoff and keeps the copy for ever',
+    file: 'protocol/handoff/receiver.ts',
+    find: "if (!ownersOf(routing, key).includes(routing.self)) return 'refused'",
+    replace: '',
+    foundBy: 'simulated/scenarios/late-messages.test.ts'
+  },
+  {
+    name: 'stand-in-gets-no-hint',
+    breaks: 'a fallback is not told which owner to keep a hint for',
+    file: 'protocol/requests/put-coordinator.ts',
+    find: 'record, hintFor, isOwn })',
+    replace: 'record, hintFor: [], isOwn })',
+    foundBy: 'simulated/scenarios/hints.test.ts'
+  },
+  {
+    name: 'replica-kept-by-non-owner',
+    breaks: 'a peer that is neither owner nor fallback keeps a copy',
+    file: 'protocol/requests/replica-server.ts',
+    find: "return isInCharge(routing, key) ? undefined : 'not-owner'",
+    replace: 'return undefined',
+    foundBy: 'simulated/scenarios/late-messages.test.ts'
+  },
+
+  // Ring changes.
+  {
+    name: 'transfer-forgotten-after-crash',
+    breaks: 'a transfer is not resumed after a crash',
+    file: 'protocol/handoff/transfer.ts',
+    find: 'else if (serving !== next || !this.isSettled) {',
+    replace: 'else if (this.parts.comparisons.ringChanges > 0 && !this.isSettled) {'
+  },
+  {
+    name: 'obligation-lost-on-full-disk',
+    breaks: 'a partition counts as confirmed although the hint for a missing copy could not be stored',
+    file: 'protocol/handoff/sender.ts',
+    find: 'rows !== undefined && kept.every(Boolean)',
+    replace: 'rows !== undefined',
+    foundBy: 'simulated/scenarios/last-copies.test.ts'
+  },
+  {
+    name: 'newcomers-get-nothing',
+    breaks: 'owners do not send their copies to pending owners',
+    file: 'protocol/handoff/transfer.ts',
+    find: 'if (!this.#isEmpty(partition)) this.parts.sender.owe',
+    replace: 'if (partition < 0) this.parts.sender.owe'
+  },
+  {
+    name: 'lost-owner-keeps-copy',
+    breaks: 'a peer that stops being an owner keeps its copies',
+    file: 'protocol/handoff/transfer.ts',
+    find: 'routing.self, partition) ? [] : ownersOwed(routing, partition)',
+    replace: 'routing.self, partition) ? [] : ownersOwed(routing, partition).slice(0, 0)'
+  },
+  {
+    name: 'dropped-before-confirmed',
+    breaks: 'a peer that stops being an owner drops its copies when the first owner has confirmed them',
+    file: 'protocol/handoff/transfer.ts',
+    find: 'if (owed.waiting.size > 0) return',
+    replace: 'if (owed.waiting.size > owed.targets.length) return'
+  },
+  {
+    name: 'lacking-counts-as-held',
+    breaks: 'the copies that an owner lacks count as confirmed, and are not sent',
+    file: 'protocol/handoff/sender.ts',
+    find: 'this.add(lacking)',
+    replace: ''
+  },
+  {
+    name: 'held-when-as-many',
+    breaks: 'an owner confirms a partition when only the number of records matches',
+    file: 'protocol/partition/comparison-server.ts',
+    find: 'if (equalSums(sum, asked.sum)) {',
+    replace: 'if (sum.count === asked.sum.count) {'
+  },
+  {
+    name: 'up-before-complete',
+    breaks: 'a joining peer is up before it has the copies that it owns',
+    file: 'protocol/handoff/completion.ts',
+    find: 'if (transfer.owes(peer)) continue',
+    replace: ''
+  },
+  {
+    name: 'left-peer-joins-again',
+    breaks: 'a peer that has left rejoins after a long absence, and stops with acknowledged writes',
+    file: 'protocol/absence/absence.ts',
+    find: "with them.\n    if (this.parts.membership.status === 'left') return",
+    replace: 'with them.',
+    foundBy: 'simulated/scenarios/last-word.test.ts'
+  },
+  {
+    name: 'never-left',
+    breaks: 'a leaving peer never finishes leaving',
+    file: 'protocol/absence/departure.ts',
+    find: 'knowsOthers && (!this.isDismissed || coordinator.open.size > 0)',
+    replace: 'knowsOthers'
+  },
+  {
+    name: 'left-with-its-hints',
+    breaks: 'a leaving peer stops before its hints are delivered',
+    file: 'protocol/absence/departure.ts',
+    find: 'return hints.waiting().length === 0',
+    replace: 'return true'
+  },
+  {
+    name: 'left-unheard',
+    breaks: 'a peer stops right after announcing that it has left, without a confirmation',
+    file: 'protocol/absence/departure.ts',
+    find: "if (!hasHeirs) return this.io.report({ type: 'left', isHeard: false })",
+    replace: "if (untilMs > 0) return this.io.report({ type: 'left', isHeard: hasHeirs })"
+  },
+  {
+    name: 'heard-and-not-kept',
+    breaks: 'a member confirms a departure before it is durable',
+    file: 'protocol/membership/membership.ts',
+    find: 'if (!this.#keeper.isAllKept) return',
+    replace: '',
+    foundBy: 'simulated/scenarios/last-word.test.ts'
+  },
+  {
+    name: 'left-without-heirs',
+    breaks: 'a leaving peer leaves with the only copies when its heirs are evicted',
+    file: 'protocol/absence/departure.ts',
+    find: 'return index.keys === 0 || this.#heirs.size === 0',
+    replace: 'return true'
+  },
+  {
+    name: 'ring-by-number-of-members',
+    breaks: 'the ring is recomputed only when the number of members changes, so peers disagree on it',
+    file: 'protocol/membership/rings.ts',
+    find: 'members.length === others.length && members.every((member, place) => isSame(member, others[place]))',
+    replace: 'members.length === others.length'
+  },
+  {
+    name: 'leaving-stays-in-ring',
+    breaks: 'a leaving peer stays in the ring',
+    file: 'core/members/membership-view.ts',
+    find: "const IN_RING: ReadonlySet<MemberStatus> = new Set(['joining', 'up'])",
+    replace: "const IN_RING: ReadonlySet<MemberStatus> = new Set(['joining', 'up', 'leaving'])"
+  },
+
+  // Members.
+  {
+    name: 'older-member-record-wins',
+    breaks: 'an older member record replaces a newer one',
+    file: 'core/members/membership-view.ts',
+    find: 'compareMembers(record, known) <= 0',
+    replace: 'compareMembers(record, known) === 0'
+  },
+  {
+    name: 'digest-of-outdated-records',
+    breaks: 'the digest of a view depends on member records that were replaced',
+    file: 'core/members/membership-view.ts',
+    find: 'lasting(before === undefined ? [] : [before])',
+    replace: 'lasting(before === undefined ? [] : [])'
+  },
+  {
+    name: 'same-version-said-twice',
+    breaks: 'a peer publishes different member records under one version',
+    file: 'protocol/membership/membership.ts',
+    find: 'this.#sequence += 1',
+    replace: 'this.#sequence += 0'
+  },
+  {
+    name: 'suspect-for-ever',
+    breaks: 'a suspect that answers stays a suspect',
+    file: 'protocol/membership/failure-detector.ts',
+    find: 'if (!health.suspected) return',
+    replace: 'if (health.connected) return'
+  },
+  {
+    name: 'never-evicted',
+    breaks: 'a tab that is gone for good keeps its place in the ring',
+    file: 'protocol/membership/membership.ts',
+    find: 'leftMs <= 0 &&',
+    replace: 'leftMs === Number.MIN_SAFE_INTEGER &&'
+  },
+  {
+    name: 'eviction-not-refuted',
+    breaks: 'a returning peer does not refute its eviction',
+    file: 'protocol/membership/membership.ts',
+    find: 'if (about !== undefined) this.#refute(about)',
+    replace: 'if (about?.issuer === this.#options.signer.peerId) this.#refute(about)'
+  },
+
+  // Reaping.
+  {
+    name: 'reaped-before-the-grace',
+    breaks: 'a tombstone is reaped as soon as all owners hold it',
+    file: 'protocol/anti-entropy/tombstone-reaper.ts',
+    find: 'atMs + time.graceMs <= time.at',
+    replace: 'atMs <= time.at'
+  },
+  {
+    name: 'deletes-aged-by-the-wall-clock',
+    breaks: 'a tombstone is dated by the wall clock of its coordinator',
+    file: 'protocol/replica/replica-operation.ts',
+    find: 'this.parts.time.ofWrite(this.io.now)',
+    replace: 'Math.max(this.io.now.wallMs - 1_700_000_000_000, 1)'
+  },
+  {
+    name: 'reaped-and-not-remembered',
+    breaks: 'a reaped tombstone comes back from an owner that has not reaped it yet',
+    file: 'protocol/anti-entropy/tombstone-reaper.ts',
+    find: 'reaped.add(key, row.record)',
+    replace: 'reaped.undo(key)'
+  },
+  {
+    name: 'reaped-value',
+    breaks: 'a record that still holds a value is taken for a delete',
+    file: 'core/versions/record.ts',
+    find: 'return record.siblings.length > 0 && maximalSiblings(record).every(sibling => sibling.value === undefined)',
+    replace: 'return record.siblings.length > 0 && maximalSiblings(record).some(sibling => sibling.value === undefined)'
+  },
+
+  // Damaged, lost and rolled-back disks.
+  {
+    name: 'old-disk-keeps-its-id',
+    breaks: 'a peer with a rolled-back disk mints dots under its old replica id',
+    file: 'protocol/ring-peer.ts',
+    find: 'options.mintingId ?? own.replica',
+    replace: 'own.replica'
+  },
+  {
+    name: 'damage-not-mended',
+    breaks: 'a damaged row is not repaired',
+    file: 'protocol/anti-entropy/damaged-rows.ts',
+    find: 'if (this.#mending.has(name) || this.#mending.size >= mendsMax) continue',
+    replace: 'if (this.#mending.has(name) || this.#mending.size < mendsMax) continue',
+    foundBy: 'simulated/scenarios/damaged-rows.test.ts'
+  },
+  {
+    name: 'sum-written-over-its-mark',
+    breaks: 'the first write to a partition leaves its sum on the disk, which is wrong after a crash',
+    file: 'protocol/partition/partition-sums.ts',
+    find: 'return open.isMarked ? undefined : markOperation(partition, this.#sumOf(partition).count)',
+    replace: 'return open.isMarked || partition >= 0 ? undefined : markOperation(partition, this.#sumOf(partition).count)'
+  },
+  {
+    name: 'sum-of-failed-write',
+    breaks: 'the sum of a partition is trusted after a write to it failed',
+    file: 'protocol/partition/partition-sums.ts',
+    find: 'if (!isDurable) open.isSure = false',
+    replace: 'if (!isDurable && open.underWay < 0) open.isSure = false'
+  },
+  // The public calls.
+  {
+    name: 'update-denied-after-it-was-made',
+    breaks: 'an update whose merge fails is reported as if nothing had been written',
+    file: 'store/requests/requests.ts',
+    find: 'if (isStoreError(error)) return written',
+    replace: 'if (!isStoreError(error)) return written',
+    foundBy: 'simulated/scenarios/callers-habits.test.ts'
+  },
+  {
+    name: 'watch-takes-back',
+    breaks: 'a watch shows the latest reply even if it is from a stale replica',
+    file: 'store/watch/watch.ts',
+    find: 'isAnew ? emptyRecord : mergeRecords(shown.record, reading.record)',
+    replace: 'isAnew ? emptyRecord : reading.record',
+    foundBy: 'simulated/scenarios/watching.test.ts'
+  },
+
+  // Lists.
+  {
+    name: 'watched-range-takes-back',
+    breaks: 'a stale replica reverts a watched range',
+    file: 'store/requests/ranges.ts',
+    find: 'mergeRecords(shown, reading.record)',
+    replace: 'reading.record',
+    foundBy: 'simulated/scenarios/watching.test.ts'
+  },
+  {
+    name: 'late-digest-repairs-nothing',
+    breaks: 'a read does not fetch the value of a newer digest that comes late',
+    file: 'protocol/requests/quorum-read.ts',
+    find: 'this.fetchesValues() ? undefined : this.finish()',
+    replace: 'this.finish()',
+    foundBy: 'simulated/scenarios/digest-reads.test.ts'
+  },
+  {
+    name: 'page-has-one-copy',
+    breaks: 'a page shows one copy of an item instead of the merge of all copies',
+    file: 'protocol/requests/range-coordinator.ts',
+    find: 'record: mergeWithValues(copies.get(name)?.record ?? emptyRecord, record)',
+    replace: 'record: mergeWithValues(emptyRecord, record)'
+  },
+  {
+    name: 'next-page-skips',
+    breaks: 'the next page of a list skips items',
+    file: 'store/requests/ranges.ts',
+    find: 'reverse ? itemOf(last).slice() : concatBytes(itemOf(last), ZERO)',
+    replace: 'reverse ? itemOf(last).slice() : Uint8Array.of(0xff)'
+  },
+
+  // Offline reads from kept copies.
+  {
+    name: 'kept-only-in-memory',
+    breaks: 'kept copies are never written to disk',
+    file: 'store/local/kept-copies.ts',
+    find: 'this.#write(mapKey, { key, value })',
+    replace: 'this.#unwritten.delete(mapKey)'
+  },
+  {
+    name: 'empty-list-by-guess',
+    breaks: 'offline, a list that was never read is shown as empty',
+    file: 'store/requests/ranges.ts',
+    find: 'items.length > 0 || wasRead',
+    replace: 'items.length >= 0 || wasRead',
+    foundBy: 'simulated/scenarios/offline-lists.test.ts'
+  },
+  {
+    name: 'stale-replica-trusted',
+    breaks: 'an owner stores no kept copy although its replica is stale',
+    file: 'store/requests/reads.ts',
+    find: 'if (isHere && record',
+    replace: 'if (record',
+    foundBy: 'simulated/scenarios/offline-lists.test.ts'
+  },
+  {
+    name: 'deletes-pile-up',
+    breaks: 'concurrent deletes fill a key',
+    file: 'protocol/replica/replica-operation.ts',
+    find: 'dots.length < tombstoneSiblingsMax',
+    replace: 'dots.length >= 0',
+    foundBy: 'simulated/scenarios/callers-habits.test.ts'
+  },
+  {
+    name: 'late-replies-not-measured',
+    breaks: 'a timeout that is too short for a link never grows',
+    file: 'protocol/membership/reply-times.ts',
+    find: 'this.#givenUp.set(id, sentAtMs)',
+    replace: 'void id',
+    foundBy: 'simulated/scenarios/slow-links.test.ts'
+  }
+]

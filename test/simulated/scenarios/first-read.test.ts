@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest'
+import { ada, clusterOf } from '../../setup/cast.ts'
+
+test('a newcomer answers its first read though no peer has handed off its copies to it', async () => {
+  const cluster = await clusterOf(3)
+  await cluster.put(ada, 'cart', 'milk')
+  cluster.withholds = ({ message }) => message.type === 'transfer-done' || message.type === 'handoff'
+  const newcomer = cluster.add()
+  const startMs = cluster.time.nowMs
+  expect(await cluster.get(newcomer, 'cart')).toMatchObject({ status: 'ok', values: ['milk'], from: 'owners' })
+  expect(cluster.peer(newcomer).ringPeer?.status).toBe('joining')
+  expect(cluster.time.nowMs - startMs).toBeLessThan(1000)
+})
+
+test('a device that was cut off before it had joined shows its kept copies right after a restart', async () => {
+  const cluster = await clusterOf(3)
+  await cluster.put(ada, 'cart', 'milk')
+  cluster.withholds = ({ message }) => message.type === 'transfer-done'
+  const device = cluster.add({ durable: false })
+  expect((await cluster.get(device, 'cart')).values).toEqual(['milk'])
+  await cluster.run(10_000)
+  cluster.network.isolate(device)
+  await cluster.restart(device)
+  const startMs = cluster.time.nowMs
+  expect(await cluster.ask(device, peer => peer.get('cart'))).toMatchObject({ texts: ['milk'], from: 'kept' })
+  expect(cluster.time.nowMs - startMs).toBeLessThan(500)
+})
+
+test('a newcomer does not wait for closed tabs beside a server', async () => {
+  const cluster = await clusterOf(4, { profile: index => ({ durable: index === 0 }) })
+  await cluster.put(ada, 'cart', 'milk')
+  for (const tab of cluster.peers.slice(1)) await cluster.stop(tab)
+  await cluster.run(10_000)
+  const newcomer = cluster.add({ durable: false })
+  const startMs = cluster.time.nowMs
+  expect(await cluster.ask(newcomer, peer => peer.get('cart'))).toMatchObject({ texts: ['milk'], from: 'owners' })
+  expect(cluster.time.nowMs - startMs).toBeLessThan(1000)
+})

@@ -1,0 +1,39 @@
+/** A fallback at its hint limit for an owner.  */
+import { expect, test } from 'vitest'
+import { encodeUtf8 } from '../../../src/core/codec.ts'
+import { hintBytesPerTargetMax } from '../../../src/core/limits.ts'
+import { encodeNumber, hintKey } from '../../../src/protocol/machine/storage-layout.ts'
+import { ada, ben, clusterOf, cyd, dee } from '../../setup/cast.ts'
+
+test('B073: a hint beyond the byte limit is refused and does not count, and earlier hints are delivered', async () => {
+  const cluster = await clusterOf(4)
+  const keys = Array.from({ length: 100 }, (_, index) => `k${index}`)
+  const [first = '', second = '', third = ''] = keys.filter(key => !cluster.owners(key).includes(dee))
+  const value = 'v'.repeat(10_000)
+  // Filling 64 MiB would take seconds, so the fallback gets one hint that claims nearly all of it.
+  const large = { key: hintKey(cyd, encodeUtf8(third)), value: encodeNumber(hintBytesPerTargetMax - 15_000) }
+  cluster.crash(cyd)
+  await cluster.run(20_000)
+  cluster.peer(dee).ringPeer?.hints.restore(large)
+  expect(await cluster.put(ada, first, value, { quorum: 3 })).toMatchObject({ status: 'ok', hinted: [dee] })
+  const refused = await cluster.put(ada, second, value, { quorum: 3 })
+  expect(refused.status).not.toBe('ok')
+  expect(refused.acknowledged.toSorted()).toEqual([ada, ben])
+  expect(cluster.hintCount(dee)).toBe(1)
+  cluster.start(cyd)
+  expect(await cluster.settle()).toBe(true)
+  expect(cluster.copyValues(cyd, first)).toEqual([value])
+})
+
+test('a join that reaches the reserve of keys waits, is reported, and ends once keysMax is raised', async () => {
+  const profile = { keysMax: 32 }
+  const cluster = await clusterOf(1, { profile: () => profile })
+  for (let index = 0; index < 31; index++) await cluster.put(ada, `key${index}`, 'value')
+  cluster.add()
+  expect(await cluster.settle(30_000)).toBe(false)
+  expect(cluster.peer(ben).ringPeer?.witness.reports).toMatchObject([{ kind: 'key-flood' }])
+  profile.keysMax = 64
+  await cluster.restart(ben)
+  expect(await cluster.settle()).toBe(true)
+  expect(cluster.keys(ben)).toHaveLength(31)
+})

@@ -1,0 +1,165 @@
+/** `wire.proto` is accurate: an independent protobuf implementation reads what the codec writes, and writes it back byte for byte. */
+import { readFileSync } from 'node:fs'
+import protobuf from 'protobufjs'
+import { describe, expect, test } from 'vitest'
+import { encodeUtf8, Writer } from '../../../src/core/codec.ts'
+import { withDot, emptyContext } from '../../../src/core/versions/causal-context.ts'
+import type { Actor, PeerId, ReplicaId, RequestId } from '../../../src/core/identifiers.ts'
+import type { MemberRecord } from '../../../src/core/members/member-record.ts'
+import { issueTicket } from '../../../src/core/members/ticket.ts'
+import type { WholeRecord } from '../../../src/core/versions/record.ts'
+import { type Message, readMessage, writeMessage } from '../../../src/protocol/wire/messages.ts'
+
+const description = protobuf.parse(readFileSync(new URL('../../../src/protocol/wire/wire.proto', import.meta.url), 'utf8')).root
+const described = description.lookupType('dynamesh.v1.Message')
+
+const [ada, ben] = ['12D3KooWAda', '12D3KooWBen'] as PeerId[] as [PeerId, PeerId]
+const actor = '00112233445566778899aabb' as Actor
+const request = '00112233445566778899aabbccddeeff' as RequestId
+const key = encodeUtf8('cart:42')
+const ring = 'bfc819ec90cae6ce'
+
+const dot = { actor, counter: 3 }
+const context = withDot(withDot(emptyContext, { actor, counter: 1 }), dot)
+const record: WholeRecord = {
+  context,
+  siblings: [
+    { dot: { actor, counter: 1 }, request, wallTime: 1_700_000_000_000, clusterMs: 1, value: encodeUtf8('milk'), superseded: [] },
+    { dot, request, wallTime: 1_700_000_000_001, clusterMs: 1, value: undefined, superseded: [{ request, dot }] }
+  ]
+}
+const member: MemberRecord = {
+  peerId: ada,
+  incarnation: 2,
+  sequence: 7,
+  status: 'up',
+  weight: 4,
+  durable: true,
+  zone: 'east',
+  replica: '0011223344556677' as ReplicaId,
+  addresses: ['/ip4/127.0.0.1/tcp/4301'],
+  ending: 3,
+  issuer: ada,
+  signature: new Uint8Array(64).fill(9),
+  ticket: issueTicket('shop', ada, [{ sign: () => new Uint8Array(64).fill(8) }], {
+    role: 'client',
+    grants: [{ prefix: encodeUtf8('user:42/'), read: true, write: true }],
+    expiresMs: 1_700_000_000_000,
+    issuedMs: 12
+  })
+}
+
+/** One message of each type, with every field in use. */
+const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly type: Type }> } = {
+  'forward-put': {
+    type: 'forward-put',
+    id: 1,
+    key,
+    seen: { context, writes: [{ request, dot }] },
+    value: encodeUtf8('eggs'),
+    request,
+    w: 2,
+    sloppy: true,
+    isUpdate: true,
+    expiresAtMs: 7,
+    timeoutMs: 5000
+  },
+  'put-result': {
+    type: 'put-result',
+    id: 300,
+    status: 'ok',
+    dot,
+    acknowledged: [ada, ben],
+    hinted: [ben],
+    siblings: 2,
+    n: 3,
+    stamp: 5,
+    wallTime: 7
+  },
+  replicate: { type: 'replicate', id: 2, key, record, hintFor: [ada], isOwn: true },
+  replicated: { type: 'replicated', id: 2, status: 'overloaded' },
+  fetch: {
+    type: 'fetch',
+    id: 3,
+    key,
+    from: dot,
+    known: new Uint8Array(8).fill(7),
+    isDigest: true,
+    waitMs: 60_000,
+    version: 4,
+    isList: true
+  },
+  fetched: { type: 'fetched', id: 3, status: 'ok', record, hasGaps: true, version: 5 },
+  handoff: { type: 'handoff', id: 4, entries: [{ key, record }] },
+  'handed-off': { type: 'handed-off', id: 4, stored: [0, 2, 9], copies: [] },
+  compare: { type: 'compare', id: 31, ring, prefixes: [{ depth: 10, prefix: 7, sum: { high: 1, low: 2, count: 3 } }] },
+  compared: {
+    type: 'compared',
+    id: 31,
+    isOwner: true,
+    later: [0, 9],
+    nodes: [
+      { number: 1, digests: new Uint8Array(128).fill(7), entries: new Uint8Array(0) },
+      { number: 2, digests: new Uint8Array(0), entries: new Uint8Array(32).fill(8) }
+    ]
+  },
+  ping: { type: 'ping', id: 5, timeMs: 90_000_000, missed: [ada] },
+  pong: { type: 'pong', id: 5, timeMs: 1, mayVouch: true, seen: [ada, ben], gaps: new Set([3]) },
+  'view-summary': {
+    type: 'view-summary',
+    entries: [{ peerId: ada, incarnation: 1, sequence: 2 }],
+    branches: new Uint8Array(),
+    covers: Uint8Array.of(1, 2)
+  },
+  'view-records': { type: 'view-records', records: [member], wanted: [ada, ben] },
+  'transfer-query': { type: 'transfer-query', rings: ring + ring, refill: 1025 },
+  'transfer-done': { type: 'transfer-done', rings: ring + ring, lacking: [ada] },
+  'fetch-range': { type: 'fetch-range', id: 9, list: key, from: key, before: key, limit: 100, isBackwards: true, isDigest: true },
+  'fetched-range': { type: 'fetched-range', id: 9, status: 'ok', entries: [{ key, record }], isEnd: true, hasGaps: true },
+  inspect: { type: 'inspect', id: 8, task: 'repair', after: key, owners: [ada], partitions: [0, 1023] },
+  inspected: {
+    type: 'inspected',
+    id: 8,
+    status: 'ok',
+    keys: [{ key, reads: 1, writes: 2, conflicts: 3, bytes: 4, siblings: 5 }],
+    last: key,
+    copies: 6,
+    later: [7],
+    hints: 8
+  },
+  reap: { type: 'reap', id: 7, ring, entries: [{ key, hash: ring }], isOrder: true },
+  tickets: {
+    type: 'tickets',
+    ticket: key,
+    revocations: [{ peer: member.peerId, atMs: 1, wasMember: true, issuer: member.peerId, signature: key, ticket: key }],
+    digests: new Uint8Array(256),
+    isAnswer: true
+  },
+  reaped: { type: 'reaped', id: 7, ring, entries: [{ key, hash: ring }], isOrder: true }
+}
+
+function bytesOf(message: Message): Uint8Array {
+  const out = new Writer()
+  writeMessage(out, message)
+  return out.finish()
+}
+
+describe('each message', () => {
+  test.each(Object.values(samples))('$type is what wire.proto says', message => {
+    const bytes = bytesOf(message)
+    const read = described.decode(bytes)
+    expect(described.toObject(read, { oneofs: true })).toHaveProperty(
+      'body',
+      message.type.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase())
+    )
+    expect(new Uint8Array(described.encode(read).finish())).toEqual(new Uint8Array(bytes))
+    expect(readMessage(bytes)).toEqual(message)
+  })
+
+  test('that wire.proto describes has a type', () => {
+    const names = described.oneofsArray.flatMap(({ fieldsArray }) => fieldsArray.map(field => field.name))
+    expect(names.map(name => name.replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)).toSorted()).toEqual(
+      Object.keys(samples).toSorted()
+    )
+  })
+})

@@ -1,0 +1,154 @@
+/** Each data type against a model that keeps every edit with its whole causal history, under every order of merging four replicas. */
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { dataTypeFormat } from '../../../src/store/collections/formats.ts'
+import { counter, map, number, record, set, type DataType } from '../../../src/store/collections/data-types/data-types.ts'
+import { decodeStore, encodeStore, mergeStores } from '../../../src/store/collections/data-types/dot-store.ts'
+import type { SiblingInfo } from '../../../src/store/api/peer.ts'
+
+interface Step {
+  readonly at: number
+  /** Merged in before the edit. */
+  readonly from: number
+  readonly name: 'a' | 'b'
+  readonly amount: number
+  readonly removes: boolean
+  readonly wallMs: number
+}
+
+interface Edit extends Step {
+  /** Unique, and above 0. */
+  readonly id: number
+  readonly past: readonly Edit[]
+}
+
+const names = ['a', 'b'] as const
+const steps = fc.array(
+  fc.record({
+    at: fc.nat(3),
+    from: fc.nat(5),
+    name: fc.constantFrom(...names),
+    amount: fc.constantFrom(-2, -1, 1, 3),
+    removes: fc.constantFrom(false, false, true),
+    wallMs: fc.nat(30)
+  }),
+  { minLength: 1, maxLength: 20, size: 'max' }
+)
+
+const orders = <Each>(all: readonly Each[]): Each[][] =>
+  all.length === 0 ? [[]] : all.flatMap((first, index) => orders(all.toSpliced(index, 1)).map(rest => [first, ...rest]))
+const siblingsOf = (...values: (Uint8Array | undefined)[]) => values.map(value => ({ value }) as SiblingInfo)
+const sum = (edits: readonly Edit[]): number => edits.reduce((total, { amount }) => total + amount, 0)
+const without = <Value>(all: Readonly<Record<string, Value>>, name: string) =>
+  Object.fromEntries(Object.entries(all).filter(([each]) => each !== name))
+/** Edits of a name that no removal of it has seen. */
+const standing = (edits: readonly Edit[], name: string) =>
+  edits.filter(
+    edit => edit.name === name && !edit.removes && !edits.some(other => other.removes && other.name === name && other.past.includes(edit))
+  )
+const maximal = (edits: readonly Edit[]) => edits.filter(edit => !edits.some(({ past }) => past.includes(edit)))
+const present = (edits: readonly Edit[]) => names.filter(name => standing(edits, name).length > 0)
+
+function holds<Value>(
+  of: DataType<Value>,
+  first: Value,
+  change: (value: Value, edit: Edit) => Value,
+  model: (edits: readonly Edit[]) => unknown
+) {
+  const format = dataTypeFormat({ of })
+  const write = (siblings: SiblingInfo[], value: Value, actor: string, wallMs: number) =>
+    format.write(siblings, value, { wallMs, nextDot: async seen => ({ actor, counter: (seen.get(actor) ?? 0) + 1 }) })
+  const run = async (all: readonly Step[]): Promise<void> => {
+    const start = { bytes: await write([], first, 'first', 0), edits: [] as readonly Edit[] }
+    const replicas = [start, start, start, start]
+    for (const [index, step] of all.entries()) {
+      const met = [replicas[step.at], replicas[step.from]].filter(each => each !== undefined)
+      const siblings = siblingsOf(...met.map(({ bytes }) => bytes))
+      const edit = { ...step, id: 10 + index, past: [...new Set(met.flatMap(({ edits }) => edits))] }
+      const value = format.read(siblings).value as Value
+      expect(value).toEqual(model(edit.past))
+      replicas[step.at] = { bytes: await write(siblings, change(value, edit), `r${step.at}`, step.wallMs), edits: [...edit.past, edit] }
+    }
+    const stores = replicas.map(({ bytes }) => decodeStore(bytes))
+    const merges = orders(stores)
+      .flatMap(order => [order.reduce(mergeStores), mergeStores(order.slice(0, 3).reduce(mergeStores), order.slice(2).reduce(mergeStores))])
+      .map(encodeStore)
+    expect(new Set(merges.map(bytes => Buffer.from(bytes).toString())).size).toBe(1)
+    expect(format.read(siblingsOf(merges[0])).value).toEqual(model([...new Set(replicas.flatMap(({ edits }) => edits))]))
+  }
+  return fc.assert(fc.asyncProperty(steps, run), { numRuns: 100 })
+}
+
+test('a counter is the sum of all changes', () => holds(counter(), 0, (value, { amount }) => value + amount, sum))
+
+test('a set has the elements with an add that no removal has seen', () =>
+  holds(set(), [], (value, { name, removes }) => (removes ? value.filter(each => each !== name) : [...value, name]), present))
+
+test('a field of a record has an edit that no other has seen, whatever the clocks say: the latest of those', () => {
+  const times = new WeakMap<Edit, number>()
+  const timeOf = (edit: Edit): number => {
+    const time =
+      times.get(edit) ?? Math.max(edit.wallMs, 2, ...edit.past.filter(({ name }) => name === edit.name).map(each => timeOf(each) + 1))
+    times.set(edit, time)
+    return time
+  }
+  const last = (edits: readonly Edit[], name: string) =>
+    maximal(edits.filter(edit => edit.name === name)).sort((x, y) => timeOf(y) - timeOf(x) || y.id - x.id)[0]?.id ?? 0
+  return holds(
+    record({ a: number(), b: number() }),
+    { a: 0, b: 0 },
+    (value, { name, id }) => ({ ...value, [name]: id }),
+    edits => ({ a: last(edits, 'a'), b: last(edits, 'b') })
+  )
+})
+
+test('a map of sets keeps what was added beside a removal, and only that', () =>
+  holds(
+    map(set<number>()),
+    {},
+    (value, { name, id, removes }) => (removes ? without(value, name) : { ...value, [name]: [...(value[name] ?? []), id] }),
+    edits =>
+      Object.fromEntries(
+        present(edits).map(name => [
+          name,
+          standing(edits, name)
+            .map(({ id }) => id)
+            .sort()
+        ])
+      )
+  ))
+
+test('a map of counters keeps the whole count of each replica that counted beside a removal', () => {
+  const countOf = (edits: readonly Edit[], name: string, at: number): number => {
+    const [last] = maximal(standing(edits, name).filter(edit => edit.at === at))
+    return last === undefined ? 0 : last.amount + countOf(last.past, name, at)
+  }
+  return holds(
+    map(counter()),
+    {},
+    (value, { name, amount, removes }) => (removes ? without(value, name) : { ...value, [name]: (value[name] ?? 0) + amount }),
+    edits => Object.fromEntries(present(edits).map(name => [name, [0, 1, 2, 3].reduce((total, at) => total + countOf(edits, name, at), 0)]))
+  )
+})
+
+test('a map of records keeps all fields of a record that was edited beside its removal', () =>
+  holds(
+    map(record({ fixed: number(), last: number() })),
+    {},
+    (value, { name, id, removes }) => (removes ? without(value, name) : { ...value, [name]: { fixed: 7, last: id } }),
+    edits =>
+      Object.fromEntries(
+        present(edits).map(name => [name, { fixed: 7, last: expect.toBeOneOf(maximal(standing(edits, name)).map(({ id }) => id)) }])
+      )
+  ))
+
+test.each([
+  '',
+  '{}',
+  '[1,[],[]]',
+  '[1,[["a",-1]],[[],[]]]',
+  '[1,[],[[["a",1,0,"{"]],[]]]',
+  `[1,[],${'[[],[["a",'.repeat(99)}[[],[]]${']]]'.repeat(99)}]`
+])('malformed state %# is refused', text => {
+  expect(() => decodeStore(Buffer.from(text))).toThrow(expect.objectContaining({ code: 'ERR_VALUE_MALFORMED' }))
+})
