@@ -1,15 +1,17 @@
 /**
  * The page (root: web/, built into dist/web/) and the test projects.
  *
- * nodejs    everything that runs in one Node.js process
- * chromium  the same parts in a real browser
+ * unit      tests that need nothing: no socket, no process, no disk
+ * simulated whole clusters under virtual time
+ * nodejs    real sockets, disks and processes
+ * browser   parts of the library in a real Chromium
  * package   the packed tarball, the tools and the repository's own rules: one file at a time
  * e2e       real processes and real tabs: two files at a time, each with its own
  */
 import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { playwright } from '@vitest/browser-playwright'
-import { defineConfig } from 'vitest/config'
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { findBrowser } from './test/setup/browser.ts'
 import { thriftyFlags } from './test/setup/launch.ts'
 import { patienceMs } from './test/setup/patience.ts'
@@ -22,23 +24,25 @@ const entries = ['core', 'react', 'simulation', 'conformance'].map(name => ({
 }))
 const alias = [...entries, { find: /^dynamesh$/, replacement: at('src/entry/browser-split.ts') }]
 const executablePath = findBrowser()
-const nodejsTests = [
-  'core',
-  'protocol',
-  'paper',
-  'experiments',
-  'scenarios',
-  'simulation',
-  'adapters',
-  'store',
-  'cli',
-  'conformance',
-  'planted-bugs',
-  'fuzz',
-  'chaos'
-]
 /** Node.js loads the sources itself, and files share a process: otherwise each would load Vite, Playwright or TypeScript again. */
 const sharedProcess = { isolate: false, experimental: { viteModuleRunner: false, nodeLoader: false } }
+
+/** These projects have equal settings, so that one run shares its processes among them. */
+const underNodejs = (name: string): TestProjectInlineConfiguration => ({
+  extends: true,
+  test: {
+    name,
+    environment: 'node',
+    include: [`test/${name}/**/*.test.ts`],
+    // Many tests wait for other processes. Left to itself, Vitest keeps a core free, which on two cores is half of the machine.
+    maxWorkers: Math.max(3, availableParallelism() - 1),
+    // A simulated cluster leaves much garbage. Collecting it less often, and without helper threads, takes less CPU time.
+    execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--initial-old-space-size=512', '--single-threaded-gc'],
+    testTimeout: 60_000,
+    restoreMocks: true,
+    ...sharedProcess
+  }
+})
 
 export default defineConfig({
   root: process.env['VITEST'] === undefined ? at('web') : at('.'),
@@ -49,31 +53,18 @@ export default defineConfig({
   test: {
     sequence: { sequencer: WaitingFirst },
     expect: { poll: { timeout: patienceMs } },
-    tags: [{ name: 'long', description: 'Left out by `npm test`; `npm run test:long` runs it.' }],
+    tags: [{ name: 'long', description: 'Left out by `npm test`; `npm test -- --long` runs it.' }],
     projects: [
-      {
-        extends: true,
-        test: {
-          name: 'nodejs',
-          environment: 'node',
-          include: nodejsTests.map(folder => `test/${folder}/**/*.test.ts`),
-          // Many tests wait for other processes. Left to itself, Vitest keeps a core free, which on two cores is half of the machine.
-          maxWorkers: Math.max(3, availableParallelism() - 1),
-          // A simulated cluster leaves much garbage. Collecting it less often, and without helper threads, takes less CPU time.
-          execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--initial-old-space-size=512', '--single-threaded-gc'],
-          testTimeout: 60_000,
-          restoreMocks: true,
-          // Node.js loads the sources itself, and files share a process: otherwise each would compile the store again.
-          isolate: false,
-          experimental: { viteModuleRunner: false, nodeLoader: false }
-        }
-      },
+      underNodejs('unit'),
+      underNodejs('simulated'),
+      underNodejs('nodejs'),
       {
         extends: true,
         optimizeDeps: { entries: ['test/browser/**/*.test.ts'] },
         test: {
-          name: 'chromium',
+          name: 'browser',
           include: ['test/browser/**/*.test.ts'],
+          sequence: { groupOrder: 3 },
           globalSetup: [at('test/setup/network-relay.ts'), at('test/setup/simulated-runs.ts')],
           testTimeout: 60_000,
           browser: {
@@ -94,6 +85,7 @@ export default defineConfig({
           environment: 'node',
           include: ['test/package/**/*.test.ts'],
           fileParallelism: false,
+          sequence: { groupOrder: 1 },
           ...sharedProcess,
           testTimeout: 300_000,
           hookTimeout: 300_000
@@ -106,6 +98,7 @@ export default defineConfig({
           environment: 'node',
           include: ['test/e2e/**/*.test.ts'],
           maxWorkers: 2,
+          sequence: { groupOrder: 2 },
           ...sharedProcess,
           testTimeout: 180_000,
           hookTimeout: 180_000

@@ -1,22 +1,11 @@
-/**
- * `dynamesh/react`: hooks over the live values of a peer. Each takes `undefined` while there is no peer, as on a server.
- *
- * @packageDocumentation
- */
-'use client'
-
+/** React's hooks over the live values of a peer. */
 import { use, useEffect, useMemo, useState, useSyncExternalStore } from 'react'
-import type {
-  CollectionReads,
-  LiveEntries,
-  LiveEntry,
-  Peer,
-  PeerOptions,
-  Presence,
-  SyncState,
-  Visitor,
-  WatchRangeOptions
-} from '../store/api/peer.ts'
+import type { CollectionReads, LiveEntries, LiveEntry } from '../store/api/collections.ts'
+import type { Peer } from '../store/api/peer.ts'
+import type { PeerOptions } from '../store/api/options.ts'
+import type { Presence, Visitor } from '../store/api/presence.ts'
+import type { SyncState } from '../store/api/sync.ts'
+import type { WatchRangeOptions } from '../store/api/requests.ts'
 import { unknownEntries, unknownEntry } from '../store/collections/unknown.ts'
 import type { Live } from '../store/runtime/live.ts'
 

@@ -1,13 +1,12 @@
 /**
- * `dynamesh/yjs`: text and ordered lists that people edit together. A Yjs document is stored under one key, and Yjs merges its siblings.
+ * A Yjs document is stored under one key, and Yjs merges its siblings.
  *
  * Each write has the whole document, so it needs no earlier one, and a document can have 1 MiB.
- *
- * @packageDocumentation
  */
 import { applyUpdate, decodeUpdate, encodeStateAsUpdate, type Doc } from 'yjs'
 import { isStoreError, StoreError } from '../core/errors.ts'
-import type { KeyInput, Peer } from '../store/api/peer.ts'
+import type { KeyInput } from '../store/api/keys.ts'
+import type { Peer } from '../store/api/peer.ts'
 
 export interface DocOptions {
   /** Called when a save fails or a stored value is no Yjs update. A save that can succeed later is retried. */

@@ -3,7 +3,8 @@
  *
  * @packageDocumentation
  */
-import type { Peer, PeerOptions } from '../store/api/peer.ts'
+import type { Peer } from '../store/api/peer.ts'
+import type { PeerOptions } from '../store/api/options.ts'
 import { startInBrowser } from '../platforms/browser/browser-start.ts'
 
 export * from './public.ts'

@@ -7,28 +7,19 @@ export type {
   Collection,
   CollectionOptions,
   CollectionReads,
-  Context,
-  ContextInput,
-  DeleteOptions,
-  DeleteResult,
   Entries,
   EntriesOptions,
   Entry,
+  Item,
+  LiveEntries,
+  LiveEntry
+} from '../store/api/collections.ts'
+export type { Context, ContextInput, KeyInput, KeyPart, ValueInput } from '../store/api/keys.ts'
+export type {
+  DeleteOptions,
+  DeleteResult,
   GetOptions,
   GetResult,
-  HintInfo,
-  Item,
-  KeyInfo,
-  KeyInput,
-  KeyPart,
-  KeyPlacement,
-  LiveEntries,
-  LiveEntry,
-  Peer,
-  PeerEvents,
-  PeerOptions,
-  PeerStatus,
-  Presence,
   PutOptions,
   PutResult,
   RangeChange,
@@ -36,19 +27,20 @@ export type {
   RangeOptions,
   RangeResult,
   RequestOptions,
-  RingInfo,
   SiblingInfo,
-  SyncScope,
-  SyncState,
   UpdateChange,
   UpdateOptions,
-  ValueInput,
-  Visitor,
   WatchChange,
   WatchOptions,
   WatchRangeOptions,
   WriteOptions
-} from '../store/api/peer.ts'
+} from '../store/api/requests.ts'
+export type { HintInfo, KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../store/api/status.ts'
+export type { Peer } from '../store/api/peer.ts'
+export type { PeerEvents } from '../store/api/events.ts'
+export type { PeerOptions } from '../store/api/options.ts'
+export type { Presence, Visitor } from '../store/api/presence.ts'
+export type { SyncScope, SyncState } from '../store/api/sync.ts'
 export type {
   ChangePlan,
   EvictOptions,
@@ -65,16 +57,17 @@ export type { PartitionMove, RingChange, RingHealth, Spread } from '../core/ring
 export type { Role } from '../core/members/ticket.ts'
 export type { RevokeOptions, RevokeResult, TicketGrant, TicketInfo, TicketOptions, TicketSource } from '../store/api/access.ts'
 export type { Logger } from '../ports/logger.ts'
-export type { JoinFailure, Link } from '../store/cluster/links.ts'
+export type { JoinFailure, Link } from '../store/api/status.ts'
 export type { ConnectionInfo, IceServer, Obstacle } from '../ports/network.ts'
 export type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../ports/storage.ts'
 export { type ErrorClass, type ErrorCode, isStoreError, StoreError, type WriteOutcome } from '../core/errors.ts'
 export { createSecret } from '../platforms/secret.ts'
-export { counter, type DataType, flag, map, number, record, register, set, text, type ValueOf } from '../store/collections/data-types/data-types.ts'
+export { counter, flag, map, number, record, register, set, text } from '../store/collections/data-types/data-types.ts'
+export type { DataType, ValueOf } from '../store/api/data-types.ts'
 export { encrypted, type EncryptionKey } from '../store/collections/encrypted.ts'
 export { asContext } from '../store/input/key-input.ts'
 export type { Json } from '../store/api/json.ts'
 export type { Live } from '../store/runtime/live.ts'
 export { json } from '../store/collections/json-codec.ts'
 export { memoryStorage } from '../adapters/memory/memory-storage.ts'
-export type { MisconductReport } from '../store/cluster/misconduct.ts'
+export type { MisconductReport } from '../store/api/status.ts'

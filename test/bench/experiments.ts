@@ -1,5 +1,5 @@
 /**
- * `npm run experiments [-- <name>]`: what others published about Dynamo and its descendants, repeated on this code under virtual time, with
+ * `npm run bench -- experiments [<name>]`: what others published about Dynamo and its descendants, repeated on this code under virtual time, with
  * the published numbers for comparison. Each file here is one experiment and says what it models; `experiments.test.ts` asserts what they
  * show.
  */
@@ -29,7 +29,7 @@ const [wanted] = process.argv.slice(2)
 const chosen = Object.entries(experiments).filter(([name]) => wanted === undefined || name === wanted)
 
 if (chosen.length === 0) {
-  console.error(`Usage: npm run experiments [-- ${Object.keys(experiments).join('|')}]`)
+  console.error(`Usage: npm run bench -- experiments [${Object.keys(experiments).join('|')}]`)
   process.exitCode = 2
 }
 for (const [name, { title, print }] of chosen) {

@@ -1,4 +1,4 @@
-/** `npm run size`: what each entry adds to a bundle, and which goals that meets. */
+/** `npm run bench -- size`: what each entry adds to a bundle, and which goals that meets. */
 import { bundleSize, goals, type Size } from '../setup/bundle-size.ts'
 
 const kB = (bytes: number): string => (bytes / 1000).toFixed(1)

@@ -1,4 +1,4 @@
-/** Tabs and workers of one real Chromium share a peer. `npm run tabs` is the long form, with times. */
+/** Tabs and workers of one real Chromium share a peer. `npm run long -- tabs` is the long form, with times. */
 import type { Page } from 'playwright'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { isLong } from '../setup/sample.ts'

@@ -2,7 +2,19 @@
 import { posix } from 'node:path'
 import ts from 'typescript'
 
-const everyLayer = ['core', 'protocol', 'ports', 'store', 'adapters', 'simulation', 'conformance', 'entry', 'cli'] as const
+const everyLayer = [
+  'core',
+  'protocol',
+  'ports',
+  'store',
+  'adapters',
+  'simulation',
+  'conformance',
+  'platforms',
+  'bindings',
+  'entry',
+  'cli'
+] as const
 type Layer = (typeof everyLayer)[number]
 
 /** What each layer may import, itself included. */
@@ -14,26 +26,45 @@ const arrows: Readonly<Record<Layer, readonly Layer[]>> = {
   adapters: ['core', 'ports', 'adapters'],
   simulation: ['core', 'protocol', 'ports', 'store', 'simulation'],
   conformance: ['core', 'ports', 'conformance'],
+  platforms: ['core', 'protocol', 'ports', 'store', 'adapters', 'simulation', 'platforms'],
+  bindings: ['core', 'bindings'],
   entry: everyLayer.filter(layer => layer !== 'cli'),
   cli: ['core', 'entry', 'cli']
 }
 
-/**
- * The folders of `protocol/`: each may import itself and those before it. The top-level files combine them, and no folder imports those.
- */
-const protocolFolders = [
-  'wire',
-  'machine',
-  'membership',
-  'access',
-  'partition',
-  'replica',
-  'handoff',
-  'requests',
-  'absence',
-  'anti-entropy',
-  'inspection'
-]
+/** The folders of a layer: each may import itself and those before it. The top-level files combine them, and no folder imports those. */
+const folderOrder: Readonly<Partial<Record<Layer, readonly string[]>>> = {
+  protocol: [
+    'wire',
+    'machine',
+    'membership',
+    'access',
+    'partition',
+    'replica',
+    'handoff',
+    'requests',
+    'absence',
+    'anti-entropy',
+    'inspection'
+  ],
+  store: [
+    'runtime',
+    'api',
+    'input',
+    'disk',
+    'access',
+    'engine',
+    'cluster',
+    'local',
+    'requests',
+    'watch',
+    'collections',
+    'device',
+    'service',
+    'operations',
+    'tabs'
+  ]
+}
 
 /** Packages a layer may import; a layer that is not named may import any. */
 const packages: Readonly<Partial<Record<Layer, RegExp>>> = {
@@ -44,8 +75,35 @@ const packages: Readonly<Partial<Record<Layer, RegExp>>> = {
   simulation: /^$/
 }
 
-/** The types of the public interface, which the command line prints. */
-const publicTypes: readonly string[] = ['src/store/api/peer.ts', 'src/store/api/members.ts']
+/** Files and folders of other layers that a layer may import besides. */
+const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
+  // Bindings use a peer only by its public calls. They share the public types, and a few pure functions.
+  bindings: [
+    'store/api/',
+    'store/runtime/live.ts',
+    'store/input/key-input.ts',
+    'store/collections/unknown.ts',
+    'store/collections/last-write-wins.ts',
+    'entry/browser-split.ts'
+  ],
+  // The command line prints the public types, operates a peer of its own process, and works on folders and backups without a peer.
+  cli: [
+    'store/api/',
+    'store/operations/',
+    'store/device/backup-format.ts',
+    'adapters/filesystem/make-folder.ts',
+    'platforms/secret.ts',
+    'platforms/nodejs/'
+  ]
+}
+
+/** Imports against the order of the folders, which go when there is one `Peer` and one type for its parts. */
+const tolerated: readonly string[] = [
+  'src/store/cluster/revoking.ts src/store/requests/reads.ts',
+  'src/store/engine/expiry.ts src/store/requests/reads.ts',
+  'src/store/local/sync-state.ts src/store/requests/reads.ts',
+  'src/store/service/service.ts src/store/tabs/link.ts'
+]
 
 /** What the page may import besides its own files. */
 const pagePackages = /^(dynamesh(\/(core|simulation))?|preact(\/.*)?)$/
@@ -77,15 +135,18 @@ function layerMay(layer: string, file: string, specifier: string): boolean {
   const path = posix.join(posix.dirname(file), specifier)
   const [top, target = ''] = path.split('/')
   if (top !== 'src' || !isLayer(target)) return false
-  if (layer === 'protocol' && target === 'protocol' && !protocolMay(file, path)) return false
-  return arrows[layer].includes(target) || (layer === 'cli' && publicTypes.includes(path))
+  if (target === layer) return keepsOrder(folderOrder[layer], file, path) || tolerated.includes(`${file} ${path}`)
+  return arrows[layer].includes(target) || (namedImports[layer] ?? []).some(named => path.startsWith(`src/${named}`))
 }
 
-function protocolMay(file: string, target: string): boolean {
-  const [from, to] = [file, target]
-    .map(path => path.split('/'))
-    .map(parts => (parts.length > 3 ? protocolFolders.indexOf(parts[2] ?? '') : -1))
-  return from === -1 || (to !== -1 && (to ?? 0) <= (from ?? 0))
+function keepsOrder(folders: readonly string[] | undefined, file: string, target: string): boolean {
+  if (folders === undefined) return true
+  // A top-level file comes after all folders. A folder that the order does not know has no rank, so it can import nothing.
+  const rank = (path: string): number => {
+    const [, , folder = '', below] = path.split('/')
+    return below === undefined ? folders.length : folders.indexOf(folder)
+  }
+  return rank(target) !== -1 && rank(target) <= rank(file)
 }
 
 /** One sentence for each file that closes an import cycle. */

@@ -4,7 +4,7 @@
  */
 import ts from 'typescript'
 import { errorCodes } from '../../src/core/errors.ts'
-import { readText } from '../setup/project.ts'
+import { projectFiles, readText } from '../setup/project.ts'
 
 export const optionsPage = 'src/store/README.md'
 
@@ -62,11 +62,11 @@ interface Member {
 
 /** The members of an interface of the public types. */
 function membersOf(name: string): readonly Member[] {
-  const source = ts.createSourceFile('api.ts', readText('src/store/api/peer.ts'), ts.ScriptTarget.Latest, true)
+  const source = ts.createSourceFile('api.ts', projectFiles('src/store/api/*.ts').map(readText).join('\n'), ts.ScriptTarget.Latest, true)
   const found = source.statements.find(each => ts.isInterfaceDeclaration(each) && each.name.text === name) as
     | ts.InterfaceDeclaration
     | undefined
-  if (found === undefined) throw new Error(`src/store/api/peer.ts has no interface ${name}`)
+  if (found === undefined) throw new Error(`src/store/api has no interface ${name}`)
   return found.members.filter(ts.isPropertySignature).map(member => {
     const byDefault = ts.getJSDocTags(member).find(({ tagName }) => tagName.text === 'default')
     return {

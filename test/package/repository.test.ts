@@ -98,7 +98,7 @@ describe('texts', () => {
     expect(
       linesThatMatch(
         // Benchmarks and attackers need real delays.
-        tests.filter(file => !/^test\/(bench|strangers)\//.test(file)),
+        tests.filter(file => !/^test\/(bench|long\/strangers)\//.test(file)),
         sleeps
       ),
       'wait for an event or a condition'

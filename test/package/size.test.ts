@@ -1,4 +1,4 @@
-/** The budgets of a page. `npm run size` prints the figures. */
+/** The budgets of a page. `npm run bench -- size` prints the figures. */
 import { expect, test } from 'vitest'
 import { bundleSize, goals } from '../setup/bundle-size.ts'
 

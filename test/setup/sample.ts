@@ -1,5 +1,5 @@
-/** `npm test` runs a part of each sample, and no {@link long} test. `npm run test:long` runs everything. */
-export const isLong: boolean = process.env['npm_lifecycle_event'] === 'test:long'
+/** `npm test` runs a part of each sample, and no {@link long} test. `npm test -- --long` runs everything. */
+export const isLong: boolean = process.env['DYNAMESH_TEST_LONG'] === 'true'
 
 /** Options of a test or a suite that takes seconds of CPU time, and that a commit can do without. `test/README.md` has the rule. */
 export const long: { readonly tags: string[] } = { tags: ['long'] }
@@ -8,8 +8,8 @@ export const long: { readonly tags: string[] } = { tags: ['long'] }
 export const withoutLongTests = '--tags-filter=!long'
 
 /** How many of `count` cases this run tries. */
-export function sample(count: number): number {
-  return isLong ? count : Math.ceil(count / 4)
+export function sample(count: number, isWhole: boolean = isLong): number {
+  return isWhole ? count : Math.ceil(count / 4)
 }
 
 /** The cases that this run tries: the first ones. */

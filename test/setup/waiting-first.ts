@@ -4,7 +4,7 @@
  */
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
-const waits = ({ moduleId }: TestSpecification): number => Number(/\/test\/(adapters|cli|store)\//.test(moduleId))
+const waits = ({ moduleId }: TestSpecification): number => Number(moduleId.includes('/test/nodejs/'))
 
 export class WaitingFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

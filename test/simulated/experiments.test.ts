@@ -1,4 +1,4 @@
-/** What the published experiments show, asserted; `npm run experiments` prints the numbers. */
+/** What the published experiments show, asserted; `npm run bench -- experiments` prints the numbers. */
 import { describe, expect, test } from 'vitest'
 import { long, sampleOf } from '../setup/sample.ts'
 import { joinsAndLeaves, updatesPerSecond } from '../bench/experiments/joins-and-leaves.ts'

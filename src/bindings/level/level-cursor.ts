@@ -1,7 +1,7 @@
 /** Level's keys and ranges as items of a list, and a cursor that reads them a page at a time. It has no snapshot. */
 import { compareBytes, concatBytes } from '../../core/bytes.ts'
 import { keyBytesMax } from '../../core/limits.ts'
-import type { RangeEntry, RangeOptions, RangeResult } from '../../store/api/peer.ts'
+import type { RangeEntry, RangeOptions, RangeResult } from '../../store/api/requests.ts'
 import { lastWritten } from '../../store/collections/last-write-wins.ts'
 
 /** A range as `abstract-level` passes it. A negative `limit` means none. */

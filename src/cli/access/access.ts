@@ -3,18 +3,8 @@
  * that stores nothing. Both look the same to the command.
  */
 import type { RevokeResult } from '../../entry/public.ts'
-import type {
-  DeleteOptions,
-  DeleteResult,
-  GetOptions,
-  GetResult,
-  KeyInfo,
-  KeyPlacement,
-  PeerStatus,
-  PutOptions,
-  PutResult,
-  RingInfo
-} from '../../store/api/peer.ts'
+import type { DeleteOptions, DeleteResult, GetOptions, GetResult, PutOptions, PutResult } from '../../store/api/requests.ts'
+import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../store/api/status.ts'
 import type { ImportOptions, ImportResult } from '../../entry/public.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from '../../store/api/members.ts'
 import type { RingTools } from './ring-tools.ts'

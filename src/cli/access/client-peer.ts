@@ -4,7 +4,8 @@
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { asContext, createPeer } from '../../entry/nodejs.ts'
-import type { GetOptions, GetResult, Peer } from '../../store/api/peer.ts'
+import type { GetOptions, GetResult } from '../../store/api/requests.ts'
+import type { Peer } from '../../store/api/peer.ts'
 import type { MemberInfo } from '../../store/api/members.ts'
 import type { Access } from './access.ts'
 import { ringTools } from './ring-tools.ts'

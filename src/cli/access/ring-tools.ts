@@ -2,14 +2,8 @@
 import { decodeUtf8 } from '../../core/codec.ts'
 import { concatBytes } from '../../core/bytes.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
-import {
-  repairRange,
-  topKeys,
-  type PartitionRange,
-  type RepairProgress,
-  type TopKeys,
-  type TopOptions
-} from '../../entry/nodejs-operations.ts'
+import { repairRange, type PartitionRange, type RepairProgress } from '../../store/operations/range-repair.ts'
+import { topKeys, type TopKeys, type TopOptions } from '../../store/operations/top-keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { keyText, printableJson } from '../terminal/escape.ts'
 

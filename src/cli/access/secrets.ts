@@ -5,7 +5,7 @@
 import { usageError } from '../invocation/arguments.ts'
 import { decodeUtf8 } from '../terminal/escape.ts'
 import { StoreError } from '../../core/errors.ts'
-import type { PeerOptions } from '../../store/api/peer.ts'
+import type { PeerOptions } from '../../store/api/options.ts'
 import type { Invocation } from '../invocation/command.ts'
 import { readNamedFile, reason } from '../terminal/named-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'

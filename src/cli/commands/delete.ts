@@ -1,7 +1,7 @@
 /** `dynamesh delete`: deletes what a key has now, by a write of a tombstone. See `write-context.ts` for what it supersedes. */
 import { toBase64Url } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import type { DeleteResult } from '../../store/api/peer.ts'
+import type { DeleteResult } from '../../store/api/requests.ts'
 import type { Access } from '../access/access.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command, Invocation } from '../invocation/command.ts'

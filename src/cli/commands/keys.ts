@@ -1,5 +1,5 @@
 /** `dynamesh keys`: the keys that one peer stores. Dynamo has no list of all keys of a cluster: no peer has it. */
-import type { KeyInfo } from '../../store/api/peer.ts'
+import type { KeyInfo } from '../../store/api/status.ts'
 import type { KeyRange } from '../access/access.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
 import { keyText, printableJson } from '../terminal/escape.ts'

@@ -2,7 +2,7 @@
 import { toBase64Url } from '../../core/bytes.ts'
 import { counted } from '../../core/counted.ts'
 import { StoreError } from '../../core/errors.ts'
-import type { PutResult } from '../../store/api/peer.ts'
+import type { PutResult } from '../../store/api/requests.ts'
 import type { Access } from '../access/access.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command, Invocation } from '../invocation/command.ts'

@@ -2,7 +2,7 @@
 import { concatBytes } from '../../core/bytes.ts'
 import { counted } from '../../core/counted.ts'
 import { StoreError } from '../../core/errors.ts'
-import type { PartitionRange, RepairProgress } from '../../entry/nodejs-operations.ts'
+import type { PartitionRange, RepairProgress } from '../../store/operations/range-repair.ts'
 import type { Access } from '../access/access.ts'
 import { withAccess } from '../access/open-access.ts'
 import { usageError } from '../invocation/arguments.ts'

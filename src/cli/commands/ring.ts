@@ -1,5 +1,5 @@
 /** `dynamesh ring`: how the partitions are spread over the peers, or where one key lives. */
-import type { KeyPlacement, RingInfo } from '../../store/api/peer.ts'
+import type { KeyPlacement, RingInfo } from '../../store/api/status.ts'
 import type { MemberInfo } from '../../store/api/members.ts'
 import type { Command } from '../invocation/command.ts'
 import { keyText, printableJson } from '../terminal/escape.ts'

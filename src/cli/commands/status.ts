@@ -1,6 +1,6 @@
 /** `dynamesh status`: how one peer is doing. */
 import { counted } from '../../core/counted.ts'
-import type { PeerStatus } from '../../store/api/peer.ts'
+import type { PeerStatus } from '../../store/api/status.ts'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Access } from '../access/access.ts'
 import { bytesText } from '../report/bytes-text.ts'

@@ -6,7 +6,7 @@ import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
 import { createSecret } from '../../platforms/secret.ts'
-import { makeFolder } from '../../entry/nodejs-folder.ts'
+import { makeFolder } from '../../adapters/filesystem/make-folder.ts'
 import { freePorts, isPortFree } from '../start/listen.ts'
 import { reason } from '../terminal/named-file.ts'
 

@@ -1,6 +1,6 @@
 /** What `backup` and `restore` show of a backup. */
 import { StoreError } from '../../core/errors.ts'
-import { copiesIn, readBackup } from '../../entry/backup.ts'
+import { copiesIn, readBackup } from '../../store/device/backup-format.ts'
 import { pairs } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 

@@ -1,5 +1,5 @@
 /** For `dynamesh status`: how each peer is reached, or why it is not. */
-import type { PeerStatus } from '../../store/api/peer.ts'
+import type { PeerStatus } from '../../store/api/status.ts'
 import { shortPeer } from './short-peer.ts'
 
 export function linkLines({

@@ -1,6 +1,6 @@
 /** Siblings for people and programs: who wrote each, when, and how large it is; never the raw value unless it was asked for. */
 import { toBase64Url } from '../../core/bytes.ts'
-import type { GetResult, SiblingInfo } from '../../store/api/peer.ts'
+import type { GetResult, SiblingInfo } from '../../store/api/requests.ts'
 import { keyText, printable } from '../terminal/escape.ts'
 import { table } from '../terminal/table.ts'
 import { shortPeer } from './short-peer.ts'

@@ -2,7 +2,7 @@
 import { fromBase64Url, fromHex } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { contextTokenBytesMax } from '../../core/limits.ts'
-import type { GetOptions, PutOptions } from '../../store/api/peer.ts'
+import type { GetOptions, PutOptions } from '../../store/api/requests.ts'
 import { itemKey } from '../../core/ring/two-part-key.ts'
 import { usageError } from '../invocation/arguments.ts'
 import { shellQuoted } from '../invocation/invocation-text.ts'

@@ -4,7 +4,7 @@
  */
 import { counted } from '../../core/counted.ts'
 import { concatBytes, toHex } from '../../core/bytes.ts'
-import type { SiblingInfo } from '../../store/api/peer.ts'
+import type { SiblingInfo } from '../../store/api/requests.ts'
 import { decodeUtf8, printableLines } from '../terminal/escape.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 

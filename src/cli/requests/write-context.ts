@@ -4,7 +4,7 @@
  * siblings needs `--resolve`. A value that somebody else writes in between is not lost, it becomes a sibling.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import type { GetResult } from '../../store/api/peer.ts'
+import type { GetResult } from '../../store/api/requests.ts'
 import type { Access } from '../access/access.ts'
 import type { Invocation } from '../invocation/command.ts'
 import { keyText } from '../terminal/escape.ts'

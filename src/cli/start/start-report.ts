@@ -1,6 +1,7 @@
 /** Output of a running peer: first who it is and how to reach it, then what changes around it. As JSON, one object per line. */
 import process from 'node:process'
-import type { Peer, PeerStatus } from '../../store/api/peer.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { PeerStatus } from '../../store/api/status.ts'
 import { printableJson } from '../terminal/escape.ts'
 import { invocationText, shellQuoted, typedPath } from '../invocation/invocation-text.ts'
 import { dataFolderDefault } from '../invocation/shared-flags.ts'

@@ -16,7 +16,7 @@ import {
 } from '../../core/versions/record.ts'
 import { toldWhole } from '../../core/versions/record-values.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
-import type { DeleteResult, GetResult, PutResult } from '../../store/api/peer.ts'
+import type { DeleteResult, GetResult, PutResult } from '../../store/api/requests.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 import { bytesOfKey } from './client-keys.ts'
 import { keyText } from './trace.ts'

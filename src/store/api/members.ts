@@ -1,4 +1,4 @@
-/** The public types for members and membership changes. The rest of the API is in `api.ts`. */
+/** The public types for members and membership changes. */
 import type { RingChange } from '../../core/ring/change-plan.ts'
 import type { ConnectionInfo } from '../../ports/network.ts'
 

@@ -4,20 +4,7 @@ import { isGone } from '../../core/members/member-record.ts'
 import type { Obstacle } from '../../ports/network.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { JoiningNetwork } from '../runtime/platform.ts'
-
-/** How another member is reached. */
-export interface Link {
-  readonly peer: string
-  /** `relayed`: through an edge peer or a TURN server. `on-demand`: in a large cluster, dialled when there is something to send. */
-  readonly way: 'direct' | 'relayed' | 'on-demand' | 'none'
-  /** Why it is not reached directly; `undefined` if it is, and until a first attempt has failed. */
-  readonly obstacle: Obstacle | undefined
-}
-
-/** An address of the option `join` that leads to no peer at present. */
-export interface JoinFailure extends Obstacle {
-  readonly address: string
-}
+import type { Link, JoinFailure } from '../api/status.ts'
 
 const noAddress: Obstacle = { reason: 'no-relay', message: 'It has no address and no relay: it must reach an edge peer first.' }
 

@@ -7,7 +7,7 @@ import { partitionOf, position } from '../../core/ring/position.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import type { ConnectionInfo } from '../../ports/network.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
-import type { KeyPlacement, PeerStatus, RingInfo } from '../api/peer.ts'
+import type { KeyPlacement, PeerStatus, RingInfo } from '../api/status.ts'
 import type { MemberInfo } from '../api/members.ts'
 
 /** One member as this peer sees it. */

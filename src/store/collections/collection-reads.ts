@@ -1,20 +1,9 @@
 /** Reads and watches a collection: one entry, or all in order. An entry that cannot be read stops no other. */
 import { StoreError } from '../../core/errors.ts'
 import { rangeLimitMax } from '../../core/limits.ts'
-import type {
-  CollectionReads,
-  Context,
-  ContextInput,
-  Entries,
-  EntriesOptions,
-  Entry,
-  GetResult,
-  Item,
-  Known,
-  RangeChange,
-  WatchOptions,
-  WatchRangeOptions
-} from '../api/peer.ts'
+import type { CollectionReads, Entries, EntriesOptions, Entry, Item, Known } from '../api/collections.ts'
+import type { Context, ContextInput } from '../api/keys.ts'
+import type { GetResult, RangeChange, WatchOptions, WatchRangeOptions } from '../api/requests.ts'
 import { live, type Live } from '../runtime/live.ts'
 import { kindOf } from '../runtime/text.ts'
 import type { Decoded, Formats } from './formats.ts'

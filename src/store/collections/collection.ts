@@ -4,17 +4,8 @@ import { isStoreError, StoreError } from '../../core/errors.ts'
 import { withoutValue, type RequestId } from '../../core/identifiers.ts'
 import { indeterminateEditsMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
-import type {
-  CodecCollection,
-  CodecCollectionOptions,
-  Collection,
-  CollectionOptions,
-  DeleteResult,
-  PutResult,
-  SiblingInfo,
-  UpdateOptions,
-  WriteOptions
-} from '../api/peer.ts'
+import type { CodecCollection, CodecCollectionOptions, Collection, CollectionOptions } from '../api/collections.ts'
+import type { DeleteResult, PutResult, SiblingInfo, UpdateOptions, WriteOptions } from '../api/requests.ts'
 import { validated } from './data-types/schema.ts'
 import { OptionReader } from '../input/option-reader.ts'
 import { kindOf, utf8 } from '../runtime/text.ts'

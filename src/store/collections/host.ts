@@ -1,7 +1,9 @@
 /** All that collections and presence need of a peer. They reach its storage and protocol in no other way. */
 import type { Clock } from '../../ports/clock.ts'
 import type { Random } from '../../ports/random.ts'
-import type { KeyInput, Peer, PutResult, SiblingInfo, UpdateOptions } from '../api/peer.ts'
+import type { KeyInput } from '../api/keys.ts'
+import type { Peer } from '../api/peer.ts'
+import type { PutResult, SiblingInfo, UpdateOptions } from '../api/requests.ts'
 import type { EditDot } from '../local/edit-dots.ts'
 
 export interface Host {

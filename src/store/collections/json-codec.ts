@@ -1,7 +1,7 @@
 /** A JSON codec that rejects values that JSON would silently change. */
 import { StoreError } from '../../core/errors.ts'
 import { jsonDepthMax } from '../../core/limits.ts'
-import type { Codec } from '../api/peer.ts'
+import type { Codec } from '../api/collections.ts'
 import type { Json, OnlyJson } from '../api/json.ts'
 import { kindOf, reasonOf, textOf, utf8 } from '../runtime/text.ts'
 

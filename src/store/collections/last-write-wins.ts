@@ -3,10 +3,10 @@
  * reconciliation").
  *
  * It only guarantees that all peers pick the same one. **It loses acknowledged writes**: the next write discards the concurrent values, and
- * a clock that runs ahead always wins. When five clients add to one set, it loses 6 or 7 adds in 10 (`npm run experiments -- one-key-set`).
+ * a clock that runs ahead always wins. When five clients add to one set, it loses 6 or 7 adds in 10 (`npm run bench -- experiments one-key-set`).
  * So it is opt-in, for data where only the newest value matters.
  */
-import type { SiblingInfo } from '../api/peer.ts'
+import type { SiblingInfo } from '../api/requests.ts'
 
 /** The fields that decide the winner. */
 export type DatedSibling = Pick<SiblingInfo, 'hybridTime' | 'dot'>

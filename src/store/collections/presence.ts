@@ -7,16 +7,14 @@
 import { toHex } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { presenceBytesMax, visitorsMax } from '../../core/limits.ts'
-import type { GetResult, Presence, Visitor } from '../api/peer.ts'
+import type { GetResult } from '../api/requests.ts'
+import type { Presence, Visitor } from '../api/presence.ts'
 import { compare } from './data-types/dot-store.ts'
-import { keyBytes } from '../input/key-input.ts'
+import { keyBytes, presencePrefix } from '../input/key-input.ts'
 import { live } from '../runtime/live.ts'
 import { kindOf, utf8Bytes } from '../runtime/text.ts'
 import { jsonCopy } from './formats.ts'
 import type { Host } from './host.ts'
-
-/** What the keys of rooms begin with. */
-export const presencePrefix = ':presence:'
 /** The time between heartbeats, the least time between writes, and the silence after which a visitor is gone. */
 const presenceMs = { beat: 2000, tick: 200, silence: 7000 } as const
 

@@ -1,6 +1,6 @@
 /** Asks the browser to keep the data. Firefox asks its user, so the moment is the first write: then there is something to lose. */
 import { toMapKey } from '../../core/bytes.ts'
-import { presencePrefix } from '../collections/presence.ts'
+import { presencePrefix } from '../input/key-input.ts'
 import type { DeviceParts } from './device-parts.ts'
 
 /** Returns the function to call after each write. */

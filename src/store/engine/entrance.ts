@@ -6,7 +6,7 @@ import type { ErrorCode } from '../../core/errors.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Network, Refusal } from '../../ports/network.ts'
-import type { JoinRefusal } from '../api/peer.ts'
+import type { JoinRefusal } from '../api/status.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import type { PeerEventEmitter } from './peer-events.ts'
 

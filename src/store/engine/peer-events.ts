@@ -2,7 +2,7 @@
  * Listeners by event name. A listener that throws, or whose promise rejects, hurts nobody else: the error is reported as an `error` event.
  */
 import { StoreError } from '../../core/errors.ts'
-import type { PeerEvents } from '../api/peer.ts'
+import type { PeerEvents } from '../api/events.ts'
 import { OptionReader } from '../input/option-reader.ts'
 import { kindOf, reasonOf } from '../runtime/text.ts'
 

@@ -5,7 +5,7 @@
 import { StoreError } from '../../core/errors.ts'
 import { contextTokenBytesMax, keyBytesMax, valueBytesMax } from '../../core/limits.ts'
 import { itemKey } from '../../core/ring/two-part-key.ts'
-import type { ContextInput } from '../api/peer.ts'
+import type { ContextInput } from '../api/keys.ts'
 import { kindOf, utf8, utf8Bytes } from '../runtime/text.ts'
 
 /**
@@ -142,3 +142,6 @@ function isDetached(view: Uint8Array): boolean {
     return true
   }
 }
+
+/** What the keys of rooms begin with. */
+export const presencePrefix = ':presence:'

@@ -22,14 +22,12 @@ import type { Random } from '../../ports/random.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import { waits } from '../../protocol/partition/routing.ts'
 import type { PutCall } from '../../protocol/wire/messages.ts'
+import type { ContextInput, KeyInput, KeyPart, ValueInput } from '../api/keys.ts'
 import type {
-  ContextInput,
   DeleteOptions,
   DeleteResult,
   GetOptions,
   GetResult,
-  KeyInput,
-  KeyPart,
   PutOptions,
   PutResult,
   RangeChange,
@@ -39,9 +37,8 @@ import type {
   SiblingInfo,
   UpdateChange,
   UpdateOptions,
-  ValueInput,
   WatchChange
-} from '../api/peer.ts'
+} from '../api/requests.ts'
 import type { BeginCall } from '../engine/calls.ts'
 import { contextInput, keyBytes, valueBytes } from '../input/key-input.ts'
 import { checkRange, checkRequestOptions, mustBeMet, type CheckedRange, type CheckedRequestOptions } from '../input/options.ts'

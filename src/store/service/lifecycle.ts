@@ -11,38 +11,28 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { watchName, type Watched } from '../../protocol/requests/watch-server.ts'
 import type { RevokeOptions, RevokeResult } from '../api/access.ts'
 import { mustBeOperator, revoke } from '../cluster/revoking.ts'
+import type { CodecCollection, CodecCollectionOptions, Collection, CollectionOptions } from '../api/collections.ts'
+import type { ContextInput, KeyInput, KeyPart, ValueInput } from '../api/keys.ts'
 import type {
-  CodecCollection,
-  CodecCollectionOptions,
-  Collection,
-  CollectionOptions,
-  ContextInput,
   DeleteOptions,
   DeleteResult,
   GetOptions,
   GetResult,
-  KeyInfo,
-  KeyInput,
-  KeyPart,
-  KeyPlacement,
-  Peer,
-  PeerStatus,
-  Presence,
   PutOptions,
   PutResult,
   RangeChange,
   RangeOptions,
   RangeResult,
-  RingInfo,
-  SyncScope,
-  SyncState,
   UpdateChange,
   UpdateOptions,
-  ValueInput,
   WatchChange,
   WatchOptions,
   WatchRangeOptions
-} from '../api/peer.ts'
+} from '../api/requests.ts'
+import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../api/status.ts'
+import type { Peer } from '../api/peer.ts'
+import type { Presence } from '../api/presence.ts'
+import type { SyncScope, SyncState } from '../api/sync.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from '../api/members.ts'
 import { planChange } from '../cluster/change-plan.ts'
 import { Collections } from '../collections/collection.ts'

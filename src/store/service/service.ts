@@ -3,17 +3,9 @@
  * safe to repeat at the next leader. A new call of `Peer` gets a line here and one in `tab-peer.ts`.
  */
 import type { RevokeOptions } from '../api/access.ts'
-import type {
-  ContextInput,
-  DeleteOptions,
-  GetOptions,
-  PutOptions,
-  RangeOptions,
-  SiblingInfo,
-  SyncScope,
-  SyncState,
-  UpdateOptions
-} from '../api/peer.ts'
+import type { ContextInput } from '../api/keys.ts'
+import type { DeleteOptions, GetOptions, PutOptions, RangeOptions, SiblingInfo, UpdateOptions } from '../api/requests.ts'
+import type { SyncScope, SyncState } from '../api/sync.ts'
 import type { ForgetOptions, ImportOptions } from '../api/device.ts'
 import { nextEditDot } from '../local/edit-dots.ts'
 import { LocalPeer } from './lifecycle.ts'

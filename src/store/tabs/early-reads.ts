@@ -6,7 +6,7 @@ import { isDeleted, mergeRecords, seenOf, type StoredRecord, type WholeRecord } 
 import { isWhole } from '../../core/versions/record-values.ts'
 import type { Storage } from '../../ports/storage.ts'
 import { decodeRow, keptKey, keyOfRow, rowKey } from '../../protocol/machine/storage-layout.ts'
-import type { GetResult, RangeResult } from '../api/peer.ts'
+import type { GetResult, RangeResult } from '../api/requests.ts'
 import { decodeKept, markOf } from '../local/kept-rows.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { getResult } from '../requests/results.ts'

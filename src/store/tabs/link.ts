@@ -1,6 +1,7 @@
 /** How a tab reaches the peer: calls by name, which may call back. The leader's link is direct; a follower's is a channel. */
 import type { RingMember, RingOptions } from '../../core/ring/ring.ts'
-import type { PeerStatus, SyncState } from '../api/peer.ts'
+import type { PeerStatus } from '../api/status.ts'
+import type { SyncState } from '../api/sync.ts'
 import type { MemberInfo } from '../api/members.ts'
 
 /** The calling tab, as a call sees it. */

@@ -7,7 +7,30 @@ import { isStoreError, StoreError } from '../../core/errors.ts'
 import { joinAddressesMax } from '../../core/limits.ts'
 import { createRing, type Ring } from '../../core/ring/ring.ts'
 import type { RevokeOptions, RevokeResult } from '../api/access.ts'
-import type * as Api from '../api/peer.ts'
+import type { CodecCollection, CodecCollectionOptions, Collection, CollectionOptions } from '../api/collections.ts'
+import type { PeerEvents } from '../api/events.ts'
+import type { ContextInput, KeyInput, KeyPart, ValueInput } from '../api/keys.ts'
+import type { Peer } from '../api/peer.ts'
+import type { Presence } from '../api/presence.ts'
+import type {
+  DeleteOptions,
+  DeleteResult,
+  GetOptions,
+  GetResult,
+  PutOptions,
+  PutResult,
+  RangeChange,
+  RangeOptions,
+  RangeResult,
+  SiblingInfo,
+  UpdateChange,
+  UpdateOptions,
+  WatchChange,
+  WatchOptions,
+  WatchRangeOptions
+} from '../api/requests.ts'
+import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../api/status.ts'
+import type { SyncScope, SyncState } from '../api/sync.ts'
 import { planChange } from '../cluster/change-plan.ts'
 import { Collections } from '../collections/collection.ts'
 import type { Host } from '../collections/host.ts'
@@ -27,9 +50,9 @@ import { pulled } from './pulled.ts'
 import type { Stream, UpdateRound } from '../service/service.ts'
 import type { Tab } from './tab.ts'
 
-type Change = (siblings: readonly Api.SiblingInfo[]) => Promise<Uint8Array | undefined>
+type Change = (siblings: readonly SiblingInfo[]) => Promise<Uint8Array | undefined>
 
-export class TabPeer extends EventTarget implements Api.Peer {
+export class TabPeer extends EventTarget implements Peer {
   readonly #tab: Tab
   readonly #host: Host
   readonly #collections: Collections
@@ -65,21 +88,21 @@ export class TabPeer extends EventTarget implements Api.Peer {
     return this.#tab.options.cluster
   }
 
-  async get(key: Api.KeyInput, options?: Api.GetOptions): Promise<Api.GetResult> {
+  async get(key: KeyInput, options?: GetOptions): Promise<GetResult> {
     const bytes = keyBytes(key)
     const { plain, wait } = split('get', options, requestOptions.get)
     const early = this.#tab.isEarly ? await this.#readEarly('get', options, reads => reads.get(bytes)) : undefined
     return early ?? this.#tab.calls.run('get', [bytes, plain], wait)
   }
 
-  async range(list: Api.KeyPart, options?: Api.RangeOptions): Promise<Api.RangeResult> {
+  async range(list: KeyPart, options?: RangeOptions): Promise<RangeResult> {
     const { list: bytes, ...bounds } = checkRange(list, options)
     const { plain, wait } = split('range', options, requestOptions.range)
     const early = this.#tab.isEarly ? await this.#readEarly('range', options, reads => reads.range({ list: bytes, ...bounds })) : undefined
     return early ?? this.#tab.calls.run('range', [bytes, { ...plain, ...bounds }], wait)
   }
 
-  async put(key: Api.KeyInput, context: Api.ContextInput, value: Api.ValueInput, options?: Api.PutOptions): Promise<Api.PutResult> {
+  async put(key: KeyInput, context: ContextInput, value: ValueInput, options?: PutOptions): Promise<PutResult> {
     const [bytes, stored] = [keyBytes(key), valueBytes(value)]
     const { plain, wait } = split('put', options, requestOptions.put)
     const requestId = plain.requestId ?? this.#nextRequest()
@@ -87,14 +110,14 @@ export class TabPeer extends EventTarget implements Api.Peer {
     return this.#tab.calls.run('put', [bytes, asContext(contextInput(context)), stored, { ...plain, requestId }], call)
   }
 
-  async delete(key: Api.KeyInput, context: Api.ContextInput, options?: Api.DeleteOptions): Promise<Api.DeleteResult> {
+  async delete(key: KeyInput, context: ContextInput, options?: DeleteOptions): Promise<DeleteResult> {
     const { plain, wait } = split('delete', options, requestOptions.delete)
     const requestId = plain.requestId ?? this.#nextRequest()
     const call = { ...wait, requestId: () => requestId }
     return this.#tab.calls.run('delete', [keyBytes(key), asContext(contextInput(context)), { ...plain, requestId }], call)
   }
 
-  async update(key: Api.KeyInput, change: Api.UpdateChange, options?: Api.UpdateOptions): Promise<Api.PutResult> {
+  async update(key: KeyInput, change: UpdateChange, options?: UpdateOptions): Promise<PutResult> {
     if (typeof change !== 'function')
       throw new StoreError('ERR_OPTIONS', `update needs a function that makes the new value of the old ones, got ${kindOf(change)}.`)
     const changed: Change = async siblings => {
@@ -105,32 +128,30 @@ export class TabPeer extends EventTarget implements Api.Peer {
     return this.#update(key, changed, options, false)
   }
 
-  watch(key: Api.KeyInput, options?: Api.WatchOptions): AsyncIterable<Api.WatchChange> {
+  watch(key: KeyInput, options?: WatchOptions): AsyncIterable<WatchChange> {
     const bytes = keyBytes(key)
     const { signal } = split('watch', options, ['signal']).wait
-    return this.#watch<Api.WatchChange>({ kind: 'watch', key: bytes, options: {} }, signal, async reads => {
+    return this.#watch<WatchChange>({ kind: 'watch', key: bytes, options: {} }, signal, async reads => {
       const found = await reads.get(bytes)
       return found && { ...found, key: bytes.slice() }
     })
   }
 
-  watchRange(list: Api.KeyPart, options?: Api.WatchRangeOptions): AsyncIterable<Api.RangeChange> {
+  watchRange(list: KeyPart, options?: WatchRangeOptions): AsyncIterable<RangeChange> {
     const { signal } = split('watchRange', options, ['signal', 'from', 'to', 'limit', 'reverse']).wait
     const { list: key, ...bounds } = checkRange(list, options)
-    return this.#watch<Api.RangeChange>({ kind: 'watchRange', key, options: bounds }, signal, reads =>
-      reads.range({ list: key, ...bounds })
-    )
+    return this.#watch<RangeChange>({ kind: 'watchRange', key, options: bounds }, signal, reads => reads.range({ list: key, ...bounds }))
   }
 
-  keys(options?: Parameters<Api.Peer['keys']>[0]): AsyncIterable<Api.KeyInfo> {
-    return pulled<Api.KeyInfo>(undefined, async (push, signal) => {
+  keys(options?: Parameters<Peer['keys']>[0]): AsyncIterable<KeyInfo> {
+    return pulled<KeyInfo>(undefined, async (push, signal) => {
       // The next leader goes on after the last key.
       const rest = { ...split('keys', options, ['prefix', 'limit', 'after']).plain }
       let left = rest.limit ?? Infinity
       let taken = Promise.resolve()
       const next = (info: unknown): Promise<void> => {
-        rest.after = (info as Api.KeyInfo).key.slice()
-        if (left-- > 0) taken = taken.then(() => push(info as Api.KeyInfo))
+        rest.after = (info as KeyInfo).key.slice()
+        if (left-- > 0) taken = taken.then(() => push(info as KeyInfo))
         return taken
       }
       await this.#tab.calls.run('stream', [{ kind: 'keys', options: rest }], { signal, attempt: () => next })
@@ -138,23 +159,23 @@ export class TabPeer extends EventTarget implements Api.Peer {
     })
   }
 
-  collection<Value>(name: string, options: Api.CollectionOptions<Value>): Api.Collection<Value>
-  collection<Value>(name: string, options: Api.CodecCollectionOptions<Value>): Api.CodecCollection<Value>
-  collection<Value>(name: string, options: Api.CollectionOptions<Value> | Api.CodecCollectionOptions<Value>): unknown {
+  collection<Value>(name: string, options: CollectionOptions<Value>): Collection<Value>
+  collection<Value>(name: string, options: CodecCollectionOptions<Value>): CodecCollection<Value>
+  collection<Value>(name: string, options: CollectionOptions<Value> | CodecCollectionOptions<Value>): unknown {
     return this.#collections.open(name, options)
   }
 
-  presence<State>(room: string): Api.Presence<State> {
+  presence<State>(room: string): Presence<State> {
     return presenceOf(this.#host, room)
   }
 
-  sync(scope?: Api.SyncScope): Live<Api.SyncState> {
+  sync(scope?: SyncScope): Live<SyncState> {
     const tab = this.#tab
-    const { key, list } = split<{ key?: Api.KeyInput; list?: Api.KeyPart }>('sync', scope, ['key', 'list']).plain
+    const { key, list } = split<{ key?: KeyInput; list?: KeyPart }>('sync', scope, ['key', 'list']).plain
     const only = key === undefined ? (list === undefined ? undefined : { list: partBytes(list) }) : { key: keyBytes(key) }
-    let told: Api.SyncState | undefined
-    const snapshot = (): Api.SyncState => tab.ownPeer?.sync(only).snapshot() ?? told ?? tab.mirror.sync
-    const { subscribe } = live<Api.SyncState>('saving', (set, signal) => {
+    let told: SyncState | undefined
+    const snapshot = (): SyncState => tab.ownPeer?.sync(only).snapshot() ?? told ?? tab.mirror.sync
+    const { subscribe } = live<SyncState>('saving', (set, signal) => {
       set(snapshot())
       signal.addEventListener('abort', () => (told = undefined))
       this.#unawaited(tab.calls.run('sync', [only], { signal, timeoutMs: Infinity, attempt: () => async state => set((told = state)) }))
@@ -166,15 +187,15 @@ export class TabPeer extends EventTarget implements Api.Peer {
     return this.#tab.mirror.members
   }
 
-  ring(): Api.RingInfo {
+  ring(): RingInfo {
     return this.#tab.ownPeer?.ring() ?? ringInfo(this.#mirroredRing())
   }
 
-  place(key: Api.KeyInput): Api.KeyPlacement {
+  place(key: KeyInput): KeyPlacement {
     return this.#tab.ownPeer?.place(key) ?? placement(this.#mirroredRing(), keyBytes(key))
   }
 
-  status(): Api.PeerStatus {
+  status(): PeerStatus {
     const { mirror, isStopped, ownPeer } = this.#tab
     return { ...mirror.status, tab: ownPeer === undefined ? 'follower' : 'leader', ...(isStopped && { state: 'stopped' }) }
   }
@@ -265,7 +286,7 @@ export class TabPeer extends EventTarget implements Api.Peer {
     const unheard = new AbortController()
     const tell = async (detail: unknown): Promise<void> => {
       events.dispatch(new CustomEvent(name, { detail }))
-      if (events.hears(name as keyof Api.PeerEvents)) return
+      if (events.hears(name as keyof PeerEvents)) return
       this.#listening.delete(name)
       unheard.abort()
     }
@@ -282,7 +303,7 @@ export class TabPeer extends EventTarget implements Api.Peer {
   }
 
   /** The next leader gets the same write again: same request id, context and value. So `change` does not count twice. */
-  async #update(key: Api.KeyInput, change: Change, options: Api.UpdateOptions | undefined, mayBeBlind: boolean): Promise<Api.PutResult> {
+  async #update(key: KeyInput, change: Change, options: UpdateOptions | undefined, mayBeBlind: boolean): Promise<PutResult> {
     const { plain, wait } = split('update', options, requestOptions.update)
     let first: Promise<PlannedWrite> | undefined
     let requestId: string | undefined

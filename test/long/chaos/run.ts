@@ -1,9 +1,9 @@
 /**
- * `npm run chaos`: real processes and real tabs under load, with real faults. The processes are not deterministic, but the seed fixes the
+ * `npm run long -- chaos`: real processes and real tabs under load, with real faults. The processes are not deterministic, but the seed fixes the
  * fault schedule.
  *
- *   npm run chaos                                  all scenarios, 60 s each
- *   npm run chaos -- --scenario network --seconds 20 --seed 7
+ *   npm run long -- chaos                                  all scenarios, 60 s each
+ *   npm run long -- chaos --scenario network --seconds 20 --seed 7
  *
  * Exits with 1 when an acknowledged write is missing, a peer does not converge in time, a process breaks, or memory grows; the folder with
  * the logs is kept then.

@@ -1,13 +1,13 @@
 /**
- * `npm run crash`: everything that a disk can do wrong, at every operation of short workloads; then real disks and real browsers that are
+ * `npm run long -- crash`: everything that a disk can do wrong, at every operation of short workloads; then real disks and real browsers that are
  * killed.
  *
- *   npm run crash                                      all three
- *   npm run crash -- --only disks                      the simulated disk: more than 20,000 points, on all cores
- *   npm run crash -- --only folders                    classic-level: 200 processes killed in the middle of writing
- *   npm run crash -- --only browsers                   IndexedDB: 30 browsers killed in the middle of writing
- *   npm run crash -- --only disks --seeds 20..25       other moments and owners
- *   npm run crash -- --point NAME                      one point of the simulated disk again
+ *   npm run long -- crash                                      all three
+ *   npm run long -- crash --only disks                      the simulated disk: more than 20,000 points, on all cores
+ *   npm run long -- crash --only folders                    classic-level: 200 processes killed in the middle of writing
+ *   npm run long -- crash --only browsers                   IndexedDB: 30 browsers killed in the middle of writing
+ *   npm run long -- crash --only disks --seeds 20..25       other moments and owners
+ *   npm run long -- crash --point NAME                      one point of the simulated disk again
  *
  * Exits with 1 when anything acknowledged is missing, anything is there that nobody wrote, or a cluster does not come to rest.
  */
@@ -29,8 +29,8 @@ const { values } = parseArgs({
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
 const parts: Readonly<Record<string, () => Promise<boolean>>> = {
   disks: () => runDisks(seedsOf(values.seeds)),
-  folders: () => runTests('filesystem-crash', { DYNAMESH_CRASH_ROUNDS: '200' }),
-  browsers: () => runTests('indexeddb-crash', { DYNAMESH_BROWSER_CRASH_ROUNDS: '30' })
+  folders: () => runTests('nodejs/adapters/filesystem-crash', { DYNAMESH_CRASH_ROUNDS: '200' }),
+  browsers: () => runTests('e2e/indexeddb-crash', { DYNAMESH_BROWSER_CRASH_ROUNDS: '30' })
 }
 
 if (values.point !== undefined) process.exitCode = (await runAgain(values.point)) ? 0 : 1
@@ -62,7 +62,7 @@ async function runDisks(seeds: readonly number[]): Promise<boolean> {
   printTable(results)
   const failed = results.filter(({ problems }) => problems.length > 0)
   for (const { name, problems } of failed.slice(0, failuresShownMax)) {
-    console.log(`\nFAILED npm run crash -- --point '${name}'`)
+    console.log(`\nFAILED npm run long -- crash --point '${name}'`)
     for (const problem of problems) console.log(`  ${problem}`)
   }
   console.log(`\n${results.length} points of the simulated disk, ${failed.length} failed (${seconds.toFixed(0)} s)`)
@@ -103,7 +103,7 @@ async function runAgain(name: string): Promise<boolean> {
 }
 
 async function runTests(file: string, environment: Readonly<Record<string, string>>): Promise<boolean> {
-  const child = spawn('npx', ['vitest', 'run', '--project', 'nodejs', here(`../adapters/${file}.test.ts`)], {
+  const child = spawn('npx', ['vitest', 'run', here(`../../${file}.test.ts`)], {
     stdio: 'inherit',
     env: { ...process.env, ...environment }
   })

@@ -1,5 +1,5 @@
 /**
- * `npm run everywhere [-- word]`: installs the packed package beside the newest bundlers, builds `app.ts` with each without a configuration
+ * `npm run long -- everywhere [word]`: installs the packed package beside the newest bundlers, builds `app.ts` with each without a configuration
  * file, and runs the result in a browser beside an edge peer. Linux.
  */
 import assert from 'node:assert/strict'

@@ -1,8 +1,8 @@
 /**
  * Fuzzes every decoder. The same flags give the same mutants.
  *
- *   npm run fuzz                                         two million mutants
- *   npm run fuzz -- --mutants 50000 --seed 7 --only wire   of the decoders whose names contain this text
+ *   npm run long -- fuzz                                         two million mutants
+ *   npm run long -- fuzz --mutants 50000 --seed 7 --only wire   of the decoders whose names contain this text
  *
  * The decoders run in a thread with a limited heap, so one that never ends or exhausts the memory fails the run too.
  */
@@ -54,7 +54,7 @@ async function fuzzAll(progress: Int32Array): Promise<void> {
     if (failure !== undefined) {
       failed += 1
       console.log(`FAILED for ${failure.input.length} bytes: ${Buffer.from(failure.input).toString('hex', 0, 200)}\n${failure.problem}`)
-      console.log(`again: npm run fuzz -- --seed ${values.seed} --only '${target.name}'`)
+      console.log(`again: npm run long -- fuzz --seed ${values.seed} --only '${target.name}'`)
     }
     // Lets the output through.
     await new Promise(resolve => process.stdout.write('', resolve))

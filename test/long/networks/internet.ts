@@ -26,7 +26,8 @@ function shell(script: string, input = ''): void {
 }
 
 export function createInternet(): void {
-  if (process.pid !== 1) throw new Error('This changes the network: start it by `npm run networks`, which gives it namespaces of its own.')
+  if (process.pid !== 1)
+    throw new Error('This changes the network: start it by `npm run long -- networks`, which gives it namespaces of its own.')
   shell(`mount -t tmpfs tmpfs /run
     ip link set lo up
     ip address add ${serverIp} dev lo

@@ -1,5 +1,5 @@
 /**
- * `npm run networks [-- word]`: two browsers and two edge peers in difficult networks, or in those whose name has the word. Needs root.
+ * `npm run long -- networks [word]`: two browsers and two edge peers in difficult networks, or in those whose name has the word. Needs root.
  *
  * All of it runs in namespaces of its own. The machine's network is not touched, and no process outlives the run.
  */

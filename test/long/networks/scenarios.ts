@@ -1,4 +1,4 @@
-/** The networks of `npm run networks`, and what must hold in each. `run.ts` starts this file in new namespaces. */
+/** The networks of `npm run long -- networks`, and what must hold in each. `run.ts` starts this file in new namespaces. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'

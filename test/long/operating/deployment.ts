@@ -1,5 +1,5 @@
 /**
- * `npm run deployment [-- prometheus service container]`: the files of `src/cli/deploy/` with the real tools.
+ * `npm run long -- deployment [prometheus service container]`: the files of `src/cli/deploy/` with the real tools.
  *
  * For Linux, as root. On Debian: `apt-get install prometheus buildah systemd`. No image is downloaded.
  */

@@ -1,8 +1,8 @@
 /**
- * `npm run scale`: many real peers on one machine, each a process of its own.
+ * `npm run long -- scale`: many real peers on one machine, each a process of its own.
  *
- *   npm run scale                                  20 peers
- *   npm run scale -- --peers 8 --seconds 3
+ *   npm run long -- scale                                  20 peers
+ *   npm run long -- scale --peers 8 --seconds 3
  *
  * They start at the same time from nothing and must be one ring; then each is restarted in turn while clients read and write with R = W =
  * 2, and no call may fail after its retries; then one more joins; and a second ring grows from 1 peer, to show the throughput of

@@ -1,9 +1,9 @@
 /**
  * Runs stories (`test/long/stories/`), one seed after the other, and prints those that fail.
  *
- *   npm run stories                        seeds 1 to 100
- *   npm run stories -- --seeds 101..500    others
- *   npm run stories -- --seeds 42          one, step by step
+ *   npm run long -- stories                        seeds 1 to 100
+ *   npm run long -- stories --seeds 101..500    others
+ *   npm run long -- stories --seeds 42          one, step by step
  */
 import { parseArgs } from 'node:util'
 import { runStory } from './story.ts'

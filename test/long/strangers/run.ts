@@ -1,8 +1,8 @@
 /**
- * `npm run strangers`: a cluster with a secret, and everything that somebody without it can do to it over the network.
+ * `npm run long -- strangers`: a cluster with a secret, and everything that somebody without it can do to it over the network.
  *
- *   npm run strangers -- --minutes 10
- *   npm run strangers -- --minutes 1 --seed 7 --only 'silent sockets' --only 'false tickets'
+ *   npm run long -- strangers --minutes 10
+ *   npm run long -- strangers --minutes 1 --seed 7 --only 'silent sockets' --only 'false tickets'
  *
  * Three peer processes serve clients and newcomers, while another process attacks them at random. Exits with 1 when an honest call fails or
  * takes much longer than before, a newcomer cannot join, a stranger's byte is stored, a stranger is told anything, listed, or obeyed, or a

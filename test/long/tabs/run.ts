@@ -1,5 +1,5 @@
 /**
- * `npm run tabs [-- --stop-seconds 300]`: ten tabs write to one list. Their leader dies in five ways, the browser is stopped and goes on,
+ * `npm run long -- tabs [--stop-seconds 300]`: ten tabs write to one list. Their leader dies in five ways, the browser is stopped and goes on,
  * and the edge peer comes back with another identity and an empty disk. Fails if an acknowledged write is missing or a tab saw an error.
  */
 import { setTimeout as pause } from 'node:timers/promises'

@@ -1,4 +1,4 @@
-/** The reasons that are given for a missing or relayed connection. `npm run networks` checks them in real networks. */
+/** The reasons that are given for a missing or relayed connection. `npm run long -- networks` checks them in real networks. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { judgeCandidates } from '../../../src/adapters/libp2p/ice.ts'
 import { dialObstacle } from '../../../src/adapters/libp2p/obstacles.ts'

@@ -1,7 +1,13 @@
 import { describe, expect, test } from 'vitest'
 import { HandshakeTurns } from '../../../src/adapters/libp2p/handshake-turns.ts'
 import { Strangers, type Stranger } from '../../../src/adapters/libp2p/strangers.ts'
-import { handshakesAtOnceMax, handshakesPerSecondMax, strangerBytesMax, strangersMax, strangersOfHostMax } from '../../../src/core/limits.ts'
+import {
+  handshakesAtOnceMax,
+  handshakesPerSecondMax,
+  strangerBytesMax,
+  strangersMax,
+  strangersOfHostMax
+} from '../../../src/core/limits.ts'
 import { testClock } from '../../setup/network-peers.ts'
 import { virtualClock, type VirtualClock } from '../../setup/virtual-clock.ts'
 

@@ -12,7 +12,9 @@ import type { MoveProgress } from '../../../src/protocol/machine/move-progress.t
 import type { ControlledPeer } from '../../../src/cli/access/control/server.ts'
 import type { ChangePlan, MemberInfo } from '../../../src/store/api/members.ts'
 import type { RingHealth } from '../../../src/core/ring/change-plan.ts'
-import type { Context, ContextInput, GetResult, KeyInfo, KeyInput, PeerStatus, SiblingInfo, ValueInput } from '../../../src/store/api/peer.ts'
+import type { Context, ContextInput, KeyInput, ValueInput } from '../../../src/store/api/keys.ts'
+import type { GetResult, SiblingInfo } from '../../../src/store/api/requests.ts'
+import type { KeyInfo, PeerStatus } from '../../../src/store/api/status.ts'
 
 const nothing = { partitions: 0, partitionsDone: 0, bytes: 0, bytesDone: 0 }
 const noMoves: MoveProgress = { give: nothing, take: nothing }

@@ -1,5 +1,15 @@
 import { describe, expect, test } from 'vitest'
-import { addressOf, errorOf, keyTexts, nextEvent, reachableMembers, startCluster, startPeer, temporaryFolder, until } from '../../setup/peers.ts'
+import {
+  addressOf,
+  errorOf,
+  keyTexts,
+  nextEvent,
+  reachableMembers,
+  startCluster,
+  startPeer,
+  temporaryFolder,
+  until
+} from '../../setup/peers.ts'
 
 describe('a cut network', () => {
   test('both sides go on writing with w: 1, and their writes are siblings until somebody merges', async () => {

@@ -33,12 +33,14 @@ test('a peer is an EventTarget', async () => {
 
 test('every public call has an example', () => {
   const files = [
-    'store/api',
-    'store/data-types/data-types',
-    'store/json-codec',
-    'entry/react',
-    'entry/yjs',
-    'entry/secret',
+    'store/api/peer',
+    'store/api/collections',
+    'store/api/presence',
+    'store/collections/data-types/data-types',
+    'store/collections/json-codec',
+    'bindings/react',
+    'bindings/yjs',
+    'platforms/secret',
     'entry/browser',
     'entry/nodejs'
   ]

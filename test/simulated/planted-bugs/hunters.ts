@@ -22,7 +22,9 @@ export interface Catch {
 /** True when a test of `npm test` fails with the sources of `planting`. */
 export function isFoundBy({ folder }: Planting, test: string): Promise<boolean> {
   const vitest = join(folder, 'node_modules', 'vitest', 'vitest.mjs')
-  const child = spawn(process.execPath, [vitest, 'run', '--bail', '1', '--project', 'nodejs', withoutLongTests, join('test', test)], {
+  // A file that is not there must not look like a test that failed.
+  const flags = ['--bail', '1', '--passWithNoTests', withoutLongTests]
+  const child = spawn(process.execPath, [vitest, 'run', ...flags, join('test', test)], {
     cwd: folder,
     stdio: 'ignore'
   })

@@ -1,4 +1,4 @@
-/** The list of planted bugs fits the sources, and the simulator finds bugs; `npm run planted-bugs` goes through the whole list. */
+/** The list of planted bugs fits the sources, and the simulator finds bugs; `npm run long -- planted-bugs` goes through the whole list. */
 import { describe, expect, test } from 'vitest'
 import { sampleOf } from '../../setup/sample.ts'
 import { checkersOf } from './checker-names.ts'
@@ -23,7 +23,7 @@ describe('the list of planted bugs', () => {
   test.each(plantedBugs)('$name: its text is in the sources once', bug => {
     const advice =
       `${bug.name} (${bug.breaks}): its text is not exactly once in src/${bug.file}. The line was changed: find the place that has ` +
-      `its job now, and break it there in test/simulated/planted-bugs/planted-bugs.ts; then npm run planted-bugs -- --only ${bug.name}`
+      `its job now, and break it there in test/simulated/planted-bugs/planted-bugs.ts; then npm run long -- planted-bugs --only ${bug.name}`
     expect(occurrences(bug), advice).toBe(1)
     expect(bug.replace, 'a bug changes something').not.toBe(bug.find)
   })
@@ -33,7 +33,7 @@ describe('the list of planted bugs', () => {
     expect(names).toEqual([...new Set(names)])
   })
 
-  test('each has a seed or a test that finds it: else npm run planted-bugs -- --keep', () => {
+  test('each has a seed or a test that finds it: else npm run long -- planted-bugs --keep', () => {
     const bySeed = plantedBugs.filter(({ foundBy }) => foundBy === undefined)
     expect(Object.keys(known).sort()).toEqual(bySeed.map(({ name }) => name).sort())
   })

@@ -1,12 +1,12 @@
 /**
- * `npm run planted-bugs`: plants each bug in a copy of the sources, and searches for a seed that finds it.
+ * `npm run long -- planted-bugs`: plants each bug in a copy of the sources, and searches for a seed that finds it.
  *
- *   npm run planted-bugs                        all bugs, on both cores
- *   npm run planted-bugs -- --only NAME         one bug; may be given several times
- *   npm run planted-bugs -- --seeds 500         the seeds 1 to 500 for each bug (default 2,000)
- *   npm run planted-bugs -- --at 26,28          these seeds
- *   npm run planted-bugs -- --workers 1         processes at a time (default: one for each core)
- *   npm run planted-bugs -- --keep              writes down which seed found which bug
+ *   npm run long -- planted-bugs                        all bugs, on both cores
+ *   npm run long -- planted-bugs --only NAME         one bug; may be given several times
+ *   npm run long -- planted-bugs --seeds 500         the seeds 1 to 500 for each bug (default 2,000)
+ *   npm run long -- planted-bugs --at 26,28          these seeds
+ *   npm run long -- planted-bugs --workers 1         processes at a time (default: one for each core)
+ *   npm run long -- planted-bugs --keep              writes down which seed found which bug
  *
  * A bug that seeds rarely reach is found by a test (`foundBy`). Seeds that found bugs before (`finding-seeds.json`) are tried first;
  * `npm test` runs them all. The unchanged sources must pass those seeds, or their failure proves nothing. Exits with 1 when one of them
@@ -47,7 +47,7 @@ if (isUsable) {
   process.exitCode = clean && found === bugs.length ? 0 : 1
 } else {
   console.error(
-    `Usage: npm run planted-bugs -- [--only NAME] [--seeds N] [--workers N]\n${plantedBugs.map(({ name }) => `  ${name}`).join('\n')}`
+    `Usage: npm run long -- planted-bugs [--only NAME] [--seeds N] [--workers N]\n${plantedBugs.map(({ name }) => `  ${name}`).join('\n')}`
   )
   process.exitCode = 2
 }

@@ -5,7 +5,7 @@ import type { PeerId } from '../../../src/core/identifiers.ts'
 import { rowKey } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { bytesOfKey } from '../../../src/simulation/run/client-keys.ts'
-import type { RangeOptions, RangeResult } from '../../../src/store/api/peer.ts'
+import type { RangeOptions, RangeResult } from '../../../src/store/api/requests.ts'
 import { long } from '../../setup/sample.ts'
 import { ada, addTab, ben, clusterOf, cyd, dee } from '../../setup/cast.ts'
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { decodeUtf8 } from '../../../src/core/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
-import type { WatchRangeOptions } from '../../../src/store/api/peer.ts'
+import type { WatchRangeOptions } from '../../../src/store/api/requests.ts'
 import { ada, addTab, ben, clusterOf, cutOff, cyd, dee, eve, holders } from '../../setup/cast.ts'
 
 interface Seen {

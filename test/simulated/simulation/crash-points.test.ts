@@ -1,4 +1,4 @@
-/** A sample of what `npm run crash -- --only disks` runs in full: a disk does one thing wrong at one of its operations. */
+/** A sample of what `npm run long -- crash --only disks` runs in full: a disk does one thing wrong at one of its operations. */
 import { describe, expect, test } from 'vitest'
 import { faultKinds, nameOf, pointNamed, pointsOf, runPoint, type FaultKind } from '../../long/crash/crash-point.ts'
 import { workloads, type WorkloadName } from '../../long/crash/workloads.ts'

@@ -1,4 +1,4 @@
-/** Overlapping long outages, partitions, lost disks and ring changes. `npm run stories` runs more of them. */
+/** Overlapping long outages, partitions, lost disks and ring changes. `npm run long -- stories` runs more of them. */
 import { describe, expect, test } from 'vitest'
 import type { Step } from '../../long/stories/steps.ts'
 import { runStory } from '../../long/stories/story.ts'

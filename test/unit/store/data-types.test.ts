@@ -2,9 +2,10 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { dataTypeFormat } from '../../../src/store/collections/formats.ts'
-import { counter, map, number, record, set, type DataType } from '../../../src/store/collections/data-types/data-types.ts'
+import { counter, map, number, record, set } from '../../../src/store/collections/data-types/data-types.ts'
+import type { DataType } from '../../../src/store/api/data-types.ts'
 import { decodeStore, encodeStore, mergeStores } from '../../../src/store/collections/data-types/dot-store.ts'
-import type { SiblingInfo } from '../../../src/store/api/peer.ts'
+import type { SiblingInfo } from '../../../src/store/api/requests.ts'
 
 interface Step {
   readonly at: number

@@ -1,7 +1,9 @@
 /** Results and options of a peer as plain JSON data on the control socket, and back: bytes as base64url, absent as `null` or left out. */
 import { fromBase64Url, toBase64Url } from '../../../core/bytes.ts'
 import { StoreError } from '../../../core/errors.ts'
-import type { Context, DeleteOptions, GetResult, KeyInfo, KeyPlacement, PutResult, SiblingInfo } from '../../../store/api/peer.ts'
+import type { Context } from '../../../store/api/keys.ts'
+import type { DeleteOptions, GetResult, PutResult, SiblingInfo } from '../../../store/api/requests.ts'
+import type { KeyInfo, KeyPlacement } from '../../../store/api/status.ts'
 import { decodeUtf8 } from '../../terminal/escape.ts'
 import { decodeFrame, encodeFrame } from './frame.ts'
 

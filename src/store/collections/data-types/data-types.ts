@@ -8,32 +8,9 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../../core/errors.ts'
 import type { OnlyJson } from '../../api/json.ts'
 import { kindOf } from '../../runtime/text.ts'
-import { childOf, compare, emptyNode, latest, parsed, sortedJson, withChildren, type DotNode } from './dot-store.ts'
+import { childOf, compare, emptyNode, latest, parsed, sortedJson, withChildren } from './dot-store.ts'
+import type { DotNode, Edit, DataType, ValueOf } from '../../api/data-types.ts'
 import { issuesOf } from './schema.ts'
-
-/** One write of an entry. */
-export interface Edit {
-  readonly actor: string
-  readonly counter: number
-  readonly wallMs: number
-  /** True if the value did not exist. Then defaults are written too. */
-  readonly isNew: boolean
-  /** For error messages. */
-  readonly field?: string
-  readonly isInMap: boolean
-  /** An upgrade does not keep a map entry from a concurrent removal. */
-  readonly isUpgrade?: boolean
-}
-
-/** How a value merges. Made by `record`, `map`, `set`, `counter`, `text`, `flag`, `number` and `register`; its members are internal. */
-export interface DataType<Value> {
-  readonly needsDots: boolean
-  read(node: DotNode): Value
-  write(node: DotNode, value: Value, edit: Edit): DotNode
-}
-
-/** The plain value of a data type: `type Item = ValueOf<typeof item>`. */
-export type ValueOf<Type> = Type extends DataType<infer Value> ? Value : never
 
 /**
  * Any JSON value, replaced as a whole. An edit wins over all that it has seen; of concurrent edits, the later by the writers' clocks wins.

@@ -7,15 +7,7 @@
 import { StoreError } from '../../../core/errors.ts'
 import { jsonDepthMax } from '../../../core/limits.ts'
 import { kindOf, textOf, utf8 } from '../../runtime/text.ts'
-
-/** A value as JSON text, with the edit that wrote it. A register that no map can remove needs no dot: its actor is empty. */
-export type Dotted = readonly [actor: string, counter: number, timeMs: number, json: string]
-
-export interface DotNode {
-  readonly values: readonly Dotted[]
-  /** No child is empty. */
-  readonly children: ReadonlyMap<string, DotNode>
-}
+import type { Dotted, DotNode } from '../../api/data-types.ts'
 
 export interface DotStore {
   /** The highest schema version among its writers. */

@@ -1,0 +1,8 @@
+/**
+ * `dynamesh/react`: hooks over the live values of a peer. Each takes `undefined` while there is no peer, as on a server.
+ *
+ * @packageDocumentation
+ */
+'use client'
+
+export { type ReadOptions, type Synced, useEntries, useEntry, usePeer, usePresence, useSyncState } from '../bindings/react.ts'

@@ -1,0 +1,202 @@
+/** Collections: typed entries that merge their siblings. */
+import type { StandardSchemaV1 } from '@standard-schema/spec'
+import type { StoreError } from '../../core/errors.ts'
+import type { DataType } from './data-types.ts'
+import type { Live } from '../runtime/live.ts'
+import type { Context, ContextInput } from './keys.ts'
+import type {
+  GetOptions,
+  RangeOptions,
+  WriteOptions,
+  PutOptions,
+  WatchOptions,
+  DeleteOptions,
+  UpdateOptions,
+  SiblingInfo,
+  Source,
+  RangeResult,
+  WatchRangeOptions,
+  PutResult,
+  DeleteResult
+} from './requests.ts'
+import type { SyncState } from './sync.ts'
+
+/** Turns application values into bytes and back. See `json()`. */
+export interface Codec<Value> {
+  encode(value: Value): Uint8Array
+  decode(bytes: Uint8Array): Value
+}
+
+/** The result of `encrypted`. Its members are internal. It has no `encode`, so it cannot write plaintext by mistake. */
+export interface Encrypted<Inner> {
+  readonly inner: Inner
+  readonly wrap: unknown
+}
+
+/** A collection whose values merge by themselves. */
+export interface CollectionOptions<Value> {
+  /** The data type, e.g. `record({ title: text(), done: flag() })`. */
+  readonly of: DataType<Value> | Encrypted<DataType<Value>>
+  /** A synchronous Standard Schema (zod, valibot, arktype). It checks what is written and read, and changes nothing. @default none */
+  readonly schema?: StandardSchemaV1 | undefined
+  /** Stored with each entry. It never goes down when an older client edits the entry. @default 1 */
+  readonly version?: number | undefined
+  /** Fills in an entry of an older version when it is read. Equal results on several devices count once; different counts add up. */
+  readonly upgrade?: ((value: NoInfer<Value>, version: number) => NoInfer<Value>) | undefined
+}
+
+/** A collection with your own encoding and merge. */
+export interface CodecCollectionOptions<Value> extends Pick<CollectionOptions<Value>, 'schema'> {
+  readonly codec: Codec<Value> | Encrypted<Codec<Value>>
+  /**
+   * Merges one or more siblings into one value; must not depend on their order. `writes[i]` has the writer and time of `values[i]`.
+   * `'last-write-wins'` takes the sibling with the latest hybrid time and loses concurrent writes: 6 or 7 in 10 when five clients add to
+   * one set (`npm run experiments -- one-key-set`).
+   */
+  readonly merge: ((values: readonly Value[], writes: readonly SiblingInfo[]) => Value) | 'last-write-wins'
+  /** Merges siblings in several orders, and reports `ERR_OPTIONS` if the results differ. @default true if NODE_ENV is 'development' */
+  readonly checkMerge?: boolean | undefined
+}
+
+/** The result of reading one entry. */
+export interface Item<Value> {
+  /** All readable values merged; `undefined` when there is none. */
+  readonly value: Value | undefined
+  readonly values: readonly Value[]
+  /** Why a sibling could not be read. */
+  readonly error: StoreError | undefined
+  readonly context: Context
+  /** See {@link GetResult.from}. */
+  readonly from: Source
+}
+
+export interface Entry<Value> {
+  readonly id: string
+  readonly value: Value
+}
+
+export interface Entries<Value> extends Pick<RangeResult, 'from' | 'next'> {
+  /** In the order of the UTF-8 bytes of their ids. */
+  readonly entries: readonly Entry<Value>[]
+  /** Entries with a value that this client cannot read. They stay stored. */
+  readonly unreadable: readonly { readonly id: string; readonly error: StoreError }[]
+}
+
+/** As for a range, but without a `limit` all entries are read. */
+export type EntriesOptions = RangeOptions
+
+export interface Known {
+  /** False until the first read. Show "loading" then, not "empty". */
+  readonly isKnown: boolean
+  /** Why it cannot be read or watched. */
+  readonly error: StoreError | undefined
+}
+
+export type LiveEntries<Value> = Entries<Value> & Known
+export type LiveEntry<Value> = Pick<Item<Value>, 'value' | 'from'> & Known
+
+/** The reading calls of a collection. They fail like {@link Peer.get}. */
+export interface CollectionReads<Value> {
+  readonly peer: { readonly peerId: string }
+  /** An entry's key is `[list, id]`. */
+  readonly list: string
+  /**
+   * One entry. Fails with `ERR_VALUE_MALFORMED` or `ERR_DECRYPTION` if none of its values can be read.
+   *
+   * @example const { value } = await items.get('milk')
+   */
+  get(id: string, options?: GetOptions): Promise<Item<Value>>
+  /**
+   * All entries in order, whoever stores them.
+   *
+   * @example for (const { id, value } of (await items.entries()).entries) console.log(id, value)
+   */
+  entries(options?: EntriesOptions): Promise<Entries<Value>>
+  /**
+   * The ids of {@link entries}.
+   *
+   * @example const ids = await items.keys()
+   */
+  keys(options?: EntriesOptions): Promise<readonly string[]>
+  /**
+   * The entries now and after every change on any peer: at most 10,000, and `next` says if there are more.
+   *
+   * @example for await (const { entries } of items.watch()) render(entries)
+   */
+  watch(options?: WatchRangeOptions): AsyncIterable<Entries<Value>>
+  /**
+   * One entry now and after every change on any peer.
+   *
+   * @example for await (const { value } of items.watch('milk')) render(value)
+   */
+  watch(id: string, options?: WatchOptions): AsyncIterable<Item<Value>>
+  /**
+   * `watch()` as a store for a UI framework.
+   *
+   * @example items.live().subscribe(({ entries }) => render(entries))
+   */
+  live(options?: Omit<WatchRangeOptions, 'signal'>): Live<LiveEntries<Value>>
+  /**
+   * `watch(id)` as a store for a UI framework.
+   *
+   * @example items.liveEntry('milk').subscribe(({ value }) => render(value))
+   */
+  liveEntry(id: string): Live<LiveEntry<Value>>
+  /**
+   * {@link Peer.sync} for one entry, or for all.
+   *
+   * @example items.sync('milk').subscribe(state => render(state))
+   */
+  sync(id?: string): Live<SyncState>
+}
+
+/** Entries that merge by themselves. Writes fail like {@link Peer.put}, and with `ERR_VALUE_TYPE` for a value that does not fit. */
+export interface Collection<Value> extends CollectionReads<Value> {
+  /**
+   * A separate list of the same type. Each list has its own N owners, so groups spread a large collection over the cluster.
+   *
+   * @example const groceries = items.in('groceries')
+   */
+  in(group: string): Collection<Value>
+  /**
+   * Creates the entry, or edits the fields that differ. Offline, it is merged later with an entry that this device has never read.
+   *
+   * @example await items.put('milk', { title: 'Milk', done: false })
+   */
+  put(id: string, value: Value, options?: UpdateOptions): Promise<PutResult>
+  /**
+   * Calls `change` once and writes its result. `undefined` leaves the entry as it is, and is then the result of the call.
+   * Fails with `ERR_NOT_KNOWN_YET` offline if the entry was never read, and with `ERR_VALUE_MALFORMED` if it cannot be read.
+   *
+   * @example await items.update('milk', item => item && { ...item, done: true })
+   */
+  update(id: string, change: (value: Value | undefined) => Value | undefined, options?: UpdateOptions): Promise<PutResult | undefined>
+  /**
+   * Deletes the entry as this peer sees it. A concurrent edit wins, and keeps the whole entry.
+   *
+   * @example await items.delete('milk')
+   */
+  delete(id: string, options?: WriteOptions): Promise<DeleteResult>
+}
+
+/** Entries with your own codec and merge. `put` and `delete` take the context of a read. */
+export interface CodecCollection<Value> extends Omit<Collection<Value>, 'in' | 'put' | 'delete'> {
+  /**
+   * See {@link Collection.in}.
+   *
+   * @example const open = carts.in('open')
+   */
+  in(group: string): CodecCollection<Value>
+  /**
+   * See {@link Peer.put}.
+   *
+   * @example await carts.put('42', context, ['milk'])
+   */
+  put(id: string, context: ContextInput, value: Value, options?: PutOptions): Promise<PutResult>
+  /**
+   * See {@link Peer.delete}.
+   *
+   * @example await carts.delete('42', context)
+   */
+  delete(id: string, context: ContextInput, options?: DeleteOptions): Promise<DeleteResult>
+}

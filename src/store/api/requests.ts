@@ -1,0 +1,182 @@
+/** The options and results of reads, writes and watches. */
+import type { KeyPart, ValueInput, Context } from './keys.ts'
+
+/** Options that every request takes. */
+export interface RequestOptions {
+  /**
+   * Timeout in milliseconds, 1..600,000. An `update` or `delete` reads and then writes: each step gets the full timeout.
+   * @default the peer's `timeoutMs`
+   */
+  readonly timeoutMs?: number | undefined
+  /** Ends the wait early. */
+  readonly signal?: AbortSignal | undefined
+  /** True counts fallbacks towards the quorum. False counts only owners, and fails without enough of them. @default true */
+  readonly sloppy?: boolean | undefined
+}
+
+export interface GetOptions extends RequestOptions {
+  /**
+   * Replies to wait for, 1..N. An explicit 2 or more fails with `ERR_READ_QUORUM` if it is not met. With 1 or the default, the read falls
+   * back to this peer's local copy when the owners are unreachable. With 1 it often misses what another peer wrote in the last 25 ms.
+   * @default the peer's `r`
+   */
+  readonly r?: number | undefined
+}
+
+export interface RangeOptions extends GetOptions {
+  /** Inclusive lower bound; the item need not exist. @default the first of the list */
+  readonly from?: KeyPart | undefined
+  /** Exclusive upper bound. @default the end of the list */
+  readonly to?: KeyPart | undefined
+  /** Maximum number of items, 1..10,000. @default 100 */
+  readonly limit?: number | undefined
+  /** Read backwards from the end of the range. @default false */
+  readonly reverse?: boolean | undefined
+}
+
+export interface WriteOptions extends RequestOptions {
+  /** Durable acknowledgements to wait for, 1..N. With fewer, the write fails with `ERR_WRITE_QUORUM`. @default the peer's `w` */
+  readonly w?: number | undefined
+  /**
+   * Identifies the write across retries (32 lower-case hexadecimal digits, from an error's `details.requestId`). A retry with the same
+   * value counts once; a different value is a separate write. If you make your own id, its first 24 digits must be unique: the last 8 are
+   * ignored, so a counter there would make different writes look like retries.
+   * @default a new one
+   */
+  readonly requestId?: string | undefined
+}
+
+export interface PutOptions extends WriteOptions {
+  /**
+   * When the value is deleted, in milliseconds since 1970, by the clock of a durable owner. `Infinity` for never.
+   * @default never for a `put`; an `update` keeps the expiry that it reads
+   */
+  readonly expiresAt?: number | undefined
+}
+
+/** The `signal` ends the watch. */
+export type WatchOptions = Pick<RequestOptions, 'signal'>
+
+export interface DeleteOptions extends WriteOptions {
+  /** Delete what this peer can see, without a context. @default false */
+  readonly force?: boolean | undefined
+}
+
+export interface UpdateOptions extends GetOptions, PutOptions {}
+
+/** Computes a key's new value from its concurrent values; `siblings` says who wrote each and when, deletes included. */
+export type UpdateChange = (values: readonly Uint8Array[], siblings: readonly SiblingInfo[]) => ValueInput | undefined
+
+/** One of the concurrent values of a key. */
+export interface SiblingInfo {
+  /** The value, or `undefined` for a delete. */
+  readonly value: Uint8Array | undefined
+  /** The value as text when it is valid UTF-8. */
+  readonly text: string | undefined
+  /** Peer whose caller wrote it, when it is still known as a member. */
+  readonly writer: string | undefined
+  /** Storage incarnation of the writer. */
+  readonly writerReplica: string
+  /** When it was written by the coordinator's clock: milliseconds since 1970. For display only. */
+  readonly wallTimeMs: number
+  /** The same as a hybrid logical time, in 1/1024 ms: what `'last-write-wins'` compares. */
+  readonly hybridTime: number
+  /** When it expires, in milliseconds since 1970. A delete has it if an expiry caused it. */
+  readonly expiresAt: number | undefined
+  /** The request id of the write, as in its {@link PutResult}. Lets a writer recognise its own writes. */
+  readonly requestId: string
+  /** The write event, `actor:counter`. */
+  readonly dot: string
+}
+
+/** Who answered: see {@link GetResult.from}. */
+export type Source = 'owners' | 'kept'
+
+export interface GetResult {
+  /** 0, 1 or several values. */
+  readonly values: readonly Uint8Array[]
+  /** The same values as text; `undefined` where one is not valid UTF-8. */
+  readonly texts: readonly (string | undefined)[]
+  /** The values with who wrote each and when, deletes included: a key that was deleted has no values, and one sibling. */
+  readonly siblings: readonly SiblingInfo[]
+  /** To be given back to `put` or `delete`. */
+  readonly context: Context
+  /**
+   * Source of the result. `'owners'`: R owners or their fallbacks. `'kept'`: the owners are unreachable and this is the device's local
+   * copy, whether or not it is an owner. That copy may be stale; if it has no values, there were none at the last read. A key that the
+   * device never read fails with `ERR_NOT_KNOWN_YET`.
+   */
+  readonly from: Source
+  /** Peers that answered before the result was given. */
+  readonly replied: readonly string[]
+  /** The requested R, capped at the number of peers. */
+  readonly r: number
+  /** N at the moment: less than configured while fewer peers are known. */
+  readonly n: number
+}
+
+/** One item of a list, with all its concurrent values. */
+export interface RangeEntry extends Pick<GetResult, 'values' | 'texts' | 'siblings' | 'context'> {
+  /** The whole key, for `put` and `delete`. */
+  readonly key: Uint8Array
+  readonly item: Uint8Array
+  /** The item as text when it is valid UTF-8. */
+  readonly itemText: string | undefined
+}
+
+export interface RangeResult extends Pick<GetResult, 'from' | 'r' | 'n'> {
+  /** In the byte order of their items; without those that were deleted. */
+  readonly entries: readonly RangeEntry[]
+  /**
+   * Cursor for the next page: pass it as `from` (with `reverse`: as `to`). `undefined` on the last page, which with `from: 'kept'` is the
+   * last that this device knows. A short or empty page can still have a next one, if items were deleted or the owners stopped answering.
+   */
+  readonly next: Uint8Array | undefined
+  /** Peers that answered for everything in it. */
+  readonly replied: readonly string[]
+}
+
+/** Which items of a list are watched. The `signal` ends the watch. */
+export type WatchRangeOptions = Pick<RangeOptions, 'from' | 'to' | 'limit' | 'reverse' | 'signal'>
+
+/** A watched range as it is now: all its entries, not only those that changed. */
+export type RangeChange = Pick<RangeResult, 'entries' | 'next' | 'from'>
+
+export interface PutResult {
+  /** Covers what the caller had read and this write; never more. */
+  readonly context: Context
+  /** Peers that stored the write durably. */
+  readonly acknowledged: readonly string[]
+  /** The acknowledging peers that hold the write only as a hint for an owner. */
+  readonly hinted: readonly string[]
+  /**
+   * True when a durable peer acknowledged the write, so it survives the closing of all tabs. Otherwise the write is sent to a durable peer
+   * once one is reachable.
+   */
+  readonly durable: boolean
+  /** Peer that coordinated the write. */
+  readonly coordinator: string
+  readonly requestId: string
+  /** The write event, `actor:counter`. */
+  readonly dot: string
+  /** Siblings that the coordinator held after the write: more than 1 means that somebody wrote concurrently. */
+  readonly siblings: number
+  readonly w: number
+  readonly n: number
+}
+
+export interface DeleteResult {
+  /**
+   * False when there was nothing to delete; then nothing was written. True also when the context covers a value that no responding replica
+   * has seen: the tombstone is written, so that the value cannot reappear.
+   */
+  readonly existed: boolean
+  /** True when a durable peer has the delete, as in {@link PutResult}, or when nothing was written. */
+  readonly durable: boolean
+  readonly context: Context
+}
+
+/** Changes of one key. */
+export interface WatchChange extends Pick<GetResult, 'values' | 'texts' | 'siblings' | 'context' | 'from'> {
+  readonly key: Uint8Array
+}

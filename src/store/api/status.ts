@@ -1,0 +1,125 @@
+/** What a peer tells about itself, its storage and its connections. */
+import type { ErrorCode } from '../../core/errors.ts'
+import type { ConnectionInfo, Obstacle } from '../../ports/network.ts'
+import type { StorageStatus } from '../../ports/storage.ts'
+import type { MoveProgress } from '../../protocol/machine/move-progress.ts'
+import type { TicketInfo } from './access.ts'
+import type { Misconduct } from '../../protocol/machine/misconduct.ts'
+
+export interface RingInfo {
+  /** 64-bit digest of the ring, 16 hexadecimal digits: equal on peers with the same view. */
+  readonly digest: string
+  readonly partitions: number
+  readonly replicas: number
+  /** Owners by partition, by peer id. */
+  readonly owners: readonly (readonly string[])[]
+  /** Plain sentences about what the ring cannot do, e.g. too few zones. */
+  readonly warnings: readonly string[]
+}
+
+/** Where a key lives. */
+export interface KeyPlacement {
+  readonly key: Uint8Array
+  /** MD5 of the key, 32 hexadecimal digits. */
+  readonly position: string
+  readonly partition: number
+  readonly owners: readonly string[]
+  /** Owners first, then the fallbacks. */
+  readonly preferenceList: readonly string[]
+}
+
+/** A row of {@link Peer.keys}: a key that this peer stores. */
+export interface KeyInfo {
+  readonly key: Uint8Array
+  /** The key as text when it is valid UTF-8. */
+  readonly text: string | undefined
+  readonly siblings: number
+  readonly bytes: number
+  /** True when this peer is an owner of it. */
+  readonly owned: boolean
+  /** True when every sibling is a delete. */
+  readonly deleted: boolean
+  /** Hash of the stored record, 16 hexadecimal digits: equal on peers whose copies agree. */
+  readonly hash: string
+}
+
+export interface HintInfo {
+  readonly target: string
+  readonly count: number
+  readonly bytes: number
+}
+
+/** Why this peer is not let in. */
+export interface JoinRefusal {
+  /** The peer that refused. */
+  readonly peer: string | undefined
+  /** `ERR_NOT_ADMITTED` where the secrets differ or one of the two has none. */
+  readonly code: ErrorCode
+  /** What differs, and what to do. */
+  readonly message: string
+}
+
+export interface PeerStatus {
+  /** In a cluster with an authority, once this peer has one. */
+  readonly ticket?: TicketInfo | undefined
+  readonly peerId: string
+  readonly replicaId: string
+  readonly cluster: string
+  /**
+   * `isolated` while no other member can be reached though some are known or `join` was given; `storage-lost` while the storage is gone:
+   * nothing is served then, until it can be opened again.
+   */
+  readonly state: 'joining' | 'up' | 'isolated' | 'leaving' | 'left' | 'storage-lost' | 'stopped'
+  /** Why other peers refuse this one, for example because the secret was rotated while it was away. `undefined` once a peer admits it. */
+  readonly refusal: JoinRefusal | undefined
+  /** Where tabs share a peer: whether this one runs it. A follower's status may be a second old. */
+  readonly tab?: 'leader' | 'follower'
+  readonly addresses: readonly string[]
+  readonly connections: readonly ConnectionInfo[]
+  /** For every other member: how it is reached, and if not directly, why. */
+  readonly links: readonly Link[]
+  /** While no peer is connected: why the addresses of `join` lead to none. */
+  readonly joinFailures: readonly JoinFailure[]
+  readonly storage: StorageStatus
+  /** Keys stored. An estimate until the count after a start finishes, which takes seconds for a million keys. */
+  readonly keys: number
+  readonly hints: readonly HintInfo[]
+  readonly ringDigest: string
+  /** What the ring cannot do with its members, in plain sentences: too few members, durable ones or zones. */
+  readonly warnings: readonly string[]
+  readonly members: number
+  /** Progress of the last ring change at this peer. */
+  readonly moves: MoveProgress
+  /** Current rate limit for handoff, moves and repair. It drops while requests wait for this peer's disk. */
+  readonly backgroundRecordsPerSecond: number
+  readonly networkCut: boolean
+  /** Lies and floods that this peer has seen since it started: at most 64 reports. */
+  readonly misconduct: readonly MisconductReport[]
+  /** True while this peer owns nothing yet; see `settleMs`. */
+  readonly settling: boolean
+  /**
+   * Set if the storage was empty at the start: `emptied` under the running peer, or else `new`. A browser that was emptied while it was
+   * closed looks new. The other owners have refilled it once `state` is `up`.
+   */
+  readonly startedEmpty: 'new' | 'emptied' | undefined
+}
+
+/** How another member is reached. */
+export interface Link {
+  readonly peer: string
+  /** `relayed`: through an edge peer or a TURN server. `on-demand`: in a large cluster, dialled when there is something to send. */
+  readonly way: 'direct' | 'relayed' | 'on-demand' | 'none'
+  /** Why it is not reached directly; `undefined` if it is, and until a first attempt has failed. */
+  readonly obstacle: Obstacle | undefined
+}
+
+/** An address of the option `join` that leads to no peer at present. */
+export interface JoinFailure extends Obstacle {
+  readonly address: string
+}
+
+/** What this peer has seen a member do that the protocol rules out. Plain data. */
+export interface MisconductReport extends Omit<Misconduct, 'key'> {
+  /** The key of the first case, if it has one: as text, or else as `0x` and hexadecimal digits. */
+  readonly key: string | undefined
+}

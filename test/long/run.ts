@@ -1,0 +1,53 @@
+/** `npm run long -- NAME [options]`: one of the checks that take minutes, or need root. Without a name it lists them. */
+import { spawnSync } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+import { projectFolder } from '../setup/project.ts'
+
+interface LongRun {
+  /** The path from this folder. */
+  readonly script: string
+  readonly shows: string
+  /** True if it starts the program in `dist/`. */
+  readonly needsBuild?: true
+}
+
+const runs: Readonly<Record<string, LongRun>> = {
+  'planted-bugs': {
+    script: '../simulated/planted-bugs/run.ts',
+    shows: 'the simulator finds each bug that is planted in a copy of the sources'
+  },
+  stories: { script: 'stories/run.ts', shows: 'long outages during ring changes lose no acknowledged write' },
+  fuzz: { script: 'fuzz/run.ts', shows: 'decoders refuse damaged input with a typed error' },
+  crash: { script: 'crash/run.ts', shows: 'a crash at any disk operation loses no acknowledged write' },
+  chaos: { script: 'chaos/run.ts', shows: 'real processes and tabs lose nothing while they are killed and cut off', needsBuild: true },
+  scale: { script: 'scale/run.ts', shows: 'a ring of real processes grows and shrinks under load', needsBuild: true },
+  strangers: { script: 'strangers/run.ts', shows: 'a peer keeps serving its members while strangers press in', needsBuild: true },
+  tabs: { script: 'tabs/run.ts', shows: 'ten tabs share one peer while their leader dies' },
+  networks: { script: 'networks/run.ts', shows: 'peers meet through NAT and firewalls; needs root' },
+  everywhere: { script: 'everywhere/run.ts', shows: 'the package works with the usual bundlers and browsers' },
+  deployment: {
+    script: 'operating/deployment.ts',
+    shows: 'the alerts, systemd unit and container recipe work with the real tools; needs root'
+  }
+}
+
+const [name = '', ...options] = process.argv.slice(2)
+const chosen = Object.hasOwn(runs, name) ? runs[name] : undefined
+
+if (chosen === undefined) {
+  console.error('Usage: npm run long -- NAME [options]\n')
+  for (const [each, { shows }] of Object.entries(runs)) console.error(`  ${each.padEnd(14)}${shows}`)
+  process.exit(2)
+}
+if (chosen.needsBuild) {
+  const { status } = spawnSync('npm', ['run', '--silent', 'build'], {
+    cwd: projectFolder,
+    stdio: 'inherit',
+    shell: process.platform === 'win32'
+  })
+  if (status !== 0) process.exit(status ?? 1)
+}
+// The script runs in this process, so that it gets the signals itself, and it sees only its own options.
+const script = new URL(chosen.script, import.meta.url)
+process.argv.splice(1, Infinity, fileURLToPath(script), ...options)
+await import(script.href)
