@@ -4,6 +4,7 @@
  * Every implementation passes the suite in `conformance/storage.ts`. Errors are `StoreError`s: `ERR_IO`, `ERR_QUOTA`,
  * `ERR_STORE_LOCKED`, `ERR_STORE_VERSION`, `ERR_RECORD_CORRUPT`, `ERR_CLOSED`, `ERR_IDB_*`.
  */
+import type { Logger } from './logger.ts'
 
 /** One change of a batch. */
 export type StorageOperation =
@@ -52,9 +53,10 @@ export interface StorageStatus {
 export interface Storage {
   /**
    * Opens for exclusive use. A second opener gets `ERR_STORE_LOCKED`, a newer format `ERR_STORE_VERSION`, a place with other contents
-   * `ERR_CONFIG`; all leave the data untouched. The same object opens again after `close`.
+   * `ERR_CONFIG`; all leave the data untouched. The same object opens again after `close`. If a database of an earlier format has to be
+   * rebuilt first, `logger` is told how far that has got.
    */
-  open(): Promise<void>
+  open(logger?: Logger): Promise<void>
   /** Waits for writes under way, then closes. Further calls reject with `ERR_CLOSED`. Closing twice is fine. */
   close(): Promise<void>
   /**
@@ -77,6 +79,8 @@ export interface Storage {
    * key to resume from, or `undefined` at the end. Omit it if deleting already frees the space.
    */
   reclaim?(after: Uint8Array | undefined, rowsMax: number): Promise<Uint8Array | undefined>
+  /** Runs `work` while writes may exceed `bytesMax`, as those of a migration must. Omit it where there is no limit, or no earlier data. */
+  withoutLimit?(work: () => Promise<void>): Promise<void>
   /** Asks the platform not to evict the data, and returns its answer. It may ask the user. Omit it where data is always kept. */
   persist?(): Promise<boolean>
   /** Deletes the whole storage; only `close` follows. If it is omitted, the rows are deleted one by one. */

@@ -23,7 +23,8 @@ import { damagedRowsMax, diskReserveBytesDefault, rowSizesMax, scanPageBytes, sc
 import { mapped } from '../../core/short-list.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
 import { AbsentRows } from '../rows/absent-rows.ts'
-import { CommitPlan, refuseBeyond } from '../rows/commit-plan.ts'
+import { ByteLimit } from '../rows/byte-limit.ts'
+import { CommitPlan } from '../rows/commit-plan.ts'
 import { filesystemError } from './filesystem-error.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'
 import { keyText, scanBounds } from '../rows/key-text.ts'
@@ -64,7 +65,7 @@ export function filesystemStorage(folder: string, options: FilesystemStorageOpti
 
 class FilesystemStorage implements Storage {
   readonly #location: string
-  readonly #bytesMax: number | undefined
+  readonly #limit: ByteLimit
   readonly #reserveBytes: number
   readonly #lifecycle: Lifecycle
   readonly #commits = new GroupCommit({
@@ -93,7 +94,7 @@ class FilesystemStorage implements Storage {
 
   constructor(location: string, options: FilesystemStorageOptions) {
     this.#location = location
-    this.#bytesMax = options.bytesMax
+    this.#limit = new ByteLimit(options.bytesMax)
     this.#reserveBytes = options.reserveBytes ?? diskReserveBytesDefault
     this.#lifecycle = new Lifecycle(location)
   }
@@ -106,7 +107,7 @@ class FilesystemStorage implements Storage {
         this.#recovered = 0
         this.#repaired = undefined
         await this.#healthyEngine()
-        if (!this.#claim.hasRows) await noteRows(this.#claim)
+        if (!this.#claim.isNoted) await noteRows(this.#claim)
         this.#disk = await diskOf(this.#location)
       } catch (error) {
         await this.#closeEngine()
@@ -174,12 +175,16 @@ class FilesystemStorage implements Storage {
     })
   }
 
+  withoutLimit(work: () => Promise<void>): Promise<void> {
+    return this.#limit.liftedFor(work)
+  }
+
   status(): StorageStatus {
     return {
       location: this.#location,
       persistent: true,
       bytes: this.#bytes,
-      bytesMax: this.#bytesMax,
+      bytesMax: this.#limit.bytesMax,
       recovered: this.#recovered,
       repaired: this.#repaired
     }
@@ -279,7 +284,7 @@ class FilesystemStorage implements Storage {
   }
 
   #refuse(bytes: number, growth: number): StoreError | undefined {
-    if (this.#hasRoom) return this.#bytesMax === undefined ? undefined : refuseBeyond(this.#bytesMax)(bytes, growth)
+    if (this.#hasRoom) return this.#limit.refuse(bytes, growth)
     const message = `The disk of the storage ${this.#location} has less than ${this.#reserveBytes} bytes left. Free some space on it, or delete something.`
     return new StoreError('ERR_QUOTA', message, { details: { folder: this.#location, reserveBytes: this.#reserveBytes, growth } })
   }

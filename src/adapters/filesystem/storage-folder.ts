@@ -1,5 +1,5 @@
 /**
- * Marks a folder as a dynamesh storage and records its format.
+ * Marks a folder as a dynamesh storage and records the label of its format (`core/stored-format.ts`).
  *
  * The file `FORMAT` is written first and read before anything else is touched, so a folder of a newer format, or one that holds something
  * else, is left exactly as it was found. A line is added once the database exists. From then on a missing database counts as lost and is
@@ -12,16 +12,13 @@
 import { open, readFile, readdir, realpath, rename, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
+import { readableSince, storedLabel, unknownFormatError } from '../../core/stored-format.ts'
 import { unlessMissing } from './filesystem-error.ts'
 import { rowsFolder } from './level-engine.ts'
 import { findLevelFiles } from './salvage/level-files.ts'
 import { makeFolder, syncFolder } from './make-folder.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 
-/** Format of the folder's contents that this code writes and reads. */
-const FORMAT_VERSION = 1
-/** First release of dynamesh that reads it; told to people who have an older one. */
-const READABLE_SINCE = '0.1.0'
 const FORMAT_FILE = 'FORMAT'
 const FORMAT_DRAFT = 'FORMAT.draft'
 const ROWS_LINE = 'has rows\n'
@@ -36,6 +33,8 @@ export interface FolderClaim {
   readonly path: string
   /** True once there was a database in it. */
   readonly hasRows: boolean
+  /** True if `FORMAT` says so, under the current label. Otherwise {@link noteRows} is due before anything is written. */
+  readonly isNoted: boolean
   release(): void
 }
 
@@ -53,7 +52,7 @@ export async function claimFolder(folder: string): Promise<FolderClaim> {
     if (isNew) await writeFormat(path, formatText())
     const format = (await readFormat(path)) ?? ''
     checkFormat(path, format)
-    return format.endsWith(ROWS_LINE)
+    return { hasRows: format.endsWith(ROWS_LINE), isNoted: format === formatText() + ROWS_LINE }
   })
 }
 
@@ -64,7 +63,7 @@ export async function claimForRepair(folder: string): Promise<FolderClaim & { re
     const format = await readFormat(path)
     if (format !== undefined && FORMAT.test(format)) checkFormat(path, format)
     else problems.push(`${FORMAT_FILE} is ${format === undefined ? 'missing' : 'damaged'}`)
-    return true
+    return { hasRows: true, isNoted: false }
   })
   return { ...claim, problems }
 }
@@ -74,7 +73,7 @@ export async function noteRows({ path }: Pick<FolderClaim, 'path'>): Promise<voi
   await writeFormat(path, formatText() + ROWS_LINE)
 }
 
-async function claimWith(folder: string, look: (path: string) => Promise<boolean>): Promise<FolderClaim> {
+async function claimWith(folder: string, look: (path: string) => Promise<Pick<FolderClaim, 'hasRows' | 'isNoted'>>): Promise<FolderClaim> {
   const path = await realpath(folder)
   const { dev, ino } = await stat(path, { bigint: true })
   const identity = `${dev}:${ino}`
@@ -82,7 +81,7 @@ async function claimWith(folder: string, look: (path: string) => Promise<boolean
   claimed.add(identity)
   const release = (): void => void claimed.delete(identity)
   try {
-    return { path, hasRows: await look(path), release }
+    return { path, ...(await look(path)), release }
   } catch (error) {
     release()
     throw error
@@ -98,10 +97,8 @@ const FORMAT = /^dynamesh storage format (\d{1,9})\nneeds dynamesh >= ([\w.+-]{1
 function checkFormat(path: string, format: string): void {
   const match = FORMAT.exec(format)
   if (match === null) throw formatError(path, 'damaged')
-  const [version, needs] = [Number(match[1]), match[2]]
-  if (version <= FORMAT_VERSION) return
-  const message = `The storage ${path} has format ${version}, and this dynamesh reads up to ${FORMAT_VERSION}. Install dynamesh ${needs} or newer; nothing was changed.`
-  throw new StoreError('ERR_STORE_VERSION', message, { details: { folder: path, found: version, supported: FORMAT_VERSION, needs } })
+  const label = Number(match[1])
+  if (label > storedLabel) throw unknownFormatError(path, label, match[2], { folder: path })
 }
 
 function formatError(path: string, state: 'damaged' | 'missing'): StoreError {
@@ -141,5 +138,5 @@ async function writeFormat(path: string, text: string): Promise<void> {
 }
 
 function formatText(): string {
-  return `dynamesh storage format ${FORMAT_VERSION}\nneeds dynamesh >= ${READABLE_SINCE}\n`
+  return `dynamesh storage format ${storedLabel}\nneeds dynamesh >= ${readableSince}\n`
 }

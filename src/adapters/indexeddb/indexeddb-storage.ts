@@ -16,7 +16,8 @@ import { browserStorageBytesMaxDefault, damagedRowsMax } from '../../core/limits
 import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
 import { afterTurn } from '../system/after-turn.ts'
 import { AbsentRows } from '../rows/absent-rows.ts'
-import { CommitPlan, refuseBeyond } from '../rows/commit-plan.ts'
+import { ByteLimit } from '../rows/byte-limit.ts'
+import { CommitPlan } from '../rows/commit-plan.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'
 import { assertIndexedDb, IndexedDbDatabase, SMALL_ROW_BYTES_MAX, type RowChange } from './indexeddb-database.ts'
 import { beginNewLog } from './chromium-log.ts'
@@ -67,7 +68,7 @@ export function leasedStorage(location: string, bytesMax: number | undefined, ho
 class IndexedDbStorage implements Storage {
   readonly #holder: Holder | undefined
   readonly #location: string
-  readonly #bytesMax: number
+  readonly #limit: ByteLimit
   readonly #lockWaitMs: number
   readonly #lifecycle: Lifecycle
   readonly #commits = new GroupCommit({ commit: batches => this.#commit(batches), turn: () => new Promise(afterTurn) })
@@ -91,7 +92,7 @@ class IndexedDbStorage implements Storage {
   constructor(location: string, bytesMax: number, lockWaitMs: number, holder?: Holder) {
     this.#holder = holder
     this.#location = location
-    this.#bytesMax = bytesMax
+    this.#limit = new ByteLimit(bytesMax)
     this.#lockWaitMs = lockWaitMs
     this.#lifecycle = new Lifecycle(location)
     // The page may be frozen before it gets to `close`, and an open connection would block the next leader's `erase`.
@@ -172,12 +173,16 @@ class IndexedDbStorage implements Storage {
     }
   }
 
+  withoutLimit(work: () => Promise<void>): Promise<void> {
+    return this.#limit.liftedFor(work)
+  }
+
   status(): StorageStatus {
     return {
       location: this.#location,
       persistent: this.#isPersistent,
       bytes: this.#bytes,
-      bytesMax: this.#bytesMax,
+      bytesMax: this.#limit.bytesMax,
       recovered: this.#recovered
     }
   }
@@ -213,7 +218,11 @@ class IndexedDbStorage implements Storage {
       for (const [index, key] of unknown.entries()) sizes.set(keyText(key), rowBytes(key, rows[index]))
       for (const [text, bytes] of sizes) this.#sizes.set(text, bytes)
       const rowBytesOf = (key: Uint8Array, text: string): number => this.#absent.changing(key, text, () => sizes.get(text) ?? 0)
-      const plan = new CommitPlan({ bytes: this.#bytes, refuse: refuseBeyond(this.#bytesMax), rowBytes: rowBytesOf })
+      const plan = new CommitPlan({
+        bytes: this.#bytes,
+        refuse: (bytes, growth) => this.#limit.refuse(bytes, growth),
+        rowBytes: rowBytesOf
+      })
       const refusals = batches.map(batch => plan.admit(batch))
       const changes = new Map<string, RowChange>()
       for (const operation of plan.operations) {

@@ -105,6 +105,10 @@ export class TabStorage implements Storage {
     return this.#storage.scan(range)
   }
 
+  withoutLimit(work: () => Promise<void>): Promise<void> {
+    return this.#storage.withoutLimit?.(work) ?? work()
+  }
+
   async persist(): Promise<boolean> {
     return (await this.#storage.persist?.()) === true
   }

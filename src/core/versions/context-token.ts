@@ -8,6 +8,9 @@
  * *malformed*; intact bytes that belong to another version, cluster or key are *foreign*. The MAC is what protects: an HMAC-SHA-256 over
  * key and token under a key derived from the cluster's secret. In an open cluster that key follows from the cluster's name, and the MAC is
  * only a longer checksum: anyone can forge a context there. Tokens are not encrypted.
+ *
+ * Tokens of the first format have the same version byte, and differ in their context (`first-format.ts`). One that was read from a
+ * collection's entry is bound to the plain key that the entry had then, and holds for both keys.
  */
 import { concatBytes, equalBytes, fromBase64Url } from '../bytes.ts'
 import { truncated } from './causal-context.ts'
@@ -16,7 +19,8 @@ import { crc32 } from '../crc32.ts'
 import { isStoreError, StoreError } from '../errors.ts'
 import { hmacSha256, hmacSha256With } from '../hash.ts'
 import { contextTokenActorsMax, contextTokenBytesMax } from '../limits.ts'
-import { nothingSeen, type Seen } from './record.ts'
+import { plainKeyOf, readFirstContext } from './first-format.ts'
+import { nothingSeen, nothingSuperseded, type Seen } from './record.ts'
 import { readSeen, writeSeen } from './record-codec.ts'
 
 const VERSION = 1
@@ -77,10 +81,14 @@ export function openContext(seal: ContextSeal, key: Uint8Array, token: Uint8Arra
   if (body[0] !== VERSION) throw foreign(`format version ${body[0]} instead of ${VERSION}`)
   const sealer = [seal, ...(seal.others ?? [])].find(({ tag }) => uint32At(body, 1) === tag)
   if (sealer === undefined) throw foreign('another cluster')
-  if (uint32At(body, 5) !== crc32(key)) throw foreign('another key')
+  const sealedKey = uint32At(body, 5) === crc32(key) ? key : plainKeyOf(key)
+  if (sealedKey === undefined || uint32At(body, 5) !== crc32(sealedKey)) throw foreign('another key')
   const sealed = body.subarray(0, -MAC_BYTES)
-  if (!equalBytes(body.subarray(-MAC_BYTES), macOf(sealer, key, sealed))) throw malformed()
-  return parsedContext(sealed)
+  if (!equalBytes(body.subarray(-MAC_BYTES), macOf(sealer, sealedKey, sealed))) throw malformed()
+  if (sealedKey === key) return parsedContext(sealed)
+  const seen = firstFormatContext(sealed)
+  if (seen === undefined) throw foreign('another key')
+  return seen
 }
 
 const VERSION_BYTES: Uint8Array = Uint8Array.of(VERSION)
@@ -112,9 +120,21 @@ function parsedContext(sealed: Uint8Array): Seen {
   try {
     return readSeen(new Reader(sealed, HEAD_BYTES))
   } catch (error) {
+    const seen = firstFormatContext(sealed)
+    if (seen !== undefined) return seen
     // A counter past 2^53 - 1 does not fit a varint of ours.
     if (isStoreError(error) && error.code === 'ERR_WIRE_BAD_VARINT') throw tooLarge(error)
     throw malformed(error)
+  }
+}
+
+/** `undefined` for any other: no bytes are a context in both formats. */
+function firstFormatContext(sealed: Uint8Array): Seen | undefined {
+  try {
+    return { context: readFirstContext(new Reader(sealed, HEAD_BYTES)), writes: nothingSuperseded }
+  } catch (error) {
+    if (isStoreError(error)) return undefined
+    throw error
   }
 }
 

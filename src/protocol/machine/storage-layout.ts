@@ -3,7 +3,10 @@
  *
  * `m` meta rows by name · `z` spares of some meta rows · `r` replica rows by key · `t` their hashes by position and key · `s` sums of the
  * hashes by partition · `h` hints by target and key · `x` large values by key and dot · `d` tombstones by time and key · `v` member records
- * by peer id · `e` expiring values by time and key · of the store: `k` kept copies by key, `a` the dots of its last edits by key.
+ * by peer id · `e` expiring values by time and key · of the store: `k` kept copies by key, `a` the dots of its last edits by key,
+ * `n` the new rows during a migration.
+ *
+ * A change of any row is a new format: see `core/stored-format.ts`.
  */
 import { concatBytes, fromHex, pooledCopy, toHex } from '../../core/bytes.ts'
 import { decodeUtf8, encodeUtf8, Reader, Writer } from '../../core/codec.ts'
@@ -14,7 +17,9 @@ import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import { readRecord, recordBytesGuess, writeRecord } from '../../core/versions/record-codec.ts'
 
 export const prefixes: {
-  readonly [Kind in 'meta' | 'row' | 'value' | 'index' | 'sum' | 'hint' | 'tombstone' | 'member' | 'kept' | 'expiry' | 'edit']: Uint8Array
+  readonly [
+    Kind in 'meta' | 'row' | 'value' | 'index' | 'sum' | 'hint' | 'tombstone' | 'member' | 'kept' | 'expiry' | 'edit' | 'draft'
+  ]: Uint8Array
 } = {
   meta: letter('m'),
   row: letter('r'),
@@ -26,7 +31,8 @@ export const prefixes: {
   member: letter('v'),
   kept: letter('k'),
   expiry: letter('e'),
-  edit: letter('a')
+  edit: letter('a'),
+  draft: letter('n')
 }
 
 /** A replica's row for a key. `epoch` and `minted` are never replicated. A copy that forgot its own dots begins a new epoch. */
@@ -45,6 +51,14 @@ export function metaKey(name: string): Uint8Array {
 export function spareKey(name: string): Uint8Array {
   return encodeUtf8(`z${name}`)
 }
+
+/** Where the first format had such a second copy. */
+export function firstFormatSpareKey(name: string): Uint8Array {
+  return metaKey(`${name}-again`)
+}
+
+/** Meta row with the number of the rows' format, from format 3 on. */
+export const formatKey: Uint8Array = metaKey('format')
 
 /** Meta row of the first epoch that was never leased. */
 export const epochLeaseKey: Uint8Array = metaKey('epoch-lease')

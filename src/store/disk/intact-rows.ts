@@ -70,6 +70,11 @@ export async function readOrDamaged(
   }
 }
 
+/** The value of the first of these rows that is there and undamaged. */
+export async function firstIntact(storage: Storage, keys: readonly Uint8Array[]): Promise<Uint8Array | undefined> {
+  return (await intactValues(storage, keys, () => undefined)).find(value => value !== undefined)
+}
+
 function damagedKey(error: unknown): Uint8Array | undefined {
   if (!isStoreError(error) || error.code !== 'ERR_RECORD_CORRUPT') return undefined
   const { key } = error.details

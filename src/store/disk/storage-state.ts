@@ -8,6 +8,7 @@ import { mendsMax } from '../../core/limits.ts'
 import { viewOf, type MembershipView } from '../../core/members/membership-view.ts'
 import { issueTicket } from '../../core/members/ticket.ts'
 import type { Identity } from '../../ports/identity.ts'
+import type { Logger } from '../../ports/logger.ts'
 import type { Random } from '../../ports/random.ts'
 import type { Storage, StorageOperation, StorageRow } from '../../ports/storage.ts'
 import { revocationKey } from '../../protocol/access/revocations.ts'
@@ -23,6 +24,7 @@ import {
   decodeRow,
   encodeNumber,
   epochLeaseKey,
+  firstFormatSpareKey,
   memberKey,
   metaKey,
   prefixes,
@@ -30,7 +32,8 @@ import {
 } from '../../protocol/machine/storage-layout.ts'
 import { settledRingKey } from '../../protocol/handoff/transfer.ts'
 import type { RingPeerOptions } from '../../protocol/ring-peer.ts'
-import { intactRows, intactValues, readOrDamaged } from './intact-rows.ts'
+import { firstIntact, intactRows, intactValues, readOrDamaged } from './intact-rows.ts'
+import { formatKeys, formatOf, migrateFrom } from './row-format.ts'
 import { distrustIndex, ensureIndexed, storedSums } from './stored-index.ts'
 import type { StoredSums } from '../../protocol/partition/partition-sums.ts'
 import { utf8 } from '../runtime/text.ts'
@@ -49,6 +52,8 @@ export interface LoadOptions {
   readonly issuers?: readonly Identity[]
   /** If false, a storage that was used with a secret cannot be opened without one. @default true */
   readonly mayBeUnguarded?: boolean
+  /** Is told how far a migration has got. @default none */
+  readonly logger?: Logger
 }
 
 export interface StorageState {
@@ -86,16 +91,18 @@ const clusterKeys = twoKeys('cluster')
 /**
  * Loads the state of an open storage; a new one gets a key pair, a replica id and its cluster, durably. A storage that lost data gets a new
  * replica id: it might otherwise mint the same dots twice. Rows that are damaged are left out: they count as lost. An empty replacement for
- * a lost storage gets the `remembered` key pair and members: same peer, new replica. A damaged storage gets its key pair restored.
+ * a lost storage gets the `remembered` key pair and members: same peer, new replica. A damaged storage gets its key pair restored. One of an
+ * earlier format is migrated first.
  *
- * @throws `ERR_STORE_CLUSTER` when the storage belongs to another cluster or configuration; `ERR_RECORD_CORRUPT` when both rows of its key
+ * @throws `ERR_STORE_VERSION` for a later format; `ERR_QUOTA` without room for a migration;
+ * `ERR_STORE_CLUSTER` when the storage belongs to another cluster or configuration; `ERR_RECORD_CORRUPT` when both rows of its key
  * pair or its cluster are damaged, and `remembered` is not given
  */
 export async function loadStorageState(
   storage: Storage,
   configuration: ClusterConfiguration,
   random: Random,
-  { remembered, recordOf = decodeMember, issuers = [], mayBeUnguarded = true }: LoadOptions = {}
+  { remembered, recordOf = decodeMember, issuers = [], mayBeUnguarded = true, logger }: LoadOptions = {}
 ): Promise<StorageState> {
   const damagedRows: Uint8Array[] = []
   const found = (key: Uint8Array): void => {
@@ -103,6 +110,8 @@ export async function loadStorageState(
   }
   const made: StorageOperation[] = []
   const description = utf8(JSON.stringify([configuration.cluster, configuration.partitions, configuration.replicas]))
+  const { format, ticketKeys, hasExpiries } = await loadMarks(storage)
+  await migrateFrom(format, storage, { description, checkCluster: stored => checkCluster(stored, configuration), logger })
   const seed = await loadTwice(storage, seedKeys, made, remembered?.seed)
   const cluster = await loadTwice(storage, clusterKeys, made, remembered && description)
   const { memory, made: minted } = await loadMemory(storage, random, found)
@@ -115,7 +124,6 @@ export async function loadStorageState(
   const isNew = seed === undefined
   const keptSeed = seed ?? keepTwice(seedKeys, remembered?.seed ?? random.bytes(32))
   const members = isNew && remembered !== undefined ? remembered.view : await loadView(storage, recordOf, found)
-  const { ticketKeys, hasExpiries } = await loadMarks(storage)
   const newKeys = changedKeys(ticketKeys, configuration, mayBeUnguarded)
   const view = newKeys === undefined ? members : withTickets(members, configuration, issuers)
   if (newKeys !== undefined) made.push(newKeys)
@@ -159,7 +167,10 @@ export async function describeStorage(
     for await (const _row of intactRows(storage, { prefix }, () => undefined)) rows += 1
     return rows
   }
-  const [seed, cluster] = [await readTwice(storage, seedKeys), await readTwice(storage, clusterKeys)]
+  // The spares come first: during a migration the cluster's own row has a notice for earlier releases.
+  const fixed = (name: string): Promise<Uint8Array | undefined> =>
+    firstIntact(storage, [spareKey(name), firstFormatSpareKey(name), metaKey(name)])
+  const [seed, cluster] = [await fixed('seed'), await fixed('cluster')]
   const [name] = cluster === undefined ? [] : parseDescription(cluster)
   return {
     peerId: seed === undefined ? undefined : peerIdOf(seed),
@@ -167,11 +178,6 @@ export async function describeStorage(
     keys: await count(prefixes.row),
     hints: await count(prefixes.hint)
   }
-}
-
-async function readTwice(storage: Storage, keys: TwoKeys): Promise<Uint8Array | undefined> {
-  const rows = [await readOrDamaged(storage, keys[0]), await readOrDamaged(storage, keys[1])]
-  return rows.find(row => row instanceof Uint8Array)
 }
 
 type TwoKeys = readonly [first: Uint8Array, second: Uint8Array]
@@ -299,10 +305,19 @@ export function parseDescription(stored: Uint8Array): readonly unknown[] {
   }
 }
 
-async function loadMarks(storage: Storage): Promise<{ readonly ticketKeys: Uint8Array | undefined; readonly hasExpiries: boolean }> {
+/** What a few small rows say about the whole storage. */
+interface Marks {
+  readonly format: number
+  readonly ticketKeys: Uint8Array | undefined
+  readonly hasExpiries: boolean
+}
+
+async function loadMarks(storage: Storage): Promise<Marks> {
+  const keys = [keysKey, expiryMark.key, ...formatKeys]
   const damaged: Uint8Array[] = []
-  const [ticketKeys, mark] = await intactValues(storage, [keysKey, expiryMark.key], key => void damaged.push(key))
-  return { ticketKeys, hasExpiries: mark !== undefined || damaged.includes(expiryMark.key) }
+  const values = await intactValues(storage, keys, key => void damaged.push(key))
+  const [ticketKeys, expiry, ...formatRows] = keys.map((key, index) => (damaged.includes(key) ? 'damaged' : values[index]))
+  return { format: await formatOf(storage, formatRows), ticketKeys: unless(ticketKeys), hasExpiries: expiry !== undefined }
 }
 
 /** The row that names the cluster's keys, if they changed since the last run. */

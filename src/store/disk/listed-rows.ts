@@ -1,0 +1,24 @@
+/**
+ * The replica rows that `peer.keys()` lists. A migration from the first format stores an entry under two keys. Until somebody writes the
+ * new one, a list of all keys names the entry once, as it did before.
+ */
+import { partsOf } from '../../core/ring/two-part-key.ts'
+import { isCopiedEntry } from '../../core/versions/first-format.ts'
+import type { ScanRange, Storage, StorageRow } from '../../ports/storage.ts'
+import { decodeRow, keyOfRow } from '../../protocol/machine/storage-layout.ts'
+import { intactRows } from './intact-rows.ts'
+
+/** Like {@link intactRows}, for a range of replica rows. */
+export async function* listedRows(
+  storage: Storage,
+  { limit = Number.POSITIVE_INFINITY, ...range }: ScanRange,
+  damaged: (key: Uint8Array) => void
+): AsyncGenerator<StorageRow, void, undefined> {
+  const isAllKeys = keyOfRow(range.prefix).length === 0
+  let left = limit
+  for await (const row of intactRows(storage, range, damaged)) {
+    if (isAllKeys && partsOf(keyOfRow(row.key)) !== undefined && isCopiedEntry(decodeRow(row.value).record.context)) continue
+    yield row
+    if (--left === 0) return
+  }
+}
