@@ -17,6 +17,7 @@ export type Actor = Branded<'Actor'>
 /**
  * One write request, however often it is sent: the writer's replica id, 4 bytes that tell its requests apart, and the CRC-32 of the value,
  * 16 bytes as 32 hexadecimal digits. So a caller who retries a request with another value makes another write ({@link requestOf}).
+ * `request-names.ts` makes such an id of one that a caller has chosen.
  */
 export type RequestId = Branded<'RequestId'>
 

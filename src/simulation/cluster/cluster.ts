@@ -11,6 +11,7 @@
 import { encodeUtf8 } from '../../core/codec.ts'
 import { assert } from '../../core/errors.ts'
 import { requestOf, type PeerId, type RequestId } from '../../core/identifiers.ts'
+import { numberedRequest, storedRequest } from '../../core/request-names.ts'
 import { tombstoneGraceMsDefault } from '../../core/limits.ts'
 import { prng, type Prng } from '../../core/prng.ts'
 import { isPassing } from '../../core/members/member-record.ts'
@@ -343,7 +344,10 @@ export class Cluster {
 
   startPut(peer: PeerId, key: string, value: string | undefined, input: PutInput, done: (answer: PutAnswer) => void): void {
     const { context = nothingSeen } = input
-    const request = requestOf(input.request ?? this.nextRequest(peer), value === undefined ? undefined : encodeUtf8(value))
+    const id = input.request ?? this.nextRequest(peer)
+    const bytes = value === undefined ? undefined : encodeUtf8(value)
+    // The id of an earlier answer stays as it is, also that of a delete.
+    const request = requestOf(id, bytes) === id ? id : storedRequest(id, bytes)
     const call = this.#call(input)
     const asked: AskedCall = { kind: 'put', peer, key, ...call, askedAtMs: this.time.nowMs }
     if (!this.showsOwnPuts) this.#hidden.add(request)
@@ -376,8 +380,7 @@ export class Cluster {
 
   nextRequest(peer: PeerId): RequestId {
     this.#requests += 1
-    const replica = this.peer(peer).ringPeer?.membership.record?.replica ?? '0'.repeat(16)
-    return `${replica}${this.#requests.toString(16).padStart(8, '0')}00000000` as RequestId
+    return numberedRequest(this.peer(peer).ringPeer?.membership.record?.replica ?? '0'.repeat(16), this.#requests)
   }
 
   /** Owners of a key as `asked` (by default the first running peer) sees the ring, then all other members in walk order. */

@@ -3,6 +3,7 @@ import { asContext } from '../../store/input/key-input.ts'
 import { decodeUtf8 } from '../../core/codec.ts'
 import { assert, isStoreError, type ErrorCode } from '../../core/errors.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
+import { retryIdOf } from '../../core/request-names.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'
 import { openContext, sealContext, type ContextSeal } from '../../core/versions/context-token.ts'
 import { parseDot } from '../../core/versions/dot.ts'
@@ -190,7 +191,7 @@ export async function writeKey(
 ): Promise<PutAnswer> {
   const bytes = bytesOfKey(key)
   const token = sealContext(seal, bytes, context)
-  const options = { w: quorum, sloppy, timeoutMs, requestId: request }
+  const options = { w: quorum, sloppy, timeoutMs, requestId: retryIdOf(request) }
   const answerOf = (result: PutResult | DeleteResult): PutAnswer => {
     const outcome = peer.outcomeOf(request)
     if (outcome === undefined) return { ...unanswered(request, context), status: 'nothing-to-delete', mayHaveHappened: false }

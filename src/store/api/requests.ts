@@ -39,8 +39,7 @@ export interface WriteOptions extends RequestOptions {
   readonly w?: number | undefined
   /**
    * Identifies the write across retries (32 lower-case hexadecimal digits, from an error's `details.requestId`). A retry with the same
-   * value counts once; a different value is a separate write. If you make your own id, its first 24 digits must be unique: the last 8 are
-   * ignored, so a counter there would make different writes look like retries.
+   * value counts once; a different value is a separate write. You may make your own ids: use a new one for each write.
    * @default a new one
    */
   readonly requestId?: string | undefined

@@ -1,9 +1,10 @@
 /** Collections: typed entries under the keys `[name, id]`, or `[name:group, id]`. This file has their options and writes. */
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { withoutValue, type RequestId } from '../../core/identifiers.ts'
+import { requestOf, withoutValue, type RequestId } from '../../core/identifiers.ts'
 import { indeterminateEditsMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
+import { folded, retryIdOf } from '../../core/request-names.ts'
 import type { CodecCollection, CodecCollectionOptions, Collection, CollectionOptions } from '../api/collections.ts'
 import type { DeleteResult, PutResult, SiblingInfo, UpdateOptions, WriteOptions } from '../api/requests.ts'
 import { validated } from './data-types/schema.ts'
@@ -64,10 +65,8 @@ export class Collections {
         const bytes = plain(given.codec).encode(validated(given.schema, value, 'ERR_VALUE_TYPE'))
         const format = formats(id)
         if (format.sealed === undefined) return peer.put(entryKey(list, id), context, bytes, options)
-        // A retry counts once only if it has the same bytes, so the request id is the salt.
-        const requestId: unknown = options?.requestId ?? peer.replicaId + toHex(random.bytes(8))
-        const sealed = format.sealed(bytes, utf8(withoutValue(String(requestId) as RequestId)))
-        return peer.put(entryKey(list, id), usableContext(context), sealed, { ...options, requestId: requestId as string })
+        const requestId = (options?.requestId ?? retryIdOf((peer.replicaId + toHex(random.bytes(4))) as RequestId)) as RequestId
+        return peer.put(entryKey(list, id), usableContext(context), sealedFor(requestId, bytes, format.sealed), { ...options, requestId })
       },
       update: async (id, change, options) => this.#update(entryKey(list, id), formats(id), change, options),
       delete: async (id, context, options) => peer.delete(entryKey(list, id), usableContext(context), options)
@@ -127,7 +126,7 @@ export class Collections {
     mayBeBlind: boolean
   ): Promise<PutResult> {
     const host = this.#host
-    const nameOf = (request: unknown): string => JSON.stringify([key, withoutValue(String(request) as RequestId)])
+    const nameOf = (request: unknown): string => JSON.stringify([key, folded(String(request))])
     let written: Uint8Array | undefined
     const round = async (siblings: readonly SiblingInfo[]): Promise<Uint8Array | undefined> => {
       if (written !== undefined) return format.merge(siblings)
@@ -147,6 +146,16 @@ export class Collections {
       throw error
     }
   }
+}
+
+/**
+ * A retry counts once only if it has the same bytes, so the name of the request is the salt. Whether `requestId` is a stored id, which has
+ * its name already, shows only in the sealed bytes.
+ */
+function sealedFor(requestId: unknown, bytes: Uint8Array, seal: NonNullable<Format<unknown>['sealed']>): Uint8Array {
+  const id = String(requestId) as RequestId
+  const sealed = seal(bytes, utf8(withoutValue(id)))
+  return folded(id) === id || requestOf(id, sealed) === id ? sealed : seal(bytes, utf8(withoutValue(folded(id))))
 }
 
 /** Colons are escaped, so that `in('a:b')` and `in('a').in('b')` are different lists. */

@@ -31,7 +31,7 @@ export interface Format<Value> {
   /** The same with an earlier result of `write` merged in, if the format can do that. */
   rewrite?(siblings: readonly SiblingInfo[], written: Uint8Array): Uint8Array | undefined
   /** Only in an encrypted format. The same salt and bytes give the same result. */
-  sealed?(bytes: Uint8Array, salt: Uint8Array): Uint8Array
+  readonly sealed?: (bytes: Uint8Array, salt: Uint8Array) => Uint8Array
 }
 
 /** The format of each entry of a list. Encryption binds it to the entry's id. */

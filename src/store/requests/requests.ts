@@ -2,8 +2,9 @@
 import { openContext, sealContext, type ContextSeal } from '../../core/versions/context-token.ts'
 import { afterPut, descends } from '../../core/versions/causal-context.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { toHex, toMapKey, wordAsHex } from '../../core/bytes.ts'
-import { requestOf, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
+import { toHex, toMapKey } from '../../core/bytes.ts'
+import type { RequestId } from '../../core/identifiers.ts'
+import { numberedRequest, retryIdOf, storedRequest } from '../../core/request-names.ts'
 import { seenWritesMax } from '../../core/limits.ts'
 import { compareDots } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
@@ -14,7 +15,6 @@ import {
   seenOf,
   valueBytes as valueBytesOf,
   writeOf,
-  writeOfAnyValue,
   type Seen,
   type WholeRecord
 } from '../../core/versions/record.ts'
@@ -50,6 +50,7 @@ import { writeQuorum } from '../engine/counted-peers.ts'
 import { getError, getResult, putError, putResult, rangeError, watchChange } from './results.ts'
 import { kindOf, textOf } from '../runtime/text.ts'
 import type { SyncStates } from '../local/sync-state.ts'
+import { deleteRequest, earlierUpdate, withRetryId } from './retries.ts'
 import { Turns } from './turns.ts'
 
 /** Times that `update` reads and merges again while other writers keep adding siblings. */
@@ -153,6 +154,8 @@ export class Requests {
       const remove = (): Promise<DeleteResult> => this.#delete(bytes, seen, context === undefined || context === null, request)
       // A forced delete removes what it reads, as an update does.
       return await this.#parts.sync.during(bytes, request.force ? this.#inTurn(bytes, request, remove) : remove())
+    } catch (error) {
+      throw withRetryId(error)
     } finally {
       this.#parts.calls.ended()
     }
@@ -167,6 +170,8 @@ export class Requests {
     try {
       const updated = this.#inTurn(bytes, request, () => this.#update(bytes, change, request))
       return await this.#parts.sync.during(bytes, updated)
+    } catch (error) {
+      throw withRetryId(error)
     } finally {
       this.#parts.calls.ended()
     }
@@ -220,14 +225,15 @@ export class Requests {
     const { record, status, from } = current
     // The values that the caller read existed. They are gone only if the replies cover its whole context and have no value.
     const isUnmet = seen !== nothingSeen && (status !== 'ok' || from !== 'owners' || !descends(record.context, seen.context))
-    const isRepeated = request.requestId !== undefined && writeOf(record, requestOf(request.requestId, undefined)) !== undefined
+    const requestId = request.requestId && deleteRequest(record, request.requestId, this.#parts.ringPeer.view)
+    const isRepeated = requestId !== undefined && writeOf(record, storedRequest(requestId, undefined)) !== undefined
     const existed = found.values.length > 0 || isUnmet || isRepeated
     if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
     if (!existed) return { existed: false, durable: true, context: found.context }
     if (isBlind && !request.force && !isRepeated) throw contextRequired()
     // A retry must not supersede writes made since the first attempt.
     const covered = request.force && !isRepeated ? seenOf(record, seen) : seen
-    const written = await this.#put(key, covered, undefined, request)
+    const written = await this.#put(key, covered, undefined, { ...request, requestId })
     const { durable, context } = this.#written(key, isRepetition(request, written) ? seen : covered, written)
     return { existed: true, durable, context }
   }
@@ -256,12 +262,13 @@ export class Requests {
   async #repeated(key: Uint8Array, request: CheckedRequestOptions): Promise<PutResult | undefined> {
     if (request.requestId === undefined) return undefined
     const outcome = await this.#reads.read(key, request)
-    const earlier = writeOfAnyValue(outcome.record, request.requestId)
+    const earlier = earlierUpdate(outcome.record, request.requestId, this.#parts.ringPeer.view)
     if (earlier?.current === undefined) return undefined
     const { current, dot } = earlier
     // At a coordinator that lacks this write, it must supersede only what its original writer had seen.
     const seen = { ...nothingSeen, writes: current.superseded.slice(0, seenWritesMax) }
-    const written = await this.#put(key, seen, current.value, { ...request, requestId: current.request, expiresAtMs: current.expiresAtMs })
+    const again = { ...request, requestId: retryIdOf(current.request), expiresAtMs: current.expiresAtMs }
+    const written = await this.#put(key, seen, current.value, again)
     const own = current.superseded.find(write => compareDots(write.dot, dot) === 0)
     // The caller has not seen a later value: its context covers its own write only.
     return own === undefined ? this.#written(key, seen, written) : this.#written(key, nothingSeen, { ...written, ...own })
@@ -321,7 +328,7 @@ export class Requests {
     const begin: BeginCall = (call, failed, leftMs) => {
       counted = mustBeMet(options, 'w') ? options.w : writeQuorum(ringPeer, key, options.w)
       const w = this.#mayStandAlone(options) && isolation.isLasting ? 1 : counted
-      const request = requestOf(options.requestId ?? this.#nextRequest(), value)
+      const request = storedRequest(options.requestId ?? this.#nextRequest(), value)
       put = { key, seen, value, request, w, sloppy, timeoutMs: leftMs, isUpdate, expiresAtMs: options.expiresAtMs ?? 0 }
       driver.begin(() => ringPeer.put(call, put), failed)
     }
@@ -415,11 +422,10 @@ export class Requests {
     return sealContext(this.#parts.seal, key, seen)
   }
 
-  /** A request id: the writer's storage incarnation and a counter that starts at random in each run. See {@link requestOf}. */
+  /** A request id: the writer's storage incarnation and a counter that starts at random in each run. */
   #nextRequest(): RequestId {
     this.#count = (this.#count + 1) >>> 0
-    const replica = this.#parts.ringPeer.membership.record?.replica ?? ('0'.repeat(16) as ReplicaId)
-    return `${replica}${wordAsHex(this.#count)}00000000` as RequestId
+    return numberedRequest(this.#parts.ringPeer.membership.record?.replica ?? '0'.repeat(16), this.#count)
   }
 }
 

@@ -2,7 +2,8 @@
  * The `Peer` of a tab, whether or not that tab runs the peer. It checks and copies arguments, and runs the application's functions: changes,
  * codecs, merges, listeners. Everything else is a call of `service.ts`.
  */
-import { toHex, wordAsHex } from '../../core/bytes.ts'
+import { toHex } from '../../core/bytes.ts'
+import { numberedRequest } from '../../core/request-names.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { joinAddressesMax } from '../../core/limits.ts'
 import { createRing, type Ring } from '../../core/ring/ring.ts'
@@ -360,7 +361,7 @@ export class TabPeer extends EventTarget implements Peer {
   /** The tab makes the id, so that it outlives the leader. */
   #nextRequest(): string {
     this.#count = (this.#count + 1) >>> 0
-    return `${this.replicaId}${wordAsHex(this.#count)}00000000`
+    return numberedRequest(this.replicaId, this.#count)
   }
 }
 

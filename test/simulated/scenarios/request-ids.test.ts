@@ -1,0 +1,123 @@
+/** Request ids that callers make themselves: all 32 digits count, and a retry counts once, also across an upgrade. */
+import { describe, expect, test } from 'vitest'
+import { encodeUtf8 } from '../../../src/core/codec.ts'
+import type { StoreError } from '../../../src/core/errors.ts'
+import { requestOf, type RequestId } from '../../../src/core/identifiers.ts'
+import { supersededWritesMax } from '../../../src/core/limits.ts'
+import { retryIdOf } from '../../../src/core/request-names.ts'
+import { counter, encrypted, json, type Peer, type UpdateChange } from '../../../src/entry/public.ts'
+import { ada, ben, clusterOf, cyd } from '../../setup/cast.ts'
+
+const start = '0123456789abcdef01234567'
+const ends = ['00000000', '00000001', '00000002', '00000010', '00ffffff', '01000000', '80000000', '6b2f91c4', 'ffffffff']
+const ids = ends.map(end => start + end)
+const increment: UpdateChange = (_values, siblings) => `${Math.max(0, ...siblings.map(({ text }) => Number(text ?? 0))) + 1}`
+const textsOf = async (peer: Peer, key: string): Promise<readonly unknown[]> => (await peer.get(key)).texts
+
+describe('ids that differ only in their last 8 digits', () => {
+  test('are different updates, and each counts once when it is repeated through another peer', async () => {
+    const cluster = await clusterOf(3)
+    for (const peer of [ada, ben])
+      for (const requestId of ids) await cluster.ask(peer, asked => asked.update('n', increment, { requestId }))
+    expect(await cluster.ask(cyd, peer => textsOf(peer, 'n'))).toEqual([`${ids.length}`])
+  })
+
+  test('are different puts of one value, and different deletes', async () => {
+    const cluster = await clusterOf(3)
+    await cluster.ask(ada, async peer => {
+      for (const requestId of [...ids, ...ids]) await peer.put('same', null, 'value', { requestId })
+      expect(await textsOf(peer, 'same')).toHaveLength(ids.length)
+      for (const requestId of ids) {
+        const { context } = await peer.put('gone', null, 'value')
+        await peer.delete('gone', context, { requestId })
+        expect(await textsOf(peer, 'gone')).toEqual([])
+      }
+      await peer.update('gone', increment, { requestId: `${start}77777777` })
+      expect(await textsOf(peer, 'gone')).toEqual(['1'])
+    })
+  })
+
+  test('are different writes when they begin like an id that a peer has made', async () => {
+    const cluster = await clusterOf(3)
+    const { requestId } = await cluster.ask(ada, peer => peer.update('n', increment))
+    await cluster.ask(ben, peer => peer.update('n', increment, { requestId }))
+    await cluster.ask(ben, peer => peer.update('n', increment, { requestId: `${requestId.slice(0, 24)}77777777` }))
+    expect(await cluster.ask(cyd, peer => textsOf(peer, 'n'))).toEqual(['2'])
+  })
+
+  test('are different edits of a data type, and different puts of an encrypted value', async () => {
+    const cluster = await clusterOf(3)
+    await cluster.ask(ada, async peer => {
+      const likes = peer.collection('likes', { of: counter() })
+      const codec = encrypted(json<number>(), [{ id: 'a', key: new Uint8Array(32).fill(7) }])
+      const secrets = peer.collection('secrets', { codec, merge: all => all.length })
+      for (const requestId of [...ids, ...ids]) {
+        await likes.update('post', (count = 0) => count + 1, { requestId })
+        const written = await secrets.put('a', null, 1, { requestId })
+        await secrets.put('a', null, 1, { requestId: written.requestId })
+      }
+      expect([(await likes.get('post')).value, (await secrets.get('a')).value]).toEqual([ids.length, ids.length])
+    })
+  })
+})
+
+test('an update with an id of its own counts once after more writes than its key lists', async () => {
+  const cluster = await clusterOf(1)
+  const requestId = `${start}00000001`
+  await cluster.ask(ada, async peer => {
+    await peer.update('n', increment, { requestId })
+    for (let more = 0; more < supersededWritesMax + 5; more++) await peer.update('n', increment)
+    await peer.update('n', increment, { requestId })
+    expect(await textsOf(peer, 'n')).toEqual([`${supersededWritesMax + 6}`])
+  })
+})
+
+test('the error of an update has an id that begins like the stored one, which is all that a peer of 817c4ac looks at', async () => {
+  const cluster = await clusterOf(3)
+  cluster.withholds = ({ message }, from) => from === ada && message.type === 'replicate'
+  const failing = cluster.ask(ada, peer => peer.update('n', increment, { w: 3, requestId: `${start}00000001` }))
+  const { details } = (await failing.catch((error: unknown) => error)) as StoreError
+  cluster.withholds = () => false
+  expect(details['requestId']).toBe(retryIdOf(cluster.copy(ada, 'n')?.siblings[0]?.request as RequestId))
+  await cluster.settle()
+  await cluster.ask(ben, peer => peer.update('n', increment))
+  await cluster.ask(cyd, peer => peer.update('n', increment, { requestId: String(details['requestId']) }))
+  expect(await cluster.ask(cyd, peer => textsOf(peer, 'n'))).toEqual(['2'])
+})
+
+describe('after a first attempt that is stored as 817c4ac stored it', () => {
+  /** That release replaced the last 8 digits by the checksum of the value. Such an id is still stored as it is. */
+  const asStored = (id: string, text: string): string => requestOf(id as RequestId, encodeUtf8(text))
+
+  test.each(['6b2f91c4', '00000000'])('an update or delete that is retried with the id that ends in %s counts once', async end => {
+    const cluster = await clusterOf(3)
+    const requestId = start + end
+    await cluster.ask(ada, async peer => {
+      await peer.put('updated', null, '1', { requestId: asStored(requestId, '1') })
+      await peer.put('deleted', null, 'old')
+      await peer.delete('deleted', null, { force: true, requestId: retryIdOf(requestId as RequestId) })
+      await peer.update('deleted', () => 'new')
+    })
+    await cluster.ask(ben, async peer => {
+      await peer.update('updated', increment, { requestId })
+      await peer.delete('deleted', null, { force: true, requestId })
+      expect(await Promise.all(['updated', 'deleted'].map(key => textsOf(peer, key)))).toEqual([['1'], ['new']])
+    })
+  })
+
+  test('a put that is retried with the id of its result or error counts once', async () => {
+    const cluster = await clusterOf(3)
+    const requestId = asStored(`${start}6b2f91c4`, '1')
+    for (const peer of [ada, ben]) await cluster.ask(peer, asked => asked.put('n', null, '1', { requestId }))
+    expect((await cluster.ask(cyd, peer => peer.get('n'))).siblings).toMatchObject([{ requestId }])
+  })
+
+  test('a counter in the last digits goes on counting', async () => {
+    const cluster = await clusterOf(3)
+    await cluster.ask(ada, async peer => {
+      await peer.put('n', null, '1', { requestId: asStored(`${start}00000001`, '1') })
+      for (const end of ['00000002', '00000003']) await peer.update('n', increment, { requestId: start + end })
+      expect(await textsOf(peer, 'n')).toEqual(['3'])
+    })
+  })
+})
