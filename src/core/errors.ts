@@ -4,6 +4,7 @@
  * Codes are stable: programs may compare them. Messages are for people and may change. An error never carries a secret
  * or a stored value in its message; `details` holds plain data.
  */
+import type { ErrorTable } from './error-table.ts'
 
 /** What is known about a write when its call failed: it did not happen, it happened, or nobody can tell yet. */
 export type WriteOutcome = 'none' | 'applied' | 'indeterminate'
@@ -14,82 +15,7 @@ export type ErrorCode = keyof ErrorTable
 /** The class of a code, for handling several codes alike. */
 export type ErrorClass = ErrorTable[ErrorCode]
 
-/** Which class each code belongs to. */
-interface ErrorTable {
-  ERR_KEY_EMPTY: 'InvalidArgumentError'
-  ERR_KEY_TYPE: 'InvalidArgumentError'
-  ERR_KEY_NOT_UTF8: 'InvalidArgumentError'
-  ERR_KEY_TOO_LARGE: 'LimitError'
-  ERR_VALUE_TYPE: 'InvalidArgumentError'
-  ERR_VALUE_TOO_LARGE: 'LimitError'
-  ERR_VALUE_NOT_SERIALIZABLE: 'InvalidArgumentError'
-  ERR_VALUE_TOO_DEEP: 'LimitError'
-  ERR_VALUE_MALFORMED: 'CorruptionError'
-  ERR_DECRYPTION: 'CorruptionError'
-  ERR_OPTIONS: 'InvalidArgumentError'
-  ERR_QUORUM_RANGE: 'InvalidArgumentError'
-  ERR_TIMEOUT_RANGE: 'InvalidArgumentError'
-  ERR_MAX_KEYS: 'LimitError'
-  ERR_TOO_MANY_SIBLINGS: 'LimitError'
-  ERR_CONTEXT_MALFORMED: 'ContextError'
-  ERR_CONTEXT_FOREIGN: 'ContextError'
-  ERR_CONTEXT_TOO_LARGE: 'ContextError'
-  ERR_CONTEXT_REQUIRED: 'ContextError'
-  ERR_WRITE_QUORUM: 'QuorumError'
-  ERR_READ_QUORUM: 'QuorumError'
-  ERR_NOT_KNOWN_YET: 'QuorumError'
-  ERR_CONFLICT: 'QuorumError'
-  ERR_ABORTED: 'AbortError'
-  ERR_OVERLOADED: 'LimitError'
-  ERR_CLOSED: 'ClosedError'
-  ERR_QUOTA: 'QuotaError'
-  ERR_HINTS_FULL: 'LimitError'
-  ERR_IO: 'StorageError'
-  ERR_NO_TAB: 'StorageError'
-  ERR_STORE_LOCKED: 'StorageError'
-  ERR_STORE_VERSION: 'StorageError'
-  ERR_STORE_CLUSTER: 'StorageError'
-  ERR_STORE_EVICTED: 'StorageError'
-  ERR_STORE_ROLLED_BACK: 'CorruptionError'
-  ERR_RECORD_CORRUPT: 'CorruptionError'
-  ERR_BACKUP_CORRUPT: 'CorruptionError'
-  ERR_BACKUP_STALE: 'InvalidArgumentError'
-  ERR_UNSENT_WRITES: 'QuorumError'
-  ERR_IDB_UNAVAILABLE: 'StorageError'
-  ERR_IDB_CONNECTION_LOST: 'StorageError'
-  ERR_WIRE_FRAME_TOO_LARGE: 'ProtocolError'
-  ERR_WIRE_BAD_VARINT: 'ProtocolError'
-  ERR_WIRE_IDLE: 'ProtocolError'
-  ERR_WIRE_TRAILING_BYTES: 'ProtocolError'
-  ERR_WIRE_UNSUPPORTED: 'ProtocolError'
-  ERR_WIRE_MALFORMED: 'ProtocolError'
-  ERR_WIRE_UNEXPECTED: 'ProtocolError'
-  ERR_AE_INVALID: 'ProtocolError'
-  ERR_NOT_OWNER: 'ProtocolError'
-  ERR_MEMBER_RECORD_INVALID: 'ProtocolError'
-  ERR_MEMBERS_FULL: 'LimitError'
-  ERR_MEMBER_UNKNOWN: 'InvalidArgumentError'
-  ERR_MEMBER_AMBIGUOUS: 'InvalidArgumentError'
-  ERR_MEMBER_SELF: 'InvalidArgumentError'
-  ERR_MEMBER_REACHABLE: 'InvalidArgumentError'
-  ERR_DUPLICATE_IDENTITY: 'ProtocolError'
-  ERR_NOT_ADMITTED: 'NotAdmittedError'
-  ERR_FORBIDDEN: 'NotAdmittedError'
-  ERR_CLUSTER_CONFIG_MISMATCH: 'ConfigError'
-  ERR_CONFIG: 'ConfigError'
-  ERR_BOOTSTRAP_ADDR: 'ConfigError'
-  ERR_LISTEN: 'ConfigError'
-  ERR_NODE_VERSION: 'ConfigError'
-  ERR_INSECURE_CONTEXT: 'ConfigError'
-  ERR_SECRET_REQUIRED: 'ConfigError'
-  ERR_SECRET_WEAK: 'ConfigError'
-  ERR_NETWORK: 'NetworkError'
-  ERR_USAGE: 'UsageError'
-  ERR_NOT_FOUND: 'NotFoundError'
-  ERR_INTERNAL: 'InternalError'
-}
-
-/** What every code means for a program: its class, and whether trying the same call again can help. */
+/** What a program needs of every code: its class, and whether trying the same call again can help. */
 const CODES: { readonly [Code in ErrorCode]: readonly [errorClass: ErrorTable[Code], retryable: boolean] } = {
   ERR_KEY_EMPTY: ['InvalidArgumentError', false],
   ERR_KEY_TYPE: ['InvalidArgumentError', false],

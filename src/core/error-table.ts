@@ -1,0 +1,366 @@
+/**
+ * Every error code with its class, its meaning and its remedy. This file has only a type, so its texts add nothing to a bundle.
+ * `npm run tables` copies them into `docs/reference/errors.md`.
+ */
+
+/** Which class each code belongs to. */
+export interface ErrorTable {
+  /**
+   * The key has no bytes.
+   * @remedy Give a key of at least one byte.
+   */
+  ERR_KEY_EMPTY: 'InvalidArgumentError'
+  /**
+   * A key is not a string, a `Uint8Array` or a pair `[list, item]`. Or the id of an entry, or the name of a room, is not a string.
+   * @remedy Convert it first, as with `String(id)`.
+   */
+  ERR_KEY_TYPE: 'InvalidArgumentError'
+  /**
+   * The key is a string with a lone surrogate, which UTF-8 cannot hold.
+   * @remedy Repair it with `toWellFormed()`, or give the key as a `Uint8Array`.
+   */
+  ERR_KEY_NOT_UTF8: 'InvalidArgumentError'
+  /**
+   * The key has more bytes than a key may have.
+   * @remedy Shorten it, or use a hash of it as the key.
+   */
+  ERR_KEY_TOO_LARGE: 'LimitError'
+  /**
+   * A value is not a well-formed string or a `Uint8Array`. In a collection, it does not fit the data type or the schema.
+   * @remedy Correct the value. To store objects, use a collection.
+   */
+  ERR_VALUE_TYPE: 'InvalidArgumentError'
+  /**
+   * A value, or a visitor's name and state, has more bytes than it may have.
+   * @remedy Split it into the items of a list, or store it elsewhere and keep its address here.
+   */
+  ERR_VALUE_TOO_LARGE: 'LimitError'
+  /**
+   * The value holds something that JSON cannot hold. The message says where.
+   * @remedy Convert that part to plain JSON, or use a codec of your own.
+   */
+  ERR_VALUE_NOT_SERIALIZABLE: 'InvalidArgumentError'
+  /**
+   * A JSON value is nested too deeply.
+   * @remedy Flatten it.
+   */
+  ERR_VALUE_TOO_DEEP: 'LimitError'
+  /**
+   * A stored value cannot be read as the collection's type, or is no Yjs update. Something else wrote the key, the value does not fit the
+   * schema, or your codec, merge or upgrade threw.
+   * @remedy Look at `cause`. Read the key as bytes with `peer.get`, and then replace or delete it.
+   */
+  ERR_VALUE_MALFORMED: 'CorruptionError'
+  /**
+   * None of the collection's keys opens a value, or the value was altered or is not encrypted.
+   * @remedy Add the missing key to the list. To give the entry up, call `peer.delete` with `force: true`.
+   */
+  ERR_DECRYPTION: 'CorruptionError'
+  /**
+   * An option or an argument is unknown, has the wrong type, or is out of range.
+   * @remedy Correct what the message names.
+   */
+  ERR_OPTIONS: 'InvalidArgumentError'
+  /**
+   * `r` or `w` is not a whole number from 1 to N.
+   * @remedy Choose one in that range. N is the option `replicas`.
+   */
+  ERR_QUORUM_RANGE: 'InvalidArgumentError'
+  /**
+   * `timeoutMs` is not a whole number of milliseconds in the allowed range.
+   * @remedy Choose one in the range that the message names.
+   */
+  ERR_TIMEOUT_RANGE: 'InvalidArgumentError'
+  /**
+   * The peers that would store a new key hold as many keys as they may. Existing keys can still be written.
+   * @remedy Raise `keysMax`, add a server, or delete keys.
+   */
+  ERR_MAX_KEYS: 'LimitError'
+  /**
+   * The key has as many concurrent values, or bytes of them, as it may. This usually comes from writes without a context.
+   * @remedy Merge `details.values`, and write the result with `details.context`.
+   */
+  ERR_TOO_MANY_SIBLINGS: 'LimitError'
+  /**
+   * The context is not what a call returned. It has the wrong type, or was cut short or altered.
+   * @remedy Read the key again, and pass its context on unchanged.
+   */
+  ERR_CONTEXT_MALFORMED: 'ContextError'
+  /**
+   * The context belongs to another key or another cluster, or has a format that this version does not read.
+   * @remedy Read this key, and use the context of that read.
+   */
+  ERR_CONTEXT_FOREIGN: 'ContextError'
+  /**
+   * The context is larger than any that a peer gives out.
+   * @remedy Read the key again, and use the new context.
+   */
+  ERR_CONTEXT_TOO_LARGE: 'ContextError'
+  /**
+   * `delete` was called without a context.
+   * @remedy Read the key first, or pass `force: true` to delete what this peer can see now.
+   */
+  ERR_CONTEXT_REQUIRED: 'ContextError'
+  /**
+   * Fewer than W peers stored the write in time. If `outcome` is `indeterminate`, the write may still become visible.
+   * @remedy Try again with `details.requestId`, or with a smaller `w`. `members()` shows who is away.
+   */
+  ERR_WRITE_QUORUM: 'QuorumError'
+  /**
+   * Fewer owners replied in time than the `r` that the call named, or not all values of a large key arrived in time.
+   * @remedy Try again, with a smaller `r` or a longer `timeoutMs`. After a `get`, `details.values` has what came.
+   */
+  ERR_READ_QUORUM: 'QuorumError'
+  /**
+   * The owners of the key or list cannot be reached, and this device keeps no copy of it. So nobody here can tell whether it has a value.
+   * @remedy Show that it is loading, and try again, or `watch` it. To write meanwhile, use a `put` without a context.
+   */
+  ERR_NOT_KNOWN_YET: 'QuorumError'
+  /**
+   * On the command line, the key has several concurrent values, so nothing was written.
+   * @remedy Look at them with `dynamesh get`, and then repeat the command with `--resolve`.
+   */
+  ERR_CONFLICT: 'QuorumError'
+  /**
+   * The call was given up: its `signal` aborted, a command was interrupted, or a tab's write was too old to be repeated.
+   * @remedy Look at `outcome`. An `indeterminate` write may still become visible.
+   */
+  ERR_ABORTED: 'AbortError'
+  /**
+   * This peer, its storage or the owners have more work than they take.
+   * @remedy Wait a few seconds, and try again with fewer calls in flight. If it lasts, add a server.
+   */
+  ERR_OVERLOADED: 'LimitError'
+  /**
+   * The peer has stopped or left, or the storage or connection that was used is closed.
+   * @remedy Call `createPeer` again.
+   */
+  ERR_CLOSED: 'ClosedError'
+  /**
+   * No reachable peer has room for the write: `storageBytesMax`, the disk or the browser's quota is used up.
+   * @remedy Delete something, free some space, or raise `storageBytesMax`.
+   */
+  ERR_QUOTA: 'QuotaError'
+  /**
+   * The reachable peers hold as many writes as they may for owners that are away.
+   * @remedy Bring those owners back, or evict them.
+   */
+  ERR_HINTS_FULL: 'LimitError'
+  /**
+   * Reading or writing a storage or a file failed.
+   * @remedy Check the disk and the rights to the file that the message names. In a browser, reload the page.
+   */
+  ERR_IO: 'StorageError'
+  /**
+   * No tab of this site runs the shared peer at the moment.
+   * @remedy Open or reload the site, and try again.
+   */
+  ERR_NO_TAB: 'StorageError'
+  /**
+   * Another peer uses this storage. With `tabs: 'each'`, all databases of this name are in use.
+   * @remedy Stop the other peer, close a tab, or choose another storage.
+   */
+  ERR_STORE_LOCKED: 'StorageError'
+  /**
+   * The storage has a format that this version does not read, or another tab runs a newer version. Nothing was changed.
+   * @remedy Install the version that the message names. In a browser, reload the page.
+   */
+  ERR_STORE_VERSION: 'StorageError'
+  /**
+   * The storage or the backup belongs to another cluster, or another tab uses the storage with other options.
+   * @remedy Use the options that it was made with, or choose another storage.
+   */
+  ERR_STORE_CLUSTER: 'StorageError'
+  /**
+   * The storage was deleted, unmounted or cleared while the peer ran.
+   * @remedy Mount the disk again if it was unmounted. Try again after the event `storage:reopened`.
+   */
+  ERR_STORE_EVICTED: 'StorageError'
+  /**
+   * This is an `error` event. The storage is older than what others know of this peer, so it was restored or copied. The peer goes on
+   * under a new replica id.
+   * @remedy Make sure that no second copy of the folder runs. The other owners bring this one up to date.
+   */
+  ERR_STORE_ROLLED_BACK: 'CorruptionError'
+  /**
+   * A stored row, or a file of the data folder, is damaged or missing.
+   * @remedy The other owners replace a damaged row. For a folder that does not open, run `dynamesh salvage`.
+   */
+  ERR_RECORD_CORRUPT: 'CorruptionError'
+  /**
+   * The backup is damaged, cut short, or no backup at all. `import` has merged the blocks before the damage.
+   * @remedy Use another copy.
+   */
+  ERR_BACKUP_CORRUPT: 'CorruptionError'
+  /**
+   * The backup is so old that values which were deleted since could come back.
+   * @remedy Pass `stale: 'restore'` to accept that, or `stale: 'skip'` to take only its unsent writes.
+   */
+  ERR_BACKUP_STALE: 'InvalidArgumentError'
+  /**
+   * `forget` found writes that may exist only on this device. Nothing was deleted.
+   * @remedy Try again when a server can be reached, or pass `force: true` to give these writes up.
+   */
+  ERR_UNSENT_WRITES: 'QuorumError'
+  /**
+   * The browser has no IndexedDB, or denies it to this page.
+   * @remedy Allow site data, or pass `storage: 'memory'` to run without keeping data.
+   */
+  ERR_IDB_UNAVAILABLE: 'StorageError'
+  /**
+   * The browser closed the database or did not open it in time, or a part of the database is damaged.
+   * @remedy Close the other tabs of the site, and reload the page.
+   */
+  ERR_IDB_CONNECTION_LOST: 'StorageError'
+  /**
+   * A message to or from another peer is larger than the protocol allows.
+   * @remedy If it repeats between peers of your own, report it as a bug.
+   */
+  ERR_WIRE_FRAME_TOO_LARGE: 'ProtocolError'
+  /**
+   * A number in a message is cut short, too large, or not in its shortest form.
+   * @remedy Nothing is needed if a stranger sent it. Between peers of your own, report it as a bug.
+   */
+  ERR_WIRE_BAD_VARINT: 'ProtocolError'
+  /**
+   * The other end of a connection was silent for too long, so the connection was closed.
+   * @remedy The peer dials again by itself. If it repeats, check the network and the load of the other peer.
+   */
+  ERR_WIRE_IDLE: 'ProtocolError'
+  /**
+   * A message goes on after its end.
+   * @remedy Nothing is needed if a stranger sent it. Between peers of your own, report it as a bug.
+   */
+  ERR_WIRE_TRAILING_BYTES: 'ProtocolError'
+  /**
+   * The other peer shares no wire version with this one, or does not know a message or a command.
+   * @remedy Upgrade the older of the two.
+   */
+  ERR_WIRE_UNSUPPORTED: 'ProtocolError'
+  /**
+   * A message cannot be read, or is not authentic.
+   * @remedy Check that the address leads to a peer, and that the command line has the version of the running peer.
+   */
+  ERR_WIRE_MALFORMED: 'ProtocolError'
+  /**
+   * The other end sent something that was not due, so the connection was closed.
+   * @remedy Nothing is needed if a stranger sent it. Between peers of your own, report it as a bug.
+   */
+  ERR_WIRE_UNEXPECTED: 'ProtocolError'
+  /**
+   * This code is never thrown. It exists for programs that name it.
+   * @remedy An invalid reply in a comparison is reported by the event `peer:misconduct`: listen to that.
+   */
+  ERR_AE_INVALID: 'ProtocolError'
+  /**
+   * The peers that were asked do not consider themselves owners of the key, because their view of the ring differs.
+   * @remedy Try again in a moment.
+   */
+  ERR_NOT_OWNER: 'ProtocolError'
+  /**
+   * The record that describes a member has a bad signature or impossible content, and was refused.
+   * @remedy Look for reports of misconduct in `status()`.
+   */
+  ERR_MEMBER_RECORD_INVALID: 'ProtocolError'
+  /**
+   * The cluster has as many members, or as many revocations in force, as it may.
+   * @remedy Let members leave, or evict those that are gone. In place of a revocation, let the peer's last ticket expire.
+   */
+  ERR_MEMBERS_FULL: 'LimitError'
+  /**
+   * No member has this peer id, nor one that begins or ends like it.
+   * @remedy Take the id from `members()` or `dynamesh members`.
+   */
+  ERR_MEMBER_UNKNOWN: 'InvalidArgumentError'
+  /**
+   * The name fits several members.
+   * @remedy Give more of the peer id.
+   */
+  ERR_MEMBER_AMBIGUOUS: 'InvalidArgumentError'
+  /**
+   * A peer was asked to evict or revoke itself.
+   * @remedy Ask another peer, or call `leave`.
+   */
+  ERR_MEMBER_SELF: 'InvalidArgumentError'
+  /**
+   * The member that was to be evicted still answers.
+   * @remedy Let it `leave`, or stop it first. If you evict it by `force`, it comes back at once.
+   */
+  ERR_MEMBER_REACHABLE: 'InvalidArgumentError'
+  /**
+   * Two running processes have the same peer id, as happens when a data folder was copied.
+   * @remedy Stop one of them, and start it on an empty folder.
+   */
+  ERR_DUPLICATE_IDENTITY: 'ProtocolError'
+  /**
+   * The peer is not let in: the secrets differ, its ticket is missing, invalid or expired, or it was revoked.
+   * @remedy Give it the cluster's secret or a new ticket. The message says who refused, and why.
+   */
+  ERR_NOT_ADMITTED: 'NotAdmittedError'
+  /**
+   * The peer's ticket has no grant or role for this call. Or `revoke` with `onlyClient` was given a member.
+   * @remedy Issue a ticket that allows the call, and call `renewTicket()`.
+   */
+  ERR_FORBIDDEN: 'NotAdmittedError'
+  /**
+   * Two peers differ in `cluster`, `partitions` or `replicas`.
+   * @remedy Use the same values on all peers. The message lists what differs.
+   */
+  ERR_CLUSTER_CONFIG_MISMATCH: 'ConfigError'
+  /**
+   * A configuration file, a data folder or this platform cannot be used as it is.
+   * @remedy Correct what the message names.
+   */
+  ERR_CONFIG: 'ConfigError'
+  /**
+   * None of the addresses in `join` is usable. As a warning in the log, it means that an address has led to no peer so far.
+   * @remedy Use a URL, or an address that `dynamesh start` prints. `status().joinFailures` has the reasons.
+   */
+  ERR_BOOTSTRAP_ADDR: 'ConfigError'
+  /**
+   * The peer cannot listen on an address: the port is taken or forbidden, or the host is not this machine.
+   * @remedy Choose another port or host. Port 0 takes any free one.
+   */
+  ERR_LISTEN: 'ConfigError'
+  /**
+   * This Node.js is too old.
+   * @remedy Install the version that the message names, or a newer one.
+   */
+  ERR_NODE_VERSION: 'ConfigError'
+  /**
+   * The page is not in a secure context, so the browser denies it WebRTC, locks and lasting storage.
+   * @remedy Serve the page over `https://`, or from `localhost`.
+   */
+  ERR_INSECURE_CONTEXT: 'ConfigError'
+  /**
+   * A peer without a secret or an authority was to listen or join beyond its machine, to open a storage that had a secret, or to revoke a
+   * peer.
+   * @remedy Pass `secret` or `authority`. To let everybody in, pass `open: true`.
+   */
+  ERR_SECRET_REQUIRED: 'ConfigError'
+  /**
+   * The secret is empty, is easy to guess, or is not one line of text.
+   * @remedy Make one with `createSecret()` or `dynamesh secret`.
+   */
+  ERR_SECRET_WEAK: 'ConfigError'
+  /**
+   * A peer could not be reached, or a page could not load the engine's script.
+   * @remedy Check the address and the connection, and try again.
+   */
+  ERR_NETWORK: 'NetworkError'
+  /**
+   * A command was typed wrongly, or a simulated cluster was used in a way that cannot work.
+   * @remedy Follow the message. `dynamesh COMMAND --help` has examples.
+   */
+  ERR_USAGE: 'UsageError'
+  /**
+   * On the command line, the key has no value, or the chosen sibling is a delete.
+   * @remedy Check the key with `dynamesh keys`. In a program, such a key has empty `values` and is no error.
+   */
+  ERR_NOT_FOUND: 'NotFoundError'
+  /**
+   * dynamesh has hit a bug of its own. As an `error` event, it can also mean that one of your listeners threw.
+   * @remedy If the message names a listener, mend that. Otherwise report the message and its `cause`.
+   */
+  ERR_INTERNAL: 'InternalError'
+}
