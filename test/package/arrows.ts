@@ -91,6 +91,8 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'store/api/',
     'store/operations/',
     'store/device/backup-format.ts',
+    'store/input/secret.ts',
+    'adapters/filesystem/disk-space.ts',
     'adapters/filesystem/make-folder.ts',
     'platforms/secret.ts',
     'platforms/nodejs/'
