@@ -49,7 +49,7 @@ import { importBackup } from '../device/import.ts'
 import { persistAtFirstWrite } from '../device/persistence.ts'
 import type { Entrance } from '../engine/entrance.ts'
 import { checkEviction } from '../cluster/eviction.ts'
-import { intactRows } from '../disk/intact-rows.ts'
+import { listedRows } from '../disk/listed-rows.ts'
 import { keyBytes, partBytes } from '../input/key-input.ts'
 import { OptionReader } from '../input/option-reader.ts'
 import { checkJoin, sortAddresses, checkRange } from '../input/options.ts'
@@ -244,7 +244,7 @@ export class LocalPeer extends EventTarget implements Peer {
     const range = { prefix: rowKey(prefix), ...(after === undefined ? {} : { after }), ...(limit === undefined ? {} : { limit }) }
     const { storage, driver, ringPeer } = this.#parts
     const damaged = (key: Uint8Array): void => driver.step(() => ringPeer.damaged.found([key]))
-    for await (const { key, value } of intactRows(storage, range, damaged)) yield this.#keyInfo(keyOfRow(key), value)
+    for await (const { key, value } of listedRows(storage, range, damaged)) yield this.#keyInfo(keyOfRow(key), value)
   }
 
   members(): readonly MemberInfo[] {

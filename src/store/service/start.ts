@@ -104,7 +104,7 @@ async function startRun(
   lasting: LastingParts,
   remembered?: RememberedPeer
 ): Promise<PeerRun> {
-  await storage.open()
+  await storage.open(options.logger)
   const { repaired } = storage.status()
   if (repaired !== undefined) options.logger.warn('the storage was repaired', { repaired })
   try {
@@ -153,7 +153,8 @@ async function startOn(
     remembered,
     recordOf: inspection?.recordOf,
     issuers,
-    mayBeUnguarded: !given.isLocalOnly
+    mayBeUnguarded: !given.isLocalOnly,
+    logger
   })
   const tickets = hasAuthority ? new TicketHolder(platform, given, storage, platform.identity(state.seed).peerId) : undefined
   if (tickets !== undefined) await tickets.load()
