@@ -8,9 +8,9 @@ import { nodeVersionProblem } from '../platforms/nodejs/nodejs-requirement.ts'
 
 const problem = nodeVersionProblem(process.versions.node)
 if (problem === undefined) {
-  // The compile cache speeds up later starts. An older Node.js lacks the function, so it is not imported above.
-  const { enableCompileCache } = await import('node:module')
-  enableCompileCache()
+  // The compile cache speeds up later starts. Deno and an older Node.js lack the function, so it is not imported above.
+  const loader: { readonly enableCompileCache?: () => unknown } = await import('node:module')
+  loader.enableCompileCache?.()
   const { main } = await import('./program.ts')
   await main(process.argv.slice(2))
 } else {

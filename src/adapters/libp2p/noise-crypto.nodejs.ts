@@ -12,6 +12,7 @@ import {
   createPublicKey,
   createSecretKey,
   diffieHellman,
+  getCiphers,
   randomBytes,
   type KeyObject
 } from 'node:crypto'
@@ -28,9 +29,12 @@ const keyBytes = 32
 const privatePrefix = Buffer.from('302e020100300506032b656e04220420', 'hex')
 const publicPrefix = Buffer.from('302a300506032b656e032100', 'hex')
 
-/** As in libp2p's default: WebAssembly has encrypted a short message before OpenSSL is set up. */
-const shortCipher = new ChaCha20Poly1305(newInstance())
-const shortBytes = 1200
+const portableCipher = new ChaCha20Poly1305(newInstance())
+/**
+ * Shorter messages go to WebAssembly, which has encrypted them before OpenSSL is set up. A runtime that is built on BoringSSL, as Bun and
+ * Electron are, does not offer this cipher, so there all messages do.
+ */
+const nativeBytesMin = getCiphers().includes(algorithm) ? 1200 : Number.POSITIVE_INFINITY
 
 /** Key objects live as long as the raw keys that libp2p holds. */
 const prepared = new WeakMap<Uint8Array, { readonly key: KeyObject; readonly copy: Uint8Array }>()
@@ -40,8 +44,8 @@ export const nodejsNoiseCrypto: ICryptoInterface = {
   ...pureJsCrypto,
   hashSHA256: data => createHash('sha256').update(whole(data)).digest(),
   chaCha20Poly1305Encrypt: (plaintext, nonce, additional, key) => {
-    if (plaintext.byteLength < shortBytes)
-      return shortCipher.seal(key, nonce, whole(plaintext), additional, Buffer.allocUnsafe(plaintext.byteLength + tagBytes))
+    if (plaintext.byteLength < nativeBytesMin)
+      return portableCipher.seal(key, nonce, whole(plaintext), additional, Buffer.allocUnsafe(plaintext.byteLength + tagBytes))
     const cipher = createCipheriv(algorithm, keyObject(key), nonce, { authTagLength: tagBytes })
     cipher.setAAD(additional, { plaintextLength: plaintext.byteLength })
     const encrypted = cipher.update(whole(plaintext))
@@ -51,8 +55,8 @@ export const nodejsNoiseCrypto: ICryptoInterface = {
   chaCha20Poly1305Decrypt: (ciphertext, nonce, additional, key) => {
     const sealed = whole(ciphertext)
     const textBytes = sealed.length - tagBytes
-    if (textBytes < shortBytes) {
-      const opened = shortCipher.open(key, nonce, sealed, additional, Buffer.allocUnsafe(textBytes))
+    if (textBytes < nativeBytesMin) {
+      const opened = portableCipher.open(key, nonce, sealed, additional, Buffer.allocUnsafe(textBytes))
       if (opened === null) throw new StoreError('ERR_WIRE_MALFORMED', 'A message could not be authenticated.')
       return opened
     }

@@ -1,8 +1,11 @@
+import { spawn } from 'node:child_process'
 import { pureJsCrypto } from '@libp2p/noise'
 import { describe, expect, test } from 'vitest'
 import { nodejsNoiseCrypto } from '../../../src/adapters/libp2p/noise-crypto.nodejs.ts'
 import { fromHex, toHex } from '../../../src/core/bytes.ts'
 import { testRandom } from '../../setup/network-peers.ts'
+import { resultOf } from '../../setup/program-process.ts'
+import { projectFolder } from '../../setup/project.ts'
 
 type Sealed = ReturnType<typeof nodejsNoiseCrypto.chaCha20Poly1305Encrypt>
 
@@ -66,4 +69,23 @@ describe('the native primitives of Noise', () => {
     const data = testRandom.bytes(1000)
     expect(toHex(nodejsNoiseCrypto.hashSHA256(data))).toBe(toHex(pureJsCrypto.hashSHA256(data)))
   })
+})
+
+test('messages of every size are sealed and opened where node:crypto lacks the cipher, as in Bun', async () => {
+  const script = `import assert from 'node:assert'
+    import crypto from 'node:crypto'
+    import { syncBuiltinESMExports } from 'node:module'
+    import { pureJsCrypto } from '@libp2p/noise'
+    const unknown = () => assert.fail('Unknown cipher')
+    Object.assign(crypto, { getCiphers: () => ['aes-256-gcm'], createCipheriv: unknown, createDecipheriv: unknown })
+    syncBuiltinESMExports()
+    const { nodejsNoiseCrypto } = await import('./src/adapters/libp2p/noise-crypto.nodejs.ts')
+    for (const length of [0, 1199, 1200, 4097, 65_519]) {
+      const [text, ...rest] = [length, 12, 3, 32].map(bytes => crypto.randomBytes(bytes))
+      const sealed = nodejsNoiseCrypto.chaCha20Poly1305Encrypt(text, ...rest)
+      assert(sealed.equals(pureJsCrypto.chaCha20Poly1305Encrypt(text, ...rest)))
+      assert(text.equals(nodejsNoiseCrypto.chaCha20Poly1305Decrypt(sealed, ...rest)))
+    }`
+  const child = spawn(process.execPath, ['--input-type=module', '-e', script], { cwd: projectFolder })
+  expect(await resultOf(child)).toMatchObject({ code: 0, stderr: '' })
 })
