@@ -71,15 +71,11 @@ export function processTerminal(): Terminal {
   }
 }
 
-/**
- * Stop requests, from signals or from a parent process. A second signal ends the process at once. A forked child leaves Ctrl-C, which a
- * terminal sends to parent and child alike, to its parent.
- */
+/** Stop requests, from signals or from a parent process. A second signal ends the process at once. */
 function interruptions(): AbortSignal {
   const controller = new AbortController()
   let signals = 0
   const interrupt = (signal: 'SIGINT' | 'SIGTERM'): void => {
-    if (signal === 'SIGINT' && process.connected) return
     if (++signals > 1) process.exit(signal === 'SIGINT' ? 130 : 143)
     controller.abort(signal)
   }
