@@ -14,6 +14,7 @@ import { JoinAddresses } from './join-addresses.ts'
 import { isUrl } from './join-url.ts'
 import { dialObstacle, Obstacles, refusal, type ObstaclesOptions } from './obstacles.ts'
 import { fetchPeerList, webSocketAddress } from './peer-list.ts'
+import { otherPeerWords } from './private-parts.ts'
 import { isBetter, type Reach } from './reach.ts'
 import type { Session } from './session.ts'
 
@@ -114,7 +115,7 @@ export class Dialler {
     const barrier = server === undefined ? undefined : this.#barrier(server, true)
     try {
       if (barrier !== undefined) throw new Error(barrier.message)
-      addresses = await fetchPeerList(url, signal)
+      addresses = await fetchPeerList(url, signal, this.#needs.options.clock)
       this.#listed.set(url, addresses)
       // All edge peers may be given the same URL, also the one that it names.
       if (addresses.some(address => address.endsWith(this.#needs.self))) this.entrances.answered(url)
@@ -212,8 +213,7 @@ export class Dialler {
   #failed(address: ParsedAddress, error: unknown): unknown {
     this.#needs.options.metrics?.count('network.dial-failures')
     this.#needs.options.logger?.debug('a dial failed', { address: address.text, reason: String(error) })
-    // libp2p uses one error name for all failed handshakes, even with a plain web server.
-    if (error instanceof Error && error.message.includes('does not match expected remote identity')) this.#joinReplaced(address)
+    if (error instanceof Error && error.message.includes(otherPeerWords)) this.#joinReplaced(address)
     const isOwnId = error instanceof Error && error.name === 'InvalidPeerIdError'
     if (isOwnId) this.entrances.answered(address.text)
     if (!isOwnId || this.#mayBeOwn(address)) return error

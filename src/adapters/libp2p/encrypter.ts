@@ -4,6 +4,7 @@
  */
 import type { ConnectionEncrypter } from '@libp2p/interface'
 import { noise, type NoiseInit } from '@libp2p/noise'
+import { optionalPart, optionalParts } from './private-parts.ts'
 
 type EncrypterFactory = ReturnType<typeof noise>
 type Secured = Parameters<ConnectionEncrypter['secureOutbound']>[0]
@@ -29,13 +30,14 @@ function joining(connection: Secured): Secured {
   return connection
 }
 
-interface Decoding {
-  readonly decoder?: { lengthDecoder: (bytes: { readonly byteLength: number }) => number }
+interface Decoder {
+  lengthDecoder: (bytes: { readonly byteLength: number }) => number
 }
 
 /** Noise finds the end of every chunk by catching an exception, stack trace included. A length that is not there yet has the same effect. */
 function withoutExceptions<Result extends { readonly connection: object }>(secured: Result): Result {
-  const { decoder } = secured.connection as Decoding
+  const stream = optionalPart<{ readonly decoder: unknown }>(optionalParts.encryptedStream, secured.connection)
+  const decoder = optionalPart<Decoder>(optionalParts.lengthDecoder, stream?.decoder)
   if (decoder === undefined) return secured
   const { lengthDecoder } = decoder
   decoder.lengthDecoder = bytes => (bytes.byteLength < 2 ? 1 : lengthDecoder(bytes))

@@ -10,6 +10,7 @@ import { gossipBytesMax, gossipLazyMin, gossipLazyShare } from '../../core/limit
 import { encodeUtf8 } from '../../core/codec.ts'
 import { toHex } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
+import { requiredPart, requiredParts } from './private-parts.ts'
 
 type GossipFactory = ReturnType<typeof gossipsub>
 
@@ -67,7 +68,7 @@ export function gossipService(topic: string, isAdmitted: (peer: PeerId) => boole
  * and a member's copy of a message that a client sent first would be dropped as a duplicate.
  */
 function withMuteClients(service: GossipSub, isClient: (peer: PeerId) => boolean): GossipSub {
-  const taker = service as unknown as RpcTaker
+  const taker = requiredPart<RpcTaker>(requiredParts.gossip, service)
   const take = taker.handleReceivedRpc.bind(taker)
   taker.handleReceivedRpc = (from, rpc) =>
     take(from, isClient(from.toString() as PeerId) ? { subscriptions: rpc.subscriptions, messages: [] } : rpc)

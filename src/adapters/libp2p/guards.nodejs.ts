@@ -1,27 +1,32 @@
 /** Hardens libp2p's Node.js listeners for public addresses. By default they accept every connection and keep it open. */
 import type { EventEmitter } from 'node:events'
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Listener } from '@libp2p/interface'
 import { webRtcHandshakesMax, webSocketBytesMax } from '../../core/limits.ts'
 import { hostText } from './addresses.ts'
 import { peerListPath } from './peer-list.ts'
+import { requiredPart, requiredParts } from './private-parts.ts'
 import type { Stranger } from './strangers.ts'
 import type { Entrance, TransportFactory } from './transport-set.ts'
 import { endedBy } from './web-sockets.ts'
 
-/** The parts of libp2p's listeners that are needed here; only the one for WebSockets has the others. */
-interface SocketListener extends Listener {
+/** The part of libp2p's listeners that accepts sockets. */
+interface SocketListener {
   readonly server: Server
-  readonly wsServer?: WebSocketServer
-  onUpgrade?: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
-  httpRequestHandler?: (request: IncomingMessage, response: ServerResponse) => void
+}
+
+/** The parts of libp2p's listener for WebSockets that take HTTP requests. */
+interface WebSocketListener extends SocketListener {
+  readonly wsServer: unknown
+  onUpgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
+  httpRequestHandler: (request: IncomingMessage, response: ServerResponse) => void
 }
 
 /** The part of the package `ws` by which libp2p listens. */
 interface WebSocketServer {
-  readonly options: { maxPayload: number }
+  readonly options: unknown
   handleUpgrade(
     request: IncomingMessage,
     socket: Duplex,
@@ -35,10 +40,17 @@ interface OpenWebSocket extends EventEmitter {
   terminate(): void
 }
 
-/** Reports each socket to the entrance before it is read: libp2p never closes silent sockets on its WebSocket port. */
-export function guarded(factory: TransportFactory, entrance: Entrance): TransportFactory {
+/** Reports each socket to the entrance before it is read. */
+export function guardedTcp(factory: TransportFactory, entrance: Entrance): TransportFactory {
   return withListeners(factory, created => {
-    const listener = created as SocketListener
+    requiredPart<SocketListener>(requiredParts.tcpListener, created).server.on('connection', socket => watch(socket, entrance))
+  })
+}
+
+/** The same for WebSockets, where libp2p never closes a silent socket. It also guards the HTTP requests. */
+export function guardedWebSockets(factory: TransportFactory, entrance: Entrance): TransportFactory {
+  return withListeners(factory, created => {
+    const listener = requiredPart<WebSocketListener>(requiredParts.webSocketListener, created)
     listener.server.on('connection', socket => watch(socket, entrance))
     guardUpgrades(listener, entrance)
   })
@@ -80,27 +92,27 @@ function watch(socket: Socket, entrance: Entrance): void {
   }
 }
 
+const unwelcomeText = 'This peer serves only its own machine. Its log says why.\n'
 const peerListHeaders = {
-  connection: 'close',
   'content-type': 'application/json',
   'cache-control': 'no-store',
   'access-control-allow-origin': '*'
 }
 
 /**
- * Rejects pages of disallowed origins: any page in a browser may open a WebSocket to the local machine. Also closes WebSockets that violate
- * the protocol: libp2p leaves their errors unhandled, which ends the process, and accepts messages of 100 MiB. Any other HTTP request gets
- * a single response.
+ * Rejects the requests that the entrance does not welcome. Also closes WebSockets that violate the protocol: libp2p leaves their errors
+ * unhandled, which ends the process, and accepts messages of 100 MiB. Any other HTTP request gets a single response.
  */
-function guardUpgrades(listener: SocketListener, entrance: Entrance): void {
-  const { wsServer, onUpgrade } = listener
-  if (wsServer === undefined || onUpgrade === undefined) return
-  wsServer.options.maxPayload = webSocketBytesMax
-  listener.httpRequestHandler = ({ socket, url, headers }, response) => {
-    const list = url === peerListPath && entrance.isWelcome(headers.origin) ? entrance.peerList : undefined
-    if (list === undefined) response.writeHead(400, { connection: 'close' })
-    else response.writeHead(200, peerListHeaders)
-    response.end(list ?? 'This port takes WebSockets only.\n', () => socket.destroy())
+function guardUpgrades(listener: WebSocketListener, entrance: Entrance): void {
+  const { onUpgrade } = listener
+  const wsServer = requiredPart<WebSocketServer>(requiredParts.webSocketServer, listener.wsServer)
+  requiredPart<{ maxPayload: number }>(requiredParts.webSocketOptions, wsServer.options).maxPayload = webSocketBytesMax
+  listener.httpRequestHandler = (request, response) => {
+    const answer = (status: number, headers: OutgoingHttpHeaders, text: string): void =>
+      void response.writeHead(status, { ...headers, connection: 'close' }).end(text, () => request.socket.destroy())
+    if (!entrance.isWelcome(request)) answer(403, {}, unwelcomeText)
+    else if (request.url === peerListPath && entrance.peerList !== undefined) answer(200, peerListHeaders, entrance.peerList)
+    else answer(400, {}, 'This port takes WebSockets only.\n')
   }
   const handleUpgrade = wsServer.handleUpgrade.bind(wsServer)
   wsServer.handleUpgrade = (request, socket, head, done) =>
@@ -112,13 +124,13 @@ function guardUpgrades(listener: SocketListener, entrance: Entrance): void {
       )
     })
   listener.onUpgrade = (request, socket, head) => {
-    if (entrance.isWelcome(request.headers.origin)) onUpgrade.call(listener, request, socket, head)
-    else socket.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n')
+    if (entrance.isWelcome(request)) onUpgrade.call(listener, request, socket, head)
+    else socket.end(`HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n${unwelcomeText}`)
   }
 }
 
 /** The part of libp2p's listener for WebRTC that takes a request to connect. */
-interface WebRtcListener extends Listener {
+interface WebRtcListener {
   readonly connections: ReadonlyMap<string, WebRtcConnection>
   incomingConnection(name: string, host: string, port: number, signal: AbortSignal): Promise<void>
 }
@@ -143,7 +155,7 @@ const webRtcHandshakeMs = 10_000
  */
 export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): TransportFactory {
   return withListeners(factory, created => {
-    const listener = created as WebRtcListener
+    const listener = requiredPart<WebRtcListener>(requiredParts.webRtcListener, created)
     const incoming = listener.incomingConnection.bind(listener)
     let underWay = 0
     listener.incomingConnection = async (name, host, port, signal) => {

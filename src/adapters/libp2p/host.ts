@@ -8,7 +8,7 @@ import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import type { GossipSub } from '@libp2p/gossipsub'
 import { identify } from '@libp2p/identify'
-import type { Connection, Libp2p, StreamHandler } from '@libp2p/interface'
+import type { Connection, Libp2p, StreamHandler, Transport } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
@@ -22,7 +22,8 @@ import { joiningNoise } from './encrypter.ts'
 import { laneProtocols } from './frame.ts'
 import { gossipService } from './gossip.ts'
 import { addressUpdateStopper, withoutLastHeartbeat } from './leftover-timers.ts'
-import { sturdyYamux } from './muxer.ts'
+import { checkYamux, sturdyYamux } from './muxer.ts'
+import { requiredPart, requiredParts } from './private-parts.ts'
 import { handshakeMs } from './strangers.ts'
 import type { Entrance, TransportSet } from './transport-set.ts'
 
@@ -70,7 +71,7 @@ export interface Host {
 /** The part of libp2p's transport manager that is used, which a host only gives to its services. */
 interface TransportManager {
   listen(addresses: Multiaddr[]): Promise<void>
-  getTransports(): readonly unknown[]
+  getTransports(): readonly Transport[]
   listenTransportForMultiaddr(address: Multiaddr): unknown
 }
 
@@ -85,7 +86,6 @@ const dialsWaitingMax = 500
 const relayedStreamsMax = 256
 
 export async function startHost(options: HostOptions): Promise<Host> {
-  let manager: TransportManager | undefined
   const gossip = gossipService(options.topic, options.isAdmitted, options.isClient)
   const libp2p = await createLibp2p({
     ...(await settings(options)),
@@ -93,16 +93,16 @@ export async function startHost(options: HostOptions): Promise<Host> {
       identify: identify({ runOnConnectionOpen: false }),
       gossip: components => withoutLastHeartbeat(gossip(components)),
       addressUpdateStopper,
-      transports: (components: { readonly transportManager: TransportManager; readonly registrar: Registrar }) => {
-        manager = components.transportManager
-        guard(components.registrar, options)
-        return {}
+      checkYamux,
+      transports: (components: { readonly transportManager: unknown; readonly registrar: unknown }) => {
+        const manager = requiredPart<TransportManager>(requiredParts.transportManager, components.transportManager)
+        guard(requiredPart<Registrar>(requiredParts.registrar, components.registrar), options)
+        return { manager, reservations: reservationStore(manager) }
       },
       ...(options.relay ? { relay: relayServer() } : {})
     }
   })
-  if (manager === undefined) throw new StoreError('ERR_INTERNAL', 'libp2p did not create its services.')
-  const transports: TransportManager = manager
+  const { manager, reservations } = libp2p.services.transports
   return {
     libp2p,
     gossip: libp2p.services.gossip as GossipSub,
@@ -110,9 +110,9 @@ export async function startHost(options: HostOptions): Promise<Host> {
       // A peer that does not answer is not used for gossip or relaying.
       libp2p.services.identify.identify(connection).catch(() => undefined)
     },
-    listen: (addresses, earlier) => listenOnAll(transports, addresses, earlier, options.logger),
-    reserve: reservation(transports),
-    isReserved: relay => reservationStore(transports)?.hasReservation(peerIdFromString(relay)) ?? false,
+    listen: (addresses, earlier) => listenOnAll(manager, addresses, earlier, options.logger),
+    reserve: reservation(manager, reservations),
+    isReserved: relay => reservations.hasReservation(peerIdFromString(relay)),
     isConnectedDirectly: peer =>
       libp2p.getConnections(peerIdFromString(peer)).some(connection => connection.direct && connection.status === 'open'),
     isConnectedByWebRtc: peer =>
@@ -141,7 +141,7 @@ function guard(registrar: Registrar, { admission }: HostOptions): void {
   }
 }
 
-async function settings(options: HostOptions): Promise<Libp2pOptions> {
+async function settings(options: HostOptions): Promise<Omit<Libp2pOptions, 'services'>> {
   const { transports, connectionsMax, isCut, entrance } = options
   return {
     privateKey: await generateKeyPairFromSeed('Ed25519', options.seed),
@@ -194,6 +194,7 @@ async function listenOnAll(
       else if (isSupported) await listenAgain(manager, address, earlier).catch(() => manager.listen([parsed]))
       else throw new StoreError('ERR_LISTEN', 'no transport listens on such an address')
     } catch (error) {
+      if (error instanceof StoreError && error.code === 'ERR_CONFIG') throw error
       const shown = shownAddress(address)
       throw new StoreError('ERR_LISTEN', `Cannot listen on ${shown}: ${reasonOf(error)}.`, { cause: error, details: { address: shown } })
     }
@@ -224,20 +225,17 @@ function reasonOf(error: unknown): string {
 }
 
 /** Listening a second time on the same relay would leave the first listener behind, so a renewal goes to the reservations directly. */
-function reservation(manager: TransportManager): Host['reserve'] {
+function reservation(manager: TransportManager, store: ReservationStore): Host['reserve'] {
   const listened = new Set<PeerId>()
   return async (relay, address) => {
-    const store = listened.has(relay) ? reservationStore(manager) : undefined
-    if (store !== undefined) return void (await store.addRelay(peerIdFromString(relay), 'configured'))
+    if (listened.has(relay)) return void (await store.addRelay(peerIdFromString(relay), 'configured'))
     await manager.listen([multiaddr(`${address}/p2p-circuit`)])
     listened.add(relay)
   }
 }
 
-function reservationStore(manager: TransportManager): ReservationStore | undefined {
-  for (const transport of manager.getTransports()) {
-    const store = (transport as { readonly reservationStore?: ReservationStore }).reservationStore
-    if (store !== undefined) return store
-  }
-  return undefined
+function reservationStore(manager: TransportManager): ReservationStore {
+  const transport = manager.getTransports().find(each => each.listenFilter([multiaddr('/p2p-circuit')]).length > 0)
+  const { reservationStore } = requiredPart<{ readonly reservationStore: unknown }>(requiredParts.relayTransport, transport)
+  return requiredPart<ReservationStore>(requiredParts.reservationStore, reservationStore)
 }

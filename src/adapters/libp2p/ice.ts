@@ -1,6 +1,7 @@
 /** STUN and TURN: their configuration, and what the candidates that they give say about this device's network (RFC 8445). */
 import type { Connection } from '@libp2p/interface'
 import type { IceServer, Obstacle } from '../../ports/network.ts'
+import { optionalPart, optionalParts } from './private-parts.ts'
 import type { TransportSet } from './transport-set.ts'
 
 const gatherTimeoutMs = 5_000
@@ -76,8 +77,9 @@ interface PathStats {
 
 /** True when either end of a WebRTC connection sends through a TURN server. */
 export async function usesTurn(connection: Connection): Promise<boolean> {
-  const { maConn } = connection as { readonly maConn?: { readonly peerConnection?: RTCPeerConnection } }
-  const report = await maConn?.peerConnection?.getStats().catch(() => undefined)
+  const carrier = optionalPart<{ readonly maConn: unknown }>(optionalParts.connection, connection)?.maConn
+  const webRtc = optionalPart<{ readonly peerConnection: RTCPeerConnection }>(optionalParts.webRtcConnection, carrier)
+  const report = await webRtc?.peerConnection.getStats().catch(() => undefined)
   const stats = new Map<string | undefined, PathStats>(report)
   return [...stats.values()]
     .map(each => (each.selected === true ? each : stats.get(each.selectedCandidatePairId)))

@@ -1,28 +1,34 @@
 /** Two timers that libp2p and gossipsub leave running when they stop. They would keep a Node.js process alive for another second. */
 import type { GossipSub } from '@libp2p/gossipsub'
+import type { Startable } from '@libp2p/interface'
+import { optionalPart, optionalParts } from './private-parts.ts'
 
-export interface TimerOwners {
-  readonly addressManager: { getAddresses(): unknown; readonly _updatePeerStoreAddresses?: { stop?(): void } }
+/** The part of libp2p's address manager that holds a timer. */
+interface AddressUpdater {
+  _updatePeerStoreAddresses: (() => void) & { stop?(): void }
 }
 
 /** The same service; stopping it also cancels its next heartbeat. */
 export function withoutLastHeartbeat(gossip: GossipSub): GossipSub {
-  const service = gossip as unknown as { readonly status: { readonly heartbeatTimeout?: number }; stop(): Promise<void> }
+  const service = gossip as GossipSub & Startable
   const stop = service.stop.bind(service)
   service.stop = () => {
-    clearTimeout(service.status.heartbeatTimeout)
+    const status = optionalPart<{ readonly status: unknown }>(optionalParts.gossipTimers, gossip)?.status
+    clearTimeout(optionalPart<{ readonly heartbeatTimeout: number }>(optionalParts.gossipStatus, status)?.heartbeatTimeout)
     return stop()
   }
   return gossip
 }
 
 /** A service that ends the debounced update of the host's own addresses. Each closing listener would start it again. */
-export function addressUpdateStopper({ addressManager }: TimerOwners): { start(): void; stop(): void } {
+export function addressUpdateStopper({ addressManager }: { readonly addressManager: unknown }): Startable {
   return {
     start: () => {},
     stop: () => {
-      addressManager._updatePeerStoreAddresses?.stop?.()
-      Object.assign(addressManager, { _updatePeerStoreAddresses: () => {} })
+      const updater = optionalPart<AddressUpdater>(optionalParts.addressManager, addressManager)
+      if (updater === undefined) return
+      updater._updatePeerStoreAddresses.stop?.()
+      updater._updatePeerStoreAddresses = () => {}
     }
   }
 }

@@ -2,7 +2,7 @@
  * libp2p's yamux with four fixes.
  *
  * After the other end disconnects, buffered bytes may still be read. Yamux answers them (pings, windows, resets), and the failed writes
- * throw in event listeners and microtasks. Under Node.js that ends the process. Here such writes are dropped: they would have been lost
+ * throw: that discards what is unread, or ends a Node.js process from a microtask. Here such writes are dropped: they would have been lost
  * anyway, and the close event follows.
  *
  * Yamux answers each data frame with a window update. Here updates are batched until they add up to a quarter of the window; the sender can
@@ -13,14 +13,15 @@
  *
  * Yamux queues those answers without a bound: 24 MB of pings from a peer that did not read took 450 MB. Here that ends the connection.
  */
-import type { Connection, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
+import type { ComponentLogger, Connection, MessageStream, Stream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
 import { StoreError } from '../../core/errors.ts'
 import { strangerFramesMax, unreadFramesMax } from '../../core/limits.ts'
+import { requiredPart, requiredParts } from './private-parts.ts'
 
 /** The part of yamux that takes a frame. */
 interface FrameTaker {
-  handleFrame?: (frame: unknown) => void
+  handleFrame: (frame: unknown) => void
 }
 
 /** Yamux that throws nothing when its connection is closed. */
@@ -34,6 +35,13 @@ export function sturdyYamux(init: YamuxMuxerInit = {}): () => StreamMuxerFactory
         withFrameLimit(factory.createStreamMuxer(withFewerUpdates(withBoundedAnswers(withoutLateWrites(connection)))))
     }
   }
+}
+
+/** Throws `ERR_CONFIG` if this yamux cannot be given the frame limit. Otherwise that would show only when connections fail. */
+export function checkYamux({ logger }: { readonly logger: ComponentLogger }): object {
+  const unconnected = { log: logger.forComponent('dynamesh'), addEventListener: () => {} } as unknown as MessageStream
+  withFrameLimit(yamux({ enableKeepAlive: false })().createStreamMuxer(unconnected))
+  return {}
 }
 
 /** Bytes by which a window is opened at once: a quarter of the smallest. */
@@ -78,22 +86,25 @@ function withBoundedAnswers(connection: MessageStream): MessageStream {
   return connection
 }
 
+/** Streams of admitted connections. They are all that a connection shows of its muxer. */
+const trustedStreams = new WeakSet<Stream>()
+
 /** Makes the muxer abort the connection if a stranger sends too many frames. */
 function withFrameLimit(muxer: StreamMuxer): StreamMuxer {
-  const taker = muxer as FrameTaker
-  const handleFrame = taker.handleFrame?.bind(muxer)
+  const taker = requiredPart<FrameTaker>(requiredParts.muxer, muxer)
+  const handleFrame = taker.handleFrame.bind(muxer)
   let frames = 0
   taker.handleFrame = frame => {
-    if (++frames > strangerFramesMax) throw new StoreError('ERR_WIRE_UNEXPECTED', 'The other end sent too much before its hello.')
-    handleFrame?.(frame)
+    if (muxer.streams.some(stream => trustedStreams.has(stream))) taker.handleFrame = handleFrame
+    else if (++frames > strangerFramesMax) throw new StoreError('ERR_WIRE_UNEXPECTED', 'The other end sent too much before its hello.')
+    handleFrame(frame)
   }
   return muxer
 }
 
-/** Lifts the frame limit once the other end is admitted. */
-export function trustMuxer(connection: Connection): void {
-  // Deleting the override restores the class's own method.
-  delete (connection as { readonly muxer?: FrameTaker }).muxer?.handleFrame
+/** Lifts the frame limit once the other end is admitted. The stream that carried the hello is open then. */
+export function trustMuxer({ streams }: Pick<Connection, 'streams'>): void {
+  for (const stream of streams) trustedStreams.add(stream)
 }
 
 /** Wraps a connection so that writes after its close are silently dropped. */

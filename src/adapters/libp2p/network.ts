@@ -29,7 +29,7 @@ import type {
   WantedPeer
 } from '../../ports/network.ts'
 import type { Random } from '../../ports/random.ts'
-import { endpointOf, isLoopbackOrigin, isPrivateText, parseAddress } from './addresses.ts'
+import { endpointOf, isPrivateText, parseAddress } from './addresses.ts'
 import { ConnectionSupervisor } from './connection-supervisor.ts'
 import { Dialler, isLasting } from './dialler.ts'
 import { DistantPeers } from './distant-peers.ts'
@@ -37,6 +37,7 @@ import { laneProtocols } from './frame.ts'
 import { gossipTopic, joinGossip } from './gossip.ts'
 import { sessionBytes, type Hello } from './hello.ts'
 import { startHost, type Host } from './host.ts'
+import { signOfElsewhere, type HttpRequest } from './local-requests.ts'
 import { trustMuxer } from './muxer.ts'
 import { ownAddresses } from './own-addresses.ts'
 import { ownPeerList } from './peer-list.ts'
@@ -65,7 +66,7 @@ export interface Libp2pNetworkOptions {
   /** Addresses to join by, redialled indefinitely. Malformed ones are ignored: see `checkAddress`. */
   readonly join: readonly string[]
   /**
-   * The cluster has neither a secret nor is it open: it dials nobody beyond this machine, and turns pages of other origins away.
+   * The cluster has neither a secret nor is it open: it dials nobody beyond this machine, and turns away proxies and other sites' pages.
    * @default false
    */
   readonly isLocalOnly?: boolean
@@ -90,7 +91,10 @@ export interface Libp2pNetwork extends Network {
   obstacle(target: string): Obstacle | undefined
 }
 
-/** A network that is not started. `start` rejects with `ERR_LISTEN` when an address cannot be listened on, and for nothing else. */
+/**
+ * A network that is not started. `start` rejects with `ERR_LISTEN` when an address cannot be listened on, and with `ERR_CONFIG` when the
+ * installed libp2p lacks a part that a guard needs.
+ */
 export function libp2pNetwork(options: Libp2pNetworkOptions): Libp2pNetwork {
   return new Libp2pPeerNetwork(options)
 }
@@ -114,6 +118,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #handlers: NetworkHandlers | undefined
   #stopping: Promise<void> | undefined
   readonly #strangers: Strangers
+  readonly #toldSigns = new Set<string>()
   #isCut = false
   #isLocal = false
   #sessionsSeen = 0
@@ -312,12 +317,24 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
 
   /** Sockets are strangers until their peer is admitted. */
   #entrance(): Entrance {
-    const { isLocalOnly } = this.#options
     return {
       peerList: ownPeerList(this.peerId, this.#options.announce),
       came: (host, port, end) => this.#strangers.came(host, port, end),
-      isWelcome: origin => isLocalOnly !== true || origin === undefined || isLoopbackOrigin(origin)
+      isWelcome: request => this.#isWelcome(request)
     }
+  }
+
+  #isWelcome(request: HttpRequest): boolean {
+    const sign = this.#options.isLocalOnly === true ? signOfElsewhere(request) : undefined
+    if (sign === undefined) return true
+    this.#options.metrics?.count('network.refused')
+    // Each reason is told once, so that strangers cannot fill the log.
+    if (!this.#toldSigns.has(sign))
+      this.#options.logger?.warn('a request was turned away, because a cluster without a secret stays on its machine: give it a secret', {
+        reason: sign
+      })
+    this.#toldSigns.add(sign)
+    return false
   }
 
   #admitted(session: Session, connection: Connection): void {

@@ -5,6 +5,7 @@
  * not know the name of its proxy, and tells strangers no inner address.
  */
 import { memberAddressesMax, peerListBytesMax } from '../../core/limits.ts'
+import type { Clock } from '../../ports/clock.ts'
 import { checkAddress } from './addresses.ts'
 import { isUrl } from './join-url.ts'
 
@@ -17,13 +18,17 @@ export function ownPeerList(self: string, announce: readonly string[]): string {
 }
 
 /** The usable addresses that the server at `site` names. Rejects with a plain reason if there are none. */
-export async function fetchPeerList(site: string, signal: AbortSignal): Promise<readonly string[]> {
-  const url = new URL(site.replace(/\/$/, '') + peerListPath)
-  const response = await fetch(url, { cache: 'no-store', signal: AbortSignal.any([signal, AbortSignal.timeout(fetchTimeoutMs)]) }).catch(
-    (cause: unknown) => {
-      throw new Error(`${url.href} does not answer, or may not be read from this origin.`, { cause })
-    }
-  )
+export async function fetchPeerList(site: string, signal: AbortSignal, clock: Clock): Promise<readonly string[]> {
+  // Not `AbortSignal.timeout`: inside `AbortSignal.any`, Node.js 22.12 may collect it as garbage, and then it never fires.
+  const late = new AbortController()
+  const cancelTimeout = clock.schedule(fetchTimeoutMs, () => late.abort())
+  return readPeerList(new URL(site.replace(/\/$/, '') + peerListPath), AbortSignal.any([signal, late.signal])).finally(cancelTimeout)
+}
+
+async function readPeerList(url: URL, signal: AbortSignal): Promise<readonly string[]> {
+  const response = await fetch(url, { cache: 'no-store', signal }).catch((cause: unknown) => {
+    throw new Error(`${url.href} does not answer, or may not be read from this origin.`, { cause })
+  })
   const text = await boundedText(response)
   if (!response.ok) throw new Error(`${url.href} answers with status ${response.status}.`)
   const addresses = addressesIn(text, response.url)

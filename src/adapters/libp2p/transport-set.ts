@@ -5,6 +5,7 @@ import type { Libp2pOptions } from 'libp2p'
 import type { ParsedAddress } from './addresses.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { IceServer, Obstacle } from '../../ports/network.ts'
+import type { HttpRequest } from './local-requests.ts'
 import type { Stranger } from './strangers.ts'
 
 /** Makes a transport from the parts of a libp2p host. */
@@ -13,8 +14,8 @@ export type TransportFactory = NonNullable<Libp2pOptions['transports']>[number]
 /** Receives inbound connections on a platform that listens on sockets. */
 export interface Entrance {
   came(host: string, port: number, end: () => void): Stranger
-  /** False for a page whose origin may not connect. */
-  isWelcome(origin: string | undefined): boolean
+  /** False for an HTTP request that may neither connect nor read the list of peers. */
+  isWelcome(request: HttpRequest): boolean
   /** The contents of `dynamesh.json`. @default not served */
   readonly peerList?: string
 }

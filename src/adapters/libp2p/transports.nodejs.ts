@@ -8,7 +8,8 @@ import { StoreError } from '../../core/errors.ts'
 import { connectionsMaxNodejs } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { IceServer } from '../../ports/network.ts'
-import { guarded, guardedWebRtc } from './guards.nodejs.ts'
+import { allowUnrefOfChannels } from './broadcast-channel.nodejs.ts'
+import { guardedTcp, guardedWebRtc, guardedWebSockets } from './guards.nodejs.ts'
 import { rtcOptions } from './ice.ts'
 import { nodejsNoiseCrypto } from './noise-crypto.nodejs.ts'
 import { relayClientOptions, type Entrance, type TransportFactory, type TransportSet } from './transport-set.ts'
@@ -21,12 +22,15 @@ export const nodejsTransports: TransportSet = {
   connectionsMax: connectionsMaxNodejs,
   barrier: () => undefined,
   afterTurn: run => void setImmediate(run),
-  load: async (logger, entrance, listen, iceServers) => [
-    guarded(sturdyWebSockets(), entrance),
-    guarded(tcp(), entrance),
-    circuitRelayTransport(relayClientOptions),
-    ...(listen.some(isWebRtc) ? await loadWebRtc(logger, entrance, iceServers) : [webRtcOnDemand(logger, entrance, iceServers)])
-  ]
+  load: async (logger, entrance, listen, iceServers) => {
+    allowUnrefOfChannels()
+    return [
+      guardedWebSockets(sturdyWebSockets(), entrance),
+      guardedTcp(tcp(), entrance),
+      circuitRelayTransport(relayClientOptions),
+      ...(listen.some(isWebRtc) ? await loadWebRtc(logger, entrance, iceServers) : [webRtcOnDemand(logger, entrance, iceServers)])
+    ]
+  }
 }
 
 /** WebRTC needs a native module that does not exist for every platform; a peer without it still has the others. */

@@ -9,6 +9,7 @@ import type { Transport } from '@libp2p/interface'
 import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddrToUri } from '@multiformats/multiaddr-to-uri'
+import { requiredPart, requiredParts } from './private-parts.ts'
 import type { TransportFactory } from './transport-set.ts'
 
 /** The part of a WebSocket that is patched here. */
@@ -26,7 +27,7 @@ const abnormal = 1006
 export function sturdyWebSockets(): TransportFactory {
   const create = webSockets()
   return components => {
-    const transport = create(components) as Connecting
+    const transport = requiredPart<Connecting>(requiredParts.webSocketTransport, create(components))
     transport._connect = async (address, options) => {
       const socket = await opened(multiaddrToUri(address), options?.signal)
       const close = socket.close.bind(socket)

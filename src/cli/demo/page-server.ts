@@ -8,6 +8,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { once } from 'node:events'
 import { extname, join, normalize, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
+import { proxyHeaderAmong } from '../../core/forwarded.ts'
 
 const POLICY = [
   "default-src 'none'",
@@ -104,8 +105,9 @@ async function respond(folder: string, config: () => PageConfig, request: Incomi
   await sendFile(response, folder, path === '/' ? '/index.html' : path, isHead)
 }
 
-/** False for cross-origin requests and DNS rebinding. Either could read the cluster's secret through the user's browser. */
+/** False for cross-origin requests, DNS rebinding and proxies. Each could bring the cluster's secret to somebody elsewhere. */
 function isOwnPage({ headers, socket }: IncomingMessage): boolean {
+  if (proxyHeaderAmong(Object.keys(headers)) !== undefined) return false
   const names = ['localhost', '127.0.0.1', '[::1]']
   const hosts = socket.localPort === 80 ? names : names.map(name => `${name}:${socket.localPort ?? 0}`)
   const { host = '', origin } = headers

@@ -7,7 +7,9 @@ import { fetchPeerList, webSocketAddress } from '../../../src/adapters/libp2p/pe
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { linkLines } from '../../../src/cli/report/link-lines.ts'
 import { createPeer, memoryStorage, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import { testClock } from '../../setup/network-peers.ts'
 import { eventually, until } from '../../setup/until.ts'
+import { virtualClock } from '../../setup/virtual-clock.ts'
 
 async function start(options: Partial<PeerOptions>): Promise<Peer> {
   const peer = await createPeer({ cluster: 'shop', storage: 'memory', partitions: 16, listen: [], ...options })
@@ -53,7 +55,7 @@ test('an edge peer tells strangers no address, and without a secret tells pages 
   const { url, listen } = await edgePlace()
   const { peerId } = await start({ listen })
   expect(await (await fetch(`${url}/dynamesh.json`)).json()).toEqual({ join: [`/p2p/${peerId}`] })
-  expect((await fetch(`${url}/dynamesh.json`, { headers: { origin: 'https://other.example' } })).status).toBe(400)
+  expect((await fetch(`${url}/dynamesh.json`, { headers: { origin: 'https://other.example' } })).status).toBe(403)
 })
 
 test.each([
@@ -62,7 +64,19 @@ test.each([
   ['is null', 200, 'null', /not a list of peers/],
   ['is too long', 200, `{"join":["/ip4/127.0.0.1/tcp/1/ws"]${' '.repeat(70_000)}}`, /not a list of peers/]
 ])('B106: a list that %s is reported', async (_, status, body, reason) => {
-  await expect(fetchPeerList(await serve(status, body), new AbortController().signal)).rejects.toThrow(reason)
+  await expect(fetchPeerList(await serve(status, body), new AbortController().signal, testClock)).rejects.toThrow(reason)
+})
+
+test('a server that never answers is given up by a timer of the clock, which no garbage collection can take', async () => {
+  const server = createServer().listen(0, '127.0.0.1')
+  onTestFinished(() => server.close().closeAllConnections())
+  await once(server, 'listening')
+  const clock = virtualClock()
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const reason = fetchPeerList(url, new AbortController().signal, clock).catch(String)
+  await once(server, 'request')
+  await clock.advance(10_000)
+  expect(await reason).toMatch(/does not answer/)
 })
 
 test('a URL beyond this machine needs a secret, and one with a password is refused without showing it', async () => {

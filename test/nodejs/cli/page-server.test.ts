@@ -64,6 +64,7 @@ describe('the page server', () => {
 
   test.each([
     ['a name that leads here', { host: 'evil.example' }],
+    ['a visitor who comes by a proxy', { 'x-forwarded-for': '203.0.113.7' }],
     ['another port of this machine', { host: 'localhost:1' }],
     ['a page of another origin', { origin: 'https://evil.example' }],
     ['a page of another program on this machine', { origin: 'http://localhost:1' }],

@@ -1,9 +1,9 @@
 /** A connection that closes under its muxer must cause no uncaught exception, which would end a Node.js process. */
-import { StreamStateError, type Connection, type Logger, type MessageStream } from '@libp2p/interface'
+import { StreamStateError, type Logger, type MessageStream } from '@libp2p/interface'
 import { yamux } from '@libp2p/yamux'
 import { describe, expect, test } from 'vitest'
 import { sturdyYamux, trustMuxer } from '../../../src/adapters/libp2p/muxer.ts'
-import { unreadFramesMax } from '../../../src/core/limits.ts'
+import { strangerFramesMax, unreadFramesMax } from '../../../src/core/limits.ts'
 
 function silent(): void {}
 const log: Logger = Object.assign(silent, { trace: silent, error: silent, enabled: false, newScope: () => log })
@@ -43,10 +43,13 @@ class DyingConnection {
 /** A yamux ping: version 0, type 2, flag SYN, stream 0, number 7. */
 const ping = new Uint8Array([0, 2, 0, 1, 0, 0, 0, 0, 0, 0, 0, 7])
 
-function muxed(create: typeof sturdyYamux): DyingConnection {
+function muxed(create: typeof sturdyYamux, isAdmitted = true): DyingConnection {
   const connection = new DyingConnection()
   const muxer = create({ enableKeepAlive: false })().createStreamMuxer(connection as unknown as MessageStream)
-  trustMuxer({ muxer } as unknown as Connection)
+  void muxer.createStream()
+  if (isAdmitted) trustMuxer(muxer)
+  connection.sent = 0
+  connection.frames.length = 0
   return connection
 }
 
@@ -55,6 +58,12 @@ describe('the muxer', () => {
     const connection = muxed(sturdyYamux)
     connection.receive(ping)
     expect(connection.sent).toBe(1)
+  })
+
+  test('limits the frames of a stranger, and not those of an admitted peer', () => {
+    const [stranger, admitted] = [muxed(sturdyYamux, false), muxed(sturdyYamux)]
+    for (const connection of [stranger, admitted]) for (let count = 0; count <= strangerFramesMax; count++) connection.receive(ping)
+    expect([stranger.isAborted, admitted.isAborted]).toEqual([true, false])
   })
 
   test('ends a connection whose other end keeps pinging and reads nothing', () => {
