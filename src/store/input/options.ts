@@ -138,7 +138,7 @@ export function checkPeerOptions(platform: Pick<Platform, 'defaults' | 'isLocal'
   if (![undefined, 'shared', 'each'].some(known => known === reader.get('tabs')))
     reader.problem('ERR_OPTIONS', "tabs must be 'shared' or 'each'")
   if (isLocalOnly) {
-    const outside = [...checked.listen, ...checked.join].find(address => !platform.isLocal(address))
+    const outside = [...checked.listen, ...checked.announce, ...checked.join].find(address => !platform.isLocal(address))
     if (outside !== undefined) reader.problem('ERR_SECRET_REQUIRED', beyond(outside))
   }
   const { usable, problems } = sortAddresses(platform, checked.join)
