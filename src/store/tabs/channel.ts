@@ -2,8 +2,8 @@
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { Mirror } from './link.ts'
 
-/** The version in package.json. */
-export const libraryVersion = '0.1.0'
+/** The version in package.json. Only tabs of one version call each other, so a release may change the calls. */
+export const libraryVersion = '0.2.0'
 
 /** On the channel of all tabs. Every release must keep that channel's name, and `version` in each of its messages. */
 export type Announcement =
