@@ -12,7 +12,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { createPeer } from '../../src/entry/nodejs.ts'
-import { EdgePeer } from '../setup/edge-peer.ts'
+import { PeerProcess } from '../setup/peer-process.ts'
 import { serveTabPage } from '../setup/tab-page.ts'
 import { bareBrowser, type BareBrowser, type BareTab } from './browser/bare-browser.ts'
 import type { benchmark, Rate } from './browser/page.ts'
@@ -71,19 +71,13 @@ function calls(setting: string, tab: BareTab): Contenders {
 
 async function edgesAndTab(browser: BareBrowser): Promise<Contenders> {
   const ports = await freePorts('127.0.0.1', 4)
-  const edges: EdgePeer[] = []
+  const edges: PeerProcess[] = []
   for (const number of [0, 1]) {
     const [port = 0, webSocketPort = 0] = ports.slice(number * 2)
     const others = edges.flatMap(edge => edge.addresses('tcp'))
-    const edge = await EdgePeer.start({
-      name: `edge-${number}`,
-      cluster: 'edges',
-      folder: join(folder, `${number}`),
-      port,
-      webSocketPort,
-      join: others
-    })
+    const edge = new PeerProcess({ name: `edge-${number}`, cluster: 'edges', folder: join(folder, `${number}`), port, webSocketPort })
     ends.push(() => edge.end())
+    await edge.start(others)
     edges.push(edge)
   }
   const [tab] = (await openTabs(browser, 1)) as [BareTab]

@@ -6,11 +6,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { long } from '../setup/sample.ts'
 import { cartCodec, itemNamed, withItem } from '../setup/cart.ts'
 import { startCluster, type TestCluster } from './fixture/cluster.ts'
-import type { Read } from '../setup/test-peer.ts'
+import type { ReadAnswer } from '../setup/test-peer.ts'
 
 const patient = { timeout: 60_000, interval: 250 }
 const ids = Array.from({ length: 10 }, (_, index) => String(index))
-const items = ({ values }: Read): readonly (readonly string[])[] =>
+const items = ({ values }: Pick<ReadAnswer, 'values'>): readonly (readonly string[])[] =>
   values.map(value =>
     cartCodec
       .decode(value)
@@ -32,23 +32,20 @@ afterAll(async () => {
 test('a tab reloaded offline can read and change all the data that it showed before', { timeout: 180_000 }, async () => {
   const [edge] = cluster.edges
   const [tab, other] = cluster.tabs
-  for (const id of ids) await edge.putCart(id, withItem(undefined, itemNamed('milk')))
+  for (const id of ids) await edge.put(`cart:${id}`, undefined, cartCodec.encode(withItem(undefined, itemNamed('milk'))))
   for (const id of ids) expect(items(await tab.get(`cart:${id}`))).toEqual([['milk']])
   await other.stop()
   for (const peer of cluster.edges) await peer.kill()
   await tab.reload()
   for (const id of ids) expect(items(await tab.get(`cart:${id}`))).toEqual([['milk']])
-  await expect(tab.get('cart:never shown')).rejects.toThrow('ERR_NOT_KNOWN_YET')
+  await expect(tab.get('cart:never shown')).rejects.toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
   for (const id of ids) expect((await tab.addToCart(id, itemNamed('bread'))).acknowledged).toEqual([tab.peerId])
   await tab.reload()
   for (const id of ids) expect(items(await tab.get(`cart:${id}`))).toEqual([['bread', 'milk']])
-  await Promise.all(cluster.edges.map(async peer => peer.restart()))
+  await Promise.all(cluster.edges.map(async peer => peer.start()))
   for (const id of ids)
     await expect
-      .poll(
-        async () => items(await edge.get(`cart:${id}`, { r: 2 }).catch(() => ({ values: [], writers: [], context: new Uint8Array(0) }))),
-        patient
-      )
+      .poll(async () => items(await edge.get(`cart:${id}`, { r: 2 }).catch(() => ({ values: [] }))), patient)
       .toEqual([['bread', 'milk']])
 })
 
@@ -59,7 +56,7 @@ test('offline writes of a second tab are delivered when only the first tab reope
   await second.cutNetwork(true)
   for (const id of ids) await second.put(`note:${id}`, undefined, new TextEncoder().encode('offline'))
   await second.close()
-  expect((await edge.keys()).filter(key => key.startsWith('note:'))).toEqual([])
+  expect([...(await edge.keys()).keys()].filter(key => key.startsWith('note:'))).toEqual([])
   await tab.reload()
   for (const id of ids) await expect.poll(async () => (await edge.get(`note:${id}`)).values.length, patient).toBe(1)
 })

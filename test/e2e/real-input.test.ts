@@ -79,7 +79,8 @@ async function untilMeshed(): Promise<void> {
 async function untilThreeCopies(): Promise<void> {
   const others = async (): Promise<readonly string[]> => {
     const copies = new Map<string, number>()
-    for (const key of (await Promise.all(cluster.peers.map(peer => peer.keys()))).flat()) copies.set(key, (copies.get(key) ?? 0) + 1)
+    for (const [key] of (await Promise.all(cluster.peers.map(peer => peer.keys()))).flatMap(keys => [...keys]))
+      copies.set(key, (copies.get(key) ?? 0) + 1)
     return [...copies].filter(([, count]) => count !== 3).map(([key, count]) => `${key}: ${count} copies`)
   }
   await expect.poll(others, patient).toEqual([])
@@ -138,7 +139,7 @@ describe('five peers', () => {
   test(`${cartCount} carts are written through all and read byte for byte through all others`, async () => {
     const carts = sampleCarts(cartCount, 'carts')
     const numbered = carts.map((cart, index) => ({ id: `sample-${index}`, cart, writer: cluster.peers[index % 5] as TestPeer }))
-    await forEachOf(numbered, async ({ id, cart, writer }) => void (await writer.putCart(id, cart)))
+    await forEachOf(numbered, async ({ id, cart, writer }) => void (await writer.put(`cart:${id}`, undefined, cartCodec.encode(cart))))
     const different = async (reader: TestPeer): Promise<readonly string[]> => {
       const found: string[] = []
       await forEachOf(numbered, async ({ id, cart }) => {
@@ -169,12 +170,14 @@ describe('the cart of two tabs that cannot see each other', () => {
 
   test('is edited in both, becomes two siblings with both writers named, and is merged without losing an item', async () => {
     const [left, right] = cluster.tabs
-    await left.putCart('shared', withItem(undefined, itemNamed('coffee')))
+    await left.put(key, undefined, cartCodec.encode(withItem(undefined, itemNamed('coffee'))))
     const reads = await Promise.all(cluster.tabs.map(tab => tab.get(key)))
     for (const tab of cluster.tabs) await tab.cutNetwork(true)
     for (const tab of cluster.tabs) await expect.poll(async () => (await tab.status()).state, patient).toBe('isolated')
-    await expect(left.put('cut/left', undefined, new Uint8Array(1), { w: 2, timeoutMs: 500 })).rejects.toThrow('ERR_WRITE_QUORUM')
-    await expect(right.get('cart:sample-1', { r: 2, timeoutMs: 500 })).rejects.toThrow('ERR_READ_QUORUM')
+    await expect(left.put('cut/left', undefined, new Uint8Array(1), { w: 2, timeoutMs: 500 })).rejects.toMatchObject({
+      code: 'ERR_WRITE_QUORUM'
+    })
+    await expect(right.get('cart:sample-1', { r: 2, timeoutMs: 500 })).rejects.toMatchObject({ code: 'ERR_READ_QUORUM' })
     for (const [index, tab] of cluster.tabs.entries()) {
       const { context, values } = reads[index] ?? (await tab.get(key))
       const items = tab === left ? ['milk', 'oranges'] : ['bicycle bell', 'pump']
@@ -190,7 +193,7 @@ describe('the cart of two tabs that cannot see each other', () => {
     for (const peer of cluster.peers) {
       const seen = async (): Promise<readonly unknown[]> => {
         const read = await peer.get(key)
-        return [skus(read.values), read.writers.toSorted()]
+        return [skus(read.values), read.siblings.map(({ writer }) => writer).toSorted()]
       }
       await expect.poll(seen, patient).toEqual([bothCarts, writers])
     }
@@ -225,7 +228,7 @@ describe('faults in the middle of writes', () => {
     await workload.untilFurther(survivors, 10)
     const hintsFor = async (peer: TestPeer): Promise<boolean> => (await peer.status()).hints.some(({ target }) => target === victim.peerId)
     await expect.poll(async () => (await Promise.all(survivors.map(hintsFor))).includes(true), patient).toBe(true)
-    await victim.restart()
+    await victim.start()
     expect(victim.peerId).toBe(before)
     await workload.untilFurther(survivors, 5)
     await workload.stop()
@@ -240,9 +243,9 @@ describe('faults in the middle of writes', () => {
     const workload = startWorkload('pause')
     await workload.untilFurther(cluster.peers, 5)
     workload.excuse(victim)
-    victim.signal('SIGSTOP')
+    victim.pause()
     await workload.untilFurther(others, 10)
-    victim.signal('SIGCONT')
+    victim.resume()
     await workload.untilFurther(others, 5)
     await workload.stop()
     expect(workload.failures).toEqual([])
@@ -279,7 +282,7 @@ describe('faults in the middle of writes', () => {
     const before = await right.status()
     await right.crash()
     await workload.untilFurther(others, 10)
-    await right.reopen()
+    await right.open()
     expect((await right.status()).replicaId).toBe(before.replicaId)
     await workload.untilFurther(others, 5)
     await workload.stop()

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { startBrowser } from '../setup/launch.ts'
 import { long } from '../setup/sample.ts'
-import { EdgePeer } from '../setup/edge-peer.ts'
+import { PeerProcess } from '../setup/peer-process.ts'
 
 const at = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url))
 const root = at('web/examples/shopping-list')
@@ -17,7 +17,7 @@ const patient = { timeout: 60_000, interval: 250 }
 const ends: (() => Promise<void>)[] = []
 const complaints: string[] = []
 let browser: Browser
-let edge: EdgePeer
+let edge: PeerProcess
 let url: string
 let ada: Page
 let ben: Page
@@ -27,7 +27,7 @@ beforeAll(async () => {
   const folder = await mkdtemp(join(tmpdir(), 'dynamesh-lists-'))
   ends.push(() => rm(folder, { recursive: true, force: true }))
   const [port = 0, webSocketPort = 0] = await freePorts('127.0.0.1', 2)
-  edge = await EdgePeer.create({ name: 'edge', cluster: 'family', folder: join(folder, 'edge'), port, webSocketPort, join: [] })
+  edge = new PeerProcess({ name: 'edge', cluster: 'family', folder: join(folder, 'edge'), port, webSocketPort })
   ends.push(() => edge.end())
   const config = { root, configFile: at('vite.config.ts'), logLevel: 'error', build: { outDir: join(folder, 'app') } } as const
   await build({ ...config, define: { 'process.env.NODE_ENV': '"development"' } })
@@ -35,7 +35,7 @@ beforeAll(async () => {
   ends.push(() => server.close())
   browser = await startBrowser()
   ends.push(() => browser.close())
-  await edge.ready()
+  await edge.start()
   url = `${server.resolvedUrls?.local[0] ?? ''}?join=${edge.addresses('websocket')[0] ?? ''}`
   ada = await open('Ada')
   ben = await open('Ben')
@@ -143,7 +143,7 @@ const merged = ['7 oat milk done', '2 jam', '1 eggs']
 
 test('the offline edits outlast the closing of all tabs, and merge when the edge peer is back', long, async () => {
   for (const page of [ada, ben, cyd]) await page.close()
-  await edge.restart()
+  await edge.start()
   ada = await open('Ada', ada.context())
   ben = await open('Ben', ben.context())
   cyd = await open('Cyd', cyd.context())

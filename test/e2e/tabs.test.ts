@@ -9,14 +9,14 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { readmeBlocks } from '../setup/readme-blocks.ts'
 import { startBrowser } from '../setup/launch.ts'
-import { EdgePeer } from '../setup/edge-peer.ts'
+import { PeerProcess } from '../setup/peer-process.ts'
 
 const patient = { timeout: 60_000, interval: 250 }
 const entry = fileURLToPath(new URL('../../src/entry/browser-split.ts', import.meta.url))
 
 let folder: string
 let server: PreviewServer
-let edge: EdgePeer
+let edge: PeerProcess
 let browser: Browser
 let context: BrowserContext
 let left: Page
@@ -47,9 +47,11 @@ async function servePage(root: string): Promise<PreviewServer> {
   return preview({ ...common, preview: { host: '127.0.0.1', port: 0 } })
 }
 
-async function startEdge(data: string): Promise<EdgePeer> {
+async function startEdge(data: string): Promise<PeerProcess> {
   const [port = 0, webSocketPort = 0] = await freePorts('127.0.0.1', 2)
-  return EdgePeer.start({ name: 'edge', cluster: 'shop', folder: data, port, webSocketPort, join: [] })
+  const started = new PeerProcess({ name: 'edge', cluster: 'shop', folder: data, port, webSocketPort })
+  await started.start()
+  return started
 }
 
 async function openTab(): Promise<Page> {

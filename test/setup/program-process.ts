@@ -43,6 +43,16 @@ export async function resultOf(child: ChildProcess, stdin?: Uint8Array): Promise
 /** An event line of `start --json` or `demo --json`. */
 export type EventLine = { readonly event: string } & Readonly<Record<string, unknown>>
 
+export interface Launch {
+  readonly nodeFlags?: readonly string[]
+  /** Variables beside those of this process. */
+  readonly env?: Readonly<Record<string, string>>
+  /** Gives the program a channel to this process, so that it stops when this process is gone. */
+  readonly isTied?: boolean
+  /** Gets every line of both outputs. */
+  readonly onLine?: (line: string, output: 'stdout' | 'stderr') => void
+}
+
 /** A program that keeps running; its standard output is JSON lines. */
 export class RunningProgram {
   readonly child: ChildProcess
@@ -52,11 +62,20 @@ export class RunningProgram {
   readonly ended: Promise<number | string | null>
   readonly #watchers = new Set<() => void>()
 
-  constructor(words: readonly string[], program: string = mainFile) {
-    this.child = spawn(process.execPath, [program, ...words, '--json'], { stdio: ['ignore', 'pipe', 'pipe'] })
+  constructor(words: readonly string[], program: string = mainFile, { nodeFlags = [], env, isTied, onLine }: Launch = {}) {
+    this.child = spawn(process.execPath, [...nodeFlags, program, ...words, '--json'], {
+      env: { ...process.env, ...env },
+      stdio: ['ignore', 'pipe', 'pipe', ...(isTied === true ? (['ipc'] as const) : [])]
+    })
     this.ended = once(this.child, 'close').then(([code, signal]) => (signal ?? code) as number | string | null)
-    this.#follow(this.child.stdout, line => this.lines.push(JSON.parse(line) as EventLine))
-    this.#follow(this.child.stderr, line => this.notes.push(line))
+    this.#follow(this.child.stdout, line => {
+      onLine?.(line, 'stdout')
+      this.lines.push(JSON.parse(line) as EventLine)
+    })
+    this.#follow(this.child.stderr, line => {
+      onLine?.(line, 'stderr')
+      this.notes.push(line)
+    })
     void this.ended.then(() => this.#changed())
   }
 

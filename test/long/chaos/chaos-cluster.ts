@@ -5,11 +5,11 @@ import { chromium, type BrowserContext } from 'playwright'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { serveTabPage } from '../../setup/tab-page.ts'
 import { chromiumFlags, ensureBrowser } from '../../setup/browser.ts'
-import type { ChaosPeer } from './chaos-peer.ts'
+import type { TestPeer } from '../../setup/test-peer.ts'
 import { browserParty, LoopbackProxy, type Party } from './loopback-proxy.ts'
-import { PeerProcess } from './peer-process.ts'
+import { PeerProcess } from '../../setup/peer-process.ts'
 import { ownerOfSocket } from './socket-owner.ts'
-import { TabPeer } from './tab-peer.ts'
+import { TabPeer } from '../../setup/tab-peer.ts'
 
 export interface ClusterShape {
   readonly processes: number
@@ -17,7 +17,6 @@ export interface ClusterShape {
 }
 
 const host = '127.0.0.1'
-const tabScript = new URL('tab-script.ts', import.meta.url)
 /** The number of peers that a restarting process joins through. */
 const joinPeers = 3
 
@@ -46,7 +45,7 @@ export class ChaosCluster {
     }
   }
 
-  get peers(): readonly ChaosPeer[] {
+  get peers(): readonly TestPeer[] {
     return [...this.processes, ...this.tabs]
   }
 
@@ -91,7 +90,7 @@ export class ChaosCluster {
 
   async #openTabs(folder: string, count: number): Promise<void> {
     if (count === 0) return
-    const page = await serveTabPage(tabScript)
+    const page = await serveTabPage()
     this.#ends.push(() => page.close())
     const browser = await openBrowser(join(folder, 'browser'))
     this.#ends.push(() => browser.close())

@@ -7,7 +7,7 @@ import { encodeUtf8 } from '../../../src/core/codec.ts'
 import { partitionOf, position } from '../../../src/core/ring/position.ts'
 import type { PeerStatus, RingInfo } from '../../../src/entry/nodejs.ts'
 import type { ChaosCluster } from './chaos-cluster.ts'
-import type { ChaosPeer, StoredKeys } from './chaos-peer.ts'
+import type { TestPeer, StoredKeys } from '../../setup/test-peer.ts'
 
 const pollMs = 250
 const tellMs = 4000
@@ -52,7 +52,7 @@ async function differencesOf(cluster: ChaosCluster): Promise<readonly string[]> 
 }
 
 /** The answer, or a timeout error that names the peer. */
-async function answerOf<Answer>(peer: ChaosPeer, answer: Promise<Answer>): Promise<Answer> {
+async function answerOf<Answer>(peer: TestPeer, answer: Promise<Answer>): Promise<Answer> {
   const over = new AbortController()
   const silence = sleep(answerMs, undefined, { signal: over.signal }).then(() => {
     throw new Error(`not within ${answerMs / 1000} s`)
@@ -67,7 +67,7 @@ async function answerOf<Answer>(peer: ChaosPeer, answer: Promise<Answer>): Promi
   }
 }
 
-function statusDifferences(statuses: readonly { readonly peer: ChaosPeer; readonly status: PeerStatus }[]): readonly string[] {
+function statusDifferences(statuses: readonly { readonly peer: TestPeer; readonly status: PeerStatus }[]): readonly string[] {
   const found: string[] = []
   for (const { peer, status } of statuses) {
     if (status.state !== 'up') found.push(`${peer.name} is ${status.state}`)
@@ -85,11 +85,11 @@ function connectionTo(peerId: string, { connections }: PeerStatus): string {
   return connection === undefined ? 'not connected' : `connected by ${connection.transport}${connection.relayed ? ', relayed' : ''}`
 }
 
-function nameOf(statuses: readonly { readonly peer: ChaosPeer }[], peerId: string): string {
+function nameOf(statuses: readonly { readonly peer: TestPeer }[], peerId: string): string {
   return statuses.find(({ peer }) => peer.peerId === peerId)?.peer.name ?? peerId
 }
 
-function keyDifferences(ring: RingInfo, stored: readonly { readonly peer: ChaosPeer; readonly keys: StoredKeys }[]): readonly string[] {
+function keyDifferences(ring: RingInfo, stored: readonly { readonly peer: TestPeer; readonly keys: StoredKeys }[]): readonly string[] {
   const found: string[] = []
   for (const key of new Set(stored.flatMap(({ keys }) => [...keys.keys()]))) {
     const owners = ownersOf(ring, key)

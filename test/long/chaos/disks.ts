@@ -6,7 +6,7 @@ import { toldWhole } from '../../../src/core/versions/record-values.ts'
 import { encodeRecord } from '../../../src/core/versions/record-codec.ts'
 import type { RingInfo } from '../../../src/entry/nodejs.ts'
 import { decodeRow, keyOfRow, prefixes } from '../../../src/protocol/machine/storage-layout.ts'
-import type { ChaosPeer } from './chaos-peer.ts'
+import type { TestPeer } from '../../setup/test-peer.ts'
 import { ownersOf } from './convergence.ts'
 
 export interface Disks {
@@ -16,8 +16,8 @@ export interface Disks {
 }
 
 /** Reads all disks and compares them. */
-export async function readDisks(peers: readonly ChaosPeer[], ring: RingInfo): Promise<Disks> {
-  const copies = new Map<string, { readonly peer: ChaosPeer; readonly record: WholeRecord }[]>()
+export async function readDisks(peers: readonly TestPeer[], ring: RingInfo): Promise<Disks> {
+  const copies = new Map<string, { readonly peer: TestPeer; readonly record: WholeRecord }[]>()
   const differences: string[] = []
   for (const peer of peers) {
     for (const { key, value } of await peer.rows()) {

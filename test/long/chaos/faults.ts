@@ -2,8 +2,8 @@
 import type { Prng } from '../../../src/core/prng.ts'
 import type { ChaosCluster } from './chaos-cluster.ts'
 import type { Party } from './loopback-proxy.ts'
-import type { PeerProcess } from './peer-process.ts'
-import type { TabPeer } from './tab-peer.ts'
+import type { PeerProcess } from '../../setup/peer-process.ts'
+import type { TabPeer } from '../../setup/tab-peer.ts'
 
 /** A fault that is under way. */
 export interface Fault {

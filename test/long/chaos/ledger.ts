@@ -13,7 +13,7 @@ import { requestOf, type Actor, type RequestId } from '../../../src/core/identif
 import { nothingSuperseded, type Sibling, type WholeRecord } from '../../../src/core/versions/record.ts'
 import { CausalHistory, type TrueWrite } from '../../../src/simulation/checks/causal-history.ts'
 import { SafetyChecks } from '../../../src/simulation/checks/safety-checks.ts'
-import type { ReadAnswer } from './chaos-peer.ts'
+import type { SiblingInfo } from '../../../src/entry/nodejs.ts'
 
 /** Digits at the start of a value that name its write. The other digits of the request id are derived from the value. */
 const nameDigits = 24
@@ -71,7 +71,7 @@ export class Ledger {
   }
 
   /** A read was answered; returns all writes that its reader has seen by it. */
-  shown(key: string, { siblings }: ReadAnswer): ReadonlySet<RequestId> {
+  shown(key: string, { siblings }: { readonly siblings: readonly Pick<SiblingInfo, 'text' | 'dot'>[] }): ReadonlySet<RequestId> {
     const values = siblings.flatMap(({ text, dot }) =>
       text === undefined ? [] : [siblingOf(requestNamed(text.slice(0, nameDigits), text), dot, text)]
     )

@@ -7,7 +7,7 @@ import { isStoreError } from '../../../src/core/errors.ts'
 import type { RequestId } from '../../../src/core/identifiers.ts'
 import type { Prng } from '../../../src/core/prng.ts'
 import type { TrueWrite } from '../../../src/simulation/checks/causal-history.ts'
-import type { ChaosPeer } from './chaos-peer.ts'
+import type { TestPeer } from '../../setup/test-peer.ts'
 import type { Ledger } from './ledger.ts'
 
 export interface LoadProfile {
@@ -47,12 +47,12 @@ export class Load {
   readonly operations: Operation[] = []
   readonly ledger: Ledger
   readonly profile: LoadProfile
-  readonly #peers: readonly ChaosPeer[]
+  readonly #peers: readonly TestPeer[]
   readonly #over = new AbortController()
   readonly #clients: readonly Promise<void>[]
   readonly #underWay = new Set<string>()
 
-  constructor(peers: readonly ChaosPeer[], ledger: Ledger, random: Prng, profile: LoadProfile) {
+  constructor(peers: readonly TestPeer[], ledger: Ledger, random: Prng, profile: LoadProfile) {
     this.#peers = peers
     this.ledger = ledger
     this.profile = profile
@@ -71,7 +71,7 @@ export class Load {
   }
 
   /** `home` while it serves, else some other peer; `undefined` while none does. */
-  peer(home: ChaosPeer | undefined, random: Prng): ChaosPeer | undefined {
+  peer(home: TestPeer | undefined, random: Prng): TestPeer | undefined {
     if (home?.isServing === true) return home
     const serving = this.#peers.filter(({ isServing }) => isServing)
     return serving[random.below(Math.max(serving.length, 1))]
@@ -107,7 +107,7 @@ class Client {
   readonly #load: Load
   readonly #random: Prng
   readonly #knowledge = new Map<string, Knowledge>()
-  #home: ChaosPeer | undefined
+  #home: TestPeer | undefined
 
   constructor(load: Load, random: Prng) {
     this.#load = load
@@ -122,7 +122,7 @@ class Client {
     }
   }
 
-  async #act(peer: ChaosPeer): Promise<void> {
+  async #act(peer: TestPeer): Promise<void> {
     const key = `key-${this.#random.below(this.#load.profile.keys)}`
     const dice = this.#random.below(100)
     if (dice < 30) await this.#read(peer, key)
@@ -134,7 +134,7 @@ class Client {
     else await this.#delete(peer, key)
   }
 
-  async #read(peer: ChaosPeer, key: string): Promise<Knowledge | undefined> {
+  async #read(peer: TestPeer, key: string): Promise<Knowledge | undefined> {
     const { timeoutMs } = this.#load.profile
     const r = 1 + this.#random.below(replicas)
     const answer = await this.#load.perform('get', `${key} through ${peer.name}`, () => peer.get(key, { r, timeoutMs }), ignore)
@@ -145,12 +145,12 @@ class Client {
   }
 
   /** Deletes the value just read, because a delete needs a context. */
-  async #delete(peer: ChaosPeer, key: string): Promise<void> {
+  async #delete(peer: TestPeer, key: string): Promise<void> {
     const known = await this.#read(peer, key)
     if (known !== undefined && known.seen.size > 0) await this.#write(peer, key, known, undefined)
   }
 
-  async #write(peer: ChaosPeer, key: string, known: Knowledge, filler: string | undefined): Promise<void> {
+  async #write(peer: TestPeer, key: string, known: Knowledge, filler: string | undefined): Promise<void> {
     const write = this.#load.ledger.begin(key, filler, known.seen)
     const w = 2 + this.#random.below(replicas - 1)
     let isDone = await this.#attempt(peer, write, known, w)
@@ -163,7 +163,7 @@ class Client {
     }
   }
 
-  async #attempt(peer: ChaosPeer, write: TrueWrite, known: Knowledge, w: number): Promise<boolean> {
+  async #attempt(peer: TestPeer, write: TrueWrite, known: Knowledge, w: number): Promise<boolean> {
     const { ledger, profile } = this.#load
     const { key, value, request } = write
     const options = { w, timeoutMs: profile.timeoutMs, requestId: request }
@@ -182,7 +182,7 @@ class Client {
   }
 
   async #attemptDelete(
-    peer: ChaosPeer,
+    peer: TestPeer,
     write: TrueWrite,
     { context }: Knowledge,
     options: { readonly w: number; readonly timeoutMs: number; readonly requestId: string }

@@ -1,5 +1,5 @@
 /** Samples the live heap of every peer throughout a run, after a garbage collection. */
-import type { ChaosPeer, MemorySample } from './chaos-peer.ts'
+import type { TestPeer, MemorySample } from '../../setup/test-peer.ts'
 
 const everyMs = 10_000
 /** A peer that has just started fills its caches. */
@@ -13,12 +13,12 @@ export interface MemoryOfPeer {
 }
 
 export class MemoryWatch {
-  readonly #peers: readonly ChaosPeer[]
+  readonly #peers: readonly TestPeer[]
   readonly #samples = new Map<string, MemorySample[]>()
   readonly #timer: NodeJS.Timeout
   #sampling: Promise<void> = Promise.resolve()
 
-  constructor(peers: readonly ChaosPeer[]) {
+  constructor(peers: readonly TestPeer[]) {
     this.#peers = peers
     this.#timer = setInterval(() => void this.sample(), everyMs)
   }

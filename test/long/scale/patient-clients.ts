@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isStoreError } from '../../../src/core/errors.ts'
-import type { PeerProcess } from '../chaos/peer-process.ts'
+import type { PeerProcess } from '../../setup/peer-process.ts'
 
 export interface ClientSettings {
   readonly count: number

@@ -1,6 +1,6 @@
 /** The resource use of a peer process before and after the attack. Strangers must not be able to make it grow. */
 import { readdir, readFile } from 'node:fs/promises'
-import type { PeerProcess } from '../chaos/peer-process.ts'
+import type { PeerProcess } from '../../setup/peer-process.ts'
 
 export const mebibyte: number = 1024 * 1024
 const pageBytes = 4096

@@ -13,7 +13,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { programFile } from '../chaos/peer-process.ts'
+import { programFile } from '../../setup/peer-process.ts'
 import { Siege } from './siege.ts'
 
 const { values } = parseArgs({

@@ -34,8 +34,7 @@ class Book {
 
   read(...writes: readonly TrueWrite[]): ReadonlySet<RequestId> {
     return this.ledger.shown('k', {
-      siblings: writes.map(write => ({ text: write.value, dot: dotOf(this.#dot(write)) })),
-      context: new Uint8Array(0)
+      siblings: writes.map(write => ({ text: write.value, dot: dotOf(this.#dot(write)) }))
     })
   }
 

@@ -1,12 +1,13 @@
-/** A peer of the chaos run in a real Chromium tab. */
+/** A peer in a real Chromium tab. */
 import { createWriteStream, type WriteStream } from 'node:fs'
 import type { BrowserContext, Page } from 'playwright'
-import { StoreError, type ErrorCode, type WriteOutcome } from '../../../src/core/errors.ts'
-import type { DeleteOptions, GetOptions, PeerStatus, PutOptions } from '../../../src/entry/nodejs.ts'
-import type { StorageRow } from '../../../src/ports/storage.ts'
-import type { ChaosPeer, DeleteAnswer, MemorySample, ReadAnswer, StoredKeys, WriteAnswer } from './chaos-peer.ts'
+import { StoreError, type ErrorCode, type WriteOutcome } from '../../src/core/errors.ts'
+import type { DeleteOptions, GetOptions, MemberInfo, PeerStatus, PutOptions, ValueInput } from '../../src/entry/nodejs.ts'
+import type { StorageRow } from '../../src/ports/storage.ts'
+import type { CartItem } from './cart.ts'
 import { liveBytes } from './inspector.ts'
 import type { PlainAnswer, tabFunctions } from './tab-script.ts'
+import type { DeleteAnswer, MemorySample, ReadAnswer, StoredKeys, TestPeer, WriteAnswer } from './test-peer.ts'
 
 type TabFunctions = typeof tabFunctions
 
@@ -15,15 +16,16 @@ export interface TabSettings {
   readonly cluster: string
   readonly join: readonly string[]
   readonly url: string
-  readonly logFile: string
+  /** Where a long run keeps the peer's log. */
+  readonly logFile?: string
 }
 
-export class TabPeer implements ChaosPeer {
+export class TabPeer implements TestPeer {
   readonly name: string
   readonly complaints: string[] = []
   readonly #browser: BrowserContext
   readonly #settings: TabSettings
-  readonly #log: WriteStream
+  readonly #log: WriteStream | undefined
   #page: Page | undefined
   #peerId = ''
   #isServing = false
@@ -34,7 +36,7 @@ export class TabPeer implements ChaosPeer {
     this.name = settings.name
     this.#browser = browser
     this.#settings = settings
-    this.#log = createWriteStream(settings.logFile, { flags: 'a' })
+    this.#log = settings.logFile === undefined ? undefined : createWriteStream(settings.logFile, { flags: 'a' })
   }
 
   get isServing(): boolean {
@@ -47,13 +49,17 @@ export class TabPeer implements ChaosPeer {
 
   /** Opens or reopens the tab. A new tab takes the lowest free database, so the browser must first notice that the old tab is gone. */
   async open(): Promise<void> {
-    const page = await this.#browser.newPage()
-    this.#page = page
-    page.on('pageerror', error => this.complaints.push(`uncaught: ${error.stack ?? error.message}`))
-    page.on('console', message => this.#log.write(`${new Date().toISOString()} ${message.text()}\n`))
-    await page.goto(this.#settings.url)
+    const page = await this.#newPage()
     await page.evaluate(lock => navigator.locks.request(lock, () => undefined), `dynamesh:${this.name}`)
     await this.#start()
+  }
+
+  /** Opens a further tab of the same page, while this one stays open. */
+  async another(): Promise<TabPeer> {
+    const other = new TabPeer(this.#browser, this.#settings)
+    await other.#newPage()
+    await other.#start()
+    return other
   }
 
   /** Reloads the tab as a user would. */
@@ -82,23 +88,36 @@ export class TabPeer implements ChaosPeer {
     await page.close()
   }
 
-  async get(key: string, options: GetOptions): Promise<ReadAnswer> {
-    const { siblings, context } = resultOf(await this.#request('get', key, options))
-    return { siblings, context: fromText(context) }
+  async get(key: string, options: GetOptions = {}): Promise<ReadAnswer> {
+    const { values, siblings, context } = resultOf(await this.#request('get', key, options))
+    return { values: values.map(fromText), siblings, context: fromText(context) }
   }
 
-  async put(key: string, context: Uint8Array | undefined, value: string, options: PutOptions): Promise<WriteAnswer> {
-    const written = resultOf(await this.#request('put', key, toText(context), value, options))
+  async put(key: string, context: Uint8Array | undefined, value: ValueInput, options: PutOptions = {}): Promise<WriteAnswer> {
+    const written = resultOf(await this.#request('put', key, context && toText(context), toText(value), options))
     return { ...written, context: fromText(written.context) }
   }
 
-  async delete(key: string, context: Uint8Array | undefined, options: DeleteOptions): Promise<DeleteAnswer> {
-    const deleted = resultOf(await this.#request('delete', key, toText(context), options))
+  async addToCart(id: string, item: CartItem, options: { readonly timeoutMs?: number } = {}): Promise<WriteAnswer> {
+    const written = resultOf(await this.#request('addToCart', id, item, options))
+    return { ...written, context: fromText(written.context) }
+  }
+
+  async delete(key: string, context: Uint8Array | undefined, options: DeleteOptions = {}): Promise<DeleteAnswer> {
+    const deleted = resultOf(await this.#request('delete', key, context && toText(context), options))
     return { ...deleted, context: fromText(deleted.context) }
   }
 
   status(): Promise<PeerStatus> {
     return this.#call('status')
+  }
+
+  members(): Promise<readonly MemberInfo[]> {
+    return this.#call('members')
+  }
+
+  cutNetwork(isCut: boolean): Promise<void> {
+    return this.#call('cutNetwork', isCut)
   }
 
   async keys(): Promise<StoredKeys> {
@@ -125,10 +144,19 @@ export class TabPeer implements ChaosPeer {
     return rows.map(([key, value]) => ({ key: fromText(key), value: fromText(value) }))
   }
 
+  async #newPage(): Promise<Page> {
+    const page = await this.#browser.newPage()
+    this.#page = page
+    page.on('pageerror', error => this.complaints.push(`uncaught: ${error.stack ?? error.message}`))
+    if (this.#log !== undefined) page.on('console', message => this.#log?.write(`${new Date().toISOString()} ${message.text()}\n`))
+    await page.goto(this.#settings.url)
+    return page
+  }
+
   async #start(): Promise<void> {
     const { cluster, join } = this.#settings
     await this.#shown().waitForFunction(() => 'tabFunctions' in globalThis)
-    this.#peerId = await this.#call('start', cluster, join, this.name)
+    this.#peerId = await this.#call('start', cluster, join, this.name, this.#log !== undefined)
     this.#startedAtMs = performance.now()
     this.#life++
     this.#isServing = true
@@ -144,7 +172,7 @@ export class TabPeer implements ChaosPeer {
   }
 
   /** A client call. The tab may go away while it is in flight. */
-  async #request<Name extends 'get' | 'put' | 'delete'>(
+  async #request<Name extends 'get' | 'put' | 'delete' | 'addToCart'>(
     name: Name,
     ...words: Parameters<TabFunctions[Name]>
   ): Promise<Awaited<ReturnType<TabFunctions[Name]>>> {
@@ -176,6 +204,5 @@ function resultOf<Result>(answer: PlainAnswer<Result>): Result {
   throw new StoreError(code as ErrorCode, message, { outcome: outcome as WriteOutcome })
 }
 
-const toText = (bytes: Uint8Array | undefined): string | undefined =>
-  bytes === undefined ? undefined : Buffer.from(bytes).toString('base64url')
+const toText = (value: ValueInput): string => Buffer.from(value).toString('base64url')
 const fromText = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 'base64url'))
