@@ -32,10 +32,20 @@ export function checkAddress(text: string): string | undefined {
   if (text.length > addressBytesMax) return `it has ${text.length} characters; the most is ${addressBytesMax}`
   if (isUrl(text)) return checkUrl(text)
   const parsed = parseAddress(text)
-  if (parsed === undefined) return 'it is not a valid multiaddr; an example is /ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…'
+  if (parsed === undefined) return whyMalformed(text)
   if (parsed.transport === 'other') return 'it names no transport that is supported: tcp, ws, wss, webrtc or webrtc-direct'
   const port = partValue(parsed.multiaddr, 'tcp') ?? partValue(parsed.multiaddr, 'udp')
   return port === '0' ? 'its port is 0, which nobody can be reached at' : undefined
+}
+
+function whyMalformed(text: string): string {
+  const [, host, port] = /^([\w.-]+|\[[\da-f:]+\]):(\d{1,5})$/i.exec(text) ?? []
+  if (host !== undefined) {
+    const start = host.startsWith('[') ? `ip6/${host.slice(1, -1)}` : `${isIp(host) ? 'ip4' : 'dns'}/${host}`
+    return `a host and a port do not say how to connect; write /${start}/tcp/${port} for a peer's TCP port, or http://${text} for its WebSocket port`
+  }
+  if (/^[a-z]:[\\/].*[\\/](ip[46]|dns[46]?)[\\/]/i.test(text)) return 'Git Bash has turned it into a path; set MSYS_NO_PATHCONV=1'
+  return 'it is not a valid multiaddr or URL; examples are /ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo… and https://shop.example'
 }
 
 /** Takes an address apart; `undefined` when it is malformed. */

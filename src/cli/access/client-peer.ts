@@ -10,6 +10,7 @@ import type { MemberInfo } from '../../store/api/members.ts'
 import type { Access } from './access.ts'
 import { ringTools } from './ring-tools.ts'
 import { entryOptions } from './secrets.ts'
+import { timerDelay } from './timer-delay.ts'
 import type { Invocation } from '../invocation/command.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { terminalLogger } from '../report/terminal-logger.ts'
@@ -116,7 +117,7 @@ async function leave(peer: Peer): Promise<void> {
 async function joined(peer: Peer, join: readonly string[], terminal: Terminal, timeoutMs: number): Promise<void> {
   const over = new AbortController()
   const options = { signal: over.signal }
-  const timer = setTimeout(() => over.abort(nobody(join, timeoutMs)), timeoutMs)
+  const timer = setTimeout(() => over.abort(nobody(join, timeoutMs)), timerDelay(timeoutMs))
   const refuse = (): void => over.abort(new StoreError('ERR_ABORTED', 'Interrupted before the cluster was joined.'))
   if (terminal.interrupted.aborted) refuse()
   terminal.interrupted.addEventListener('abort', refuse, options)

@@ -1,10 +1,10 @@
 /** Connects a command to the ring as its flags specify: the control socket of a peer on this machine, or a client peer over the network. */
-import { resolve } from 'node:path'
 import type { Access, LocalAccess } from './access.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Invocation } from '../invocation/command.ts'
 import { controlClient } from './control/client.ts'
 import { dataFolderDefault } from '../invocation/shared-flags.ts'
+import { namedPath } from '../terminal/named-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
 /** Gives `use` the peer that the flags name, and lets go of it afterwards. */
@@ -23,7 +23,7 @@ export async function withAccess<Result>(
 
 /** The peer that runs on the folder of --data. */
 export function localAccess(invocation: Invocation, terminal: Terminal): Promise<LocalAccess> {
-  const folder = resolve(terminal.folder, invocation.text('data') ?? dataFolderDefault)
+  const folder = namedPath(terminal, invocation.text('data') ?? dataFolderDefault)
   return controlClient(folder, { signal: terminal.interrupted })
 }
 

@@ -3,64 +3,113 @@
  * machine can read.
  */
 import { usageError } from '../invocation/arguments.ts'
-import { decodeUtf8 } from '../terminal/escape.ts'
-import { StoreError } from '../../core/errors.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Invocation } from '../invocation/command.ts'
-import { readNamedFile, reason } from '../terminal/named-file.ts'
+import { reason } from '../terminal/named-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { readTextFile } from '../terminal/text-file.ts'
+import { secretsIn } from './secret-lines.ts'
 
 /** Variable that holds the secret. */
 export const secretVariable = 'DYNAMESH_SECRET'
-const fileBytesMax = 32 * 1024
+const keyVariable = 'DYNAMESH_KEY'
+const fileBytesMax = 64 * 1024
 
 type EntryOptions = Pick<PeerOptions, 'secret' | 'open' | 'authority' | 'ticket'>
 
 /** How a peer that a command starts gets in. Of several lines in the file the first is the new secret. */
 export async function entryOptions(invocation: Invocation, terminal: Terminal): Promise<EntryOptions> {
-  const others = { ...(invocation.switch('open') ? { open: true } : {}), ...(await authorityOptions(invocation, terminal)) }
+  const secret = await secrets(invocation, terminal)
+  const plain = { ...(secret.length === 0 ? {} : { secret }), ...(invocation.switch('open') ? { open: true } : {}) }
+  if (secret.length === 0 && !invocation.switch('open')) return authorityOptions(invocation, terminal)
+  // A template for a container leaves a variable empty where it is not used.
+  if (!invocation.has('key-file') && terminal.environment[keyVariable]?.trim() === '')
+    return { ...plain, ...ticketOptions(invocation, terminal) }
+  const others = await authorityOptions(invocation, terminal)
+  if (others.authority === undefined) return plain
+  const one = secret.length === 0 ? '--open' : invocation.has('secret-file') ? '--secret-file' : `the variable ${secretVariable}`
+  const other = ['ticket-file', 'key-file'].filter(flag => invocation.has(flag)).map(flag => `--${flag}`)[0]
+  throw new StoreError(
+    'ERR_OPTIONS',
+    `Both ${one} and ${other ?? `the variable ${keyVariable}`} are given, but a cluster with an authority has no secret and is not open. Take one of them away.`
+  )
+}
+
+async function secrets(invocation: Invocation, terminal: Terminal): Promise<readonly string[]> {
   const file = invocation.text('secret-file')
-  const given = file === undefined ? terminal.environment[secretVariable] : await readPrivateFile(terminal, file, 'secret')
-  const secret = (given ?? '').split(/\r?\n/).filter(line => line.trim() !== '')
-  if (file !== undefined && secret.length === 0)
-    throw new StoreError('ERR_SECRET_WEAK', `${file} is empty: "dynamesh secret > ${file}" puts a secret there.`)
-  return secret.length === 0 ? others : { secret, ...others }
+  if (file === undefined) return secretsIn(terminal.environment[secretVariable] ?? '', `the variable ${secretVariable}`)
+  const found = secretsIn(await readPrivateFile(terminal, file, 'secret'), file)
+  if (found.length === 0) throw new StoreError('ERR_SECRET_WEAK', `${file} is empty: "dynamesh secret > ${file}" puts a secret there.`)
+  return found
 }
 
-/** The key from --key-file or the environment. */
-export async function clusterKey(invocation: Invocation, terminal: Terminal): Promise<string | undefined> {
+/** The key from --key-file or the environment, and the authority that belongs to it. */
+export async function clusterKey(invocation: Invocation, terminal: Terminal): Promise<ClusterKey | undefined> {
   const file = invocation.text('key-file')
-  return file === undefined ? terminal.environment['DYNAMESH_KEY'] : readPrivateFile(terminal, file, 'key')
+  if (file !== undefined) return readKeyFile(terminal, file)
+  const key = terminal.environment[keyVariable]
+  return key === undefined ? undefined : checkedKey(key, `The variable ${keyVariable}`)
 }
 
-/** The ticket's file is read again for each renewal. A holder of the key is an operator, and issues its own tickets. */
+export interface ClusterKey {
+  readonly key: string
+  readonly authority: string
+}
+
+export async function readKeyFile(terminal: Terminal, file: string): Promise<ClusterKey> {
+  return checkedKey(await readPrivateFile(terminal, file, 'key'), file)
+}
+
+async function checkedKey(key: string, source: string): Promise<ClusterKey> {
+  if (key.trim() === '') throw new StoreError('ERR_OPTIONS', `${source} is empty. It takes the key that "dynamesh key" made.`)
+  const { authorityOf } = await import('../../platforms/nodejs/authority.ts')
+  try {
+    return { key, authority: authorityOf(key) }
+  } catch (error) {
+    throw isStoreError(error) ? new StoreError(error.code, `${source}: ${error.message}`) : error
+  }
+}
+
+/** A holder of the key is an operator, and issues its own tickets. */
 async function authorityOptions(invocation: Invocation, terminal: Terminal): Promise<EntryOptions> {
+  const held = invocation.has('ticket-file') ? undefined : await clusterKey(invocation, terminal)
+  if (held === undefined) return ticketOptions(invocation, terminal)
   const cluster = invocation.text('cluster') ?? ''
-  // Only `start` has these flags: the peer of any other command has a new id each time.
-  const authority = invocation.has('authority') ? invocation.list('authority') : []
+  const { issueTicket } = await import('../../platforms/nodejs/authority.ts')
+  return {
+    authority: [held.authority, ...namedAuthorities(invocation)],
+    ticket: ({ peerId }) => issueTicket(held.key, { cluster, peerId, role: 'operator' })
+  }
+}
+
+/** The ticket's file is read again for each renewal. */
+function ticketOptions(invocation: Invocation, terminal: Terminal): EntryOptions {
+  const authority = namedAuthorities(invocation)
   const file = invocation.has('ticket-file') ? invocation.text('ticket-file') : undefined
   if (file !== undefined && authority.length > 0) return { authority, ticket: () => readPrivateFile(terminal, file, 'ticket') }
-  const key = file === undefined ? await clusterKey(invocation, terminal) : undefined
-  if (key === undefined && (file !== undefined || authority.length > 0)) throw usageError('--authority and --ticket-file go together.')
-  if (key === undefined) return {}
-  const { authorityOf, issueTicket } = await import('../../platforms/nodejs/authority.ts')
-  return { authority: [authorityOf(key), ...authority], ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' }) }
+  if (file !== undefined || authority.length > 0) throw usageError('--authority and --ticket-file go together.')
+  return {}
 }
 
-export async function readPrivateFile(terminal: Terminal, file: string, what: 'secret' | 'key' | 'ticket'): Promise<string> {
-  const bytes = await readNamedFile(terminal, file, fileBytesMax).catch((error: unknown) => {
-    throw unread(terminal, error, what)
+/** Only `start` has --authority and --ticket-file: the peer of any other command has a new id each time. */
+function namedAuthorities(invocation: Invocation): readonly string[] {
+  return invocation.has('authority') ? invocation.list('authority') : []
+}
+
+async function readPrivateFile(terminal: Terminal, file: string, what: 'secret' | 'key' | 'ticket'): Promise<string> {
+  const { text, isGuessed } = await readTextFile(terminal, file, fileBytesMax, 'ERR_SECRET_WEAK').catch((error: unknown) => {
+    throw isStoreError(error) && error.code === 'ERR_IO' ? unread(terminal, error, what) : error
   })
-  const text = bytes.length > fileBytesMax ? undefined : decodeUtf8(bytes)
-  if (text === undefined) throw new StoreError('ERR_SECRET_WEAK', `${file} holds no ${what}: it takes text, one ${what} a line.`)
+  if (isGuessed && what === 'secret')
+    terminal.note(`warning: ${file} is read as UTF-16. Earlier versions read another secret from such a file. Save it as UTF-8.`)
   return text
 }
 
 /** Quotes neither the file name nor the system error that contains it: the user may have passed the secret itself. */
-function unread({ folder }: Terminal, error: unknown, what: string): StoreError {
-  const why = reason(error instanceof Error ? error.cause : error)
+function unread({ folder }: Terminal, { cause }: StoreError, what: string): StoreError {
   return new StoreError(
     'ERR_IO',
-    `The file that --${what}-file names cannot be read from ${folder}: ${why}. It takes a file's name, not the ${what} itself.`
+    `The file that --${what}-file names cannot be read from ${folder}: ${reason(cause)}. It takes a file's name, not the ${what} itself.`
   )
 }

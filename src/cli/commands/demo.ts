@@ -1,11 +1,11 @@
 /** `dynamesh demo`: three edge peers and the page on one machine, to see the ring work. */
-import { resolve } from 'node:path'
 import process from 'node:process'
 import { Demo } from '../demo/demo.ts'
 import { openBrowser } from '../demo/browser.ts'
 import { defaultPagePort } from '../demo/page-port.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
 import { printableJson } from '../terminal/escape.ts'
+import { namedPath } from '../terminal/named-file.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { invocationText, shellQuoted, typedPath } from '../invocation/invocation-text.ts'
 import { commonFlags } from '../invocation/shared-flags.ts'
@@ -44,7 +44,7 @@ export const demoCommand: Command = {
     ['dynamesh demo --data /tmp/demo --port 9000', 'elsewhere']
   ],
   run: async (invocation, terminal) => {
-    const folder = resolve(terminal.folder, invocation.text('data') ?? demoFolderDefault)
+    const folder = namedPath(terminal, invocation.text('data') ?? demoFolderDefault)
     const demo = await Demo.start({
       folder,
       cluster: invocation.text('cluster') ?? 'demo',

@@ -1,13 +1,16 @@
 /** `dynamesh key`: makes the key of a cluster with an authority. */
 import { writeFile } from 'node:fs/promises'
-import { resolve } from 'node:path'
-import { authorityOf, createKey } from '../../platforms/nodejs/authority.ts'
-import { readPrivateFile } from '../access/secrets.ts'
+import { dirname } from 'node:path'
+import { bareToken } from '../../core/pasted-text.ts'
+import { createKey } from '../../platforms/nodejs/authority.ts'
+import { syncFolder } from '../../adapters/filesystem/make-folder.ts'
+import { readKeyFile } from '../access/secrets.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command } from '../invocation/command.ts'
 import { commonFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { printableJson } from '../terminal/escape.ts'
+import { namedPath } from '../terminal/named-file.ts'
 
 export const keyCommand: Command = {
   name: 'key',
@@ -24,15 +27,16 @@ export const keyCommand: Command = {
   ],
   run: async (invocation, terminal) => {
     const file = invocation.argument('FILE') ?? ''
-    if (file.startsWith('dynamesh-key-')) throw usageError("key takes a file's name, not the key itself.")
+    if (bareToken(file).startsWith('dynamesh-key-')) throw usageError("key takes a file's name, not the key itself.")
+    const path = namedPath(terminal, file)
     let created = true
-    await writeFile(resolve(terminal.folder, file), `${createKey()}\n`, { flag: 'wx', mode: 0o600, flush: true }).catch(
-      (error: unknown) => {
-        if (!(error instanceof Error && 'code' in error && error.code === 'EEXIST')) throw error
-        created = false
-      }
-    )
-    const authority = authorityOf(await readPrivateFile(terminal, file, 'key'))
+    await writeFile(path, `${createKey()}\n`, { flag: 'wx', mode: 0o600, flush: true }).catch((error: unknown) => {
+      if (!(error instanceof Error && 'code' in error && error.code === 'EEXIST')) throw error
+      created = false
+    })
+    // Once the authority is printed, peers may be set up with it, so a power cut must not take the file's name away.
+    await syncFolder(dirname(path))
+    const { authority } = await readKeyFile(terminal, file)
     await terminal.print(invocation.switch('json') ? printableJson({ authority, created }) : authority)
     return exitCode.ok
   }

@@ -22,7 +22,7 @@ export const planCommand: Command = {
   arguments: [{ name: 'CHANGE', required: true, repeated: true }],
   flags: {
     weight: { kind: 'integer', value: 'WEIGHT', min: 0, max: weightMax, help: 'Weight of the new peers. Default: 4.' },
-    zone: { kind: 'list', value: 'NAME', help: 'Zone of the new peers; given more than once, they take turns.' },
+    zone: { kind: 'list', isName: true, value: 'NAME', help: 'Zone of the new peers; given more than once, they take turns.' },
     'not-durable': { kind: 'switch', help: 'The new peers are not durable, as tabs are.' },
     ...accessFlags,
     ...commonFlags

@@ -1,5 +1,4 @@
 /** `dynamesh salvage`: tells what can be saved of a damaged data folder, and does it when asked to. */
-import { resolve } from 'node:path'
 import type { DataRepair } from '../../platforms/nodejs/nodejs-repair.ts'
 import { counted } from '../../core/counted.ts'
 import type { Command } from '../invocation/command.ts'
@@ -8,6 +7,7 @@ import { commonFlags, dataFolderDefault } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { bytesText } from '../report/bytes-text.ts'
 import { printableJson } from '../terminal/escape.ts'
+import { namedPath } from '../terminal/named-file.ts'
 import { pairs } from '../terminal/table.ts'
 
 export const salvageCommand: Command = {
@@ -29,7 +29,7 @@ export const salvageCommand: Command = {
     ['dynamesh salvage --data /var/lib/dynamesh --apply', 'save it']
   ],
   run: async (invocation, terminal) => {
-    const data = resolve(terminal.folder, invocation.text('data') ?? dataFolderDefault)
+    const data = namedPath(terminal, invocation.text('data') ?? dataFolderDefault)
     const { repairData } = await import('../../platforms/nodejs/nodejs-repair.ts')
     const repair = await repairData(data)
     try {

@@ -1,8 +1,8 @@
 /** `dynamesh start`: runs an edge peer until it is told to stop. The same peer as in a browser tab, with other defaults. */
-import { resolve } from 'node:path'
 import process from 'node:process'
 import { StoreError } from '../../core/errors.ts'
 import { replicasMax, weightMax } from '../../core/limits.ts'
+import { exactMark } from '../../core/pasted-text.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import { entryOptions } from '../access/secrets.ts'
@@ -16,6 +16,7 @@ import { checkPort, defaultPorts, hostAddress, listenAddresses } from '../start/
 import { clusterFlags, commonFlags, dataFolderDefault } from '../invocation/shared-flags.ts'
 import { checkMetricsPort, operate } from '../start/operate.ts'
 import { reportEvents, reportJoined, reportMoves, reportReady, startLogger } from '../start/start-report.ts'
+import { namedPath } from '../terminal/named-file.ts'
 import { untilInterrupted, type Terminal } from '../terminal/terminal.ts'
 
 const portFlag = { kind: 'integer', value: 'PORT', min: 0, max: 65_535 } as const
@@ -41,7 +42,12 @@ const configFlags: Flags = {
   'metrics-port': { ...portFlag, help: 'HTTP port for /metrics (Prometheus), /health and /ready; 0 for any free one. Default: none.' },
   'metrics-host': { kind: 'text', value: 'IP', help: 'Address of that port, which has no login. Default: 127.0.0.1, whatever --host is.' },
   weight: { kind: 'integer', value: 'WEIGHT', min: 0, max: weightMax, help: 'Share of the ring relative to other peers. Default: 4.' },
-  zone: { kind: 'text', value: 'NAME', help: 'Failure zone; the owners of a key are in different zones while there are enough.' },
+  zone: {
+    kind: 'text',
+    isName: true,
+    value: 'NAME',
+    help: 'Failure zone; the owners of a key are in different zones while there are enough.'
+  },
   r: { kind: 'integer', value: 'R', min: 1, max: replicasMax, help: 'Replies that a get waits for by default. Default: 2.' },
   w: {
     kind: 'integer',
@@ -62,7 +68,11 @@ export const startCommand: Command = {
   arguments: [],
   flags: {
     ...configFlags,
-    config: { kind: 'text', value: 'FILE', help: 'JSON file with these flags as fields, --ws-port as "wsPort". Flags outrank it.' },
+    config: {
+      kind: 'text',
+      value: 'FILE',
+      help: 'JSON file with these flags as fields, --ws-port as "wsPort"; // begins a comment. Flags outrank it.'
+    },
     quiet: { kind: 'switch', short: 'q', help: 'Say nothing on standard error but warnings and errors.' },
     ...commonFlags
   },
@@ -78,7 +88,7 @@ export const startCommand: Command = {
   run: async (given, terminal) => {
     const config = given.text('config')
     const invocation = config === undefined ? given : given.withDefaults(await readConfigFile(terminal, config, configFlags))
-    const data = resolve(terminal.folder, invocation.text('data') ?? dataFolderDefault)
+    const data = namedPath(terminal, invocation.text('data') ?? dataFolderDefault)
     await refuseSecond(data)
     await checkMetricsPort(invocation)
     const options = await peerOptions(invocation, terminal, data)
@@ -162,7 +172,8 @@ async function peerOptions(invocation: Invocation, terminal: Terminal, data: str
     announce: invocation.list('announce'),
     logger: startLogger(terminal, invocation.switch('verbose'), invocation.switch('json')),
     ...numbers(invocation, ['partitions', 'replicas', 'r', 'w', 'weight']),
-    ...(zone === undefined ? {} : { zone })
+    // The flag has been checked for stray characters already.
+    ...(zone === undefined ? {} : { zone: exactMark + zone })
   }
 }
 

@@ -17,7 +17,7 @@ export const ticketCommand: Command = {
   ],
   arguments: [{ name: 'PEER', required: true }],
   flags: {
-    cluster: { kind: 'text', value: 'NAME', help: 'Name of the cluster.' },
+    cluster: { kind: 'text', isName: true, value: 'NAME', help: 'Name of the cluster.' },
     'key-file': { kind: 'text', value: 'FILE', help: 'File that `dynamesh key` made. Default: the variable DYNAMESH_KEY.' },
     role: { kind: 'text', value: 'ROLE', help: 'client, replica or operator. Default: client.' },
     read: { kind: 'list', value: 'PREFIX', help: 'Keys that a client may read; may be repeated.' },
@@ -34,11 +34,11 @@ export const ticketCommand: Command = {
     ['dynamesh ticket 12D3Koo… --cluster shop --key-file shop.key --read user:42 --write user:42', 'for one user']
   ],
   run: async (invocation, terminal) => {
-    const [cluster, key] = [invocation.text('cluster'), await clusterKey(invocation, terminal)]
-    if (cluster === undefined || key === undefined) throw usageError('ticket needs --cluster NAME and --key-file FILE.')
+    const [cluster, held] = [invocation.text('cluster'), await clusterKey(invocation, terminal)]
+    if (cluster === undefined || held === undefined) throw usageError('ticket needs --cluster NAME and --key-file FILE.')
     const [read, write] = [invocation.list('read'), invocation.list('write')]
     const grants = [...new Set([...read, ...write])].map(prefix => ({ prefix, read: read.includes(prefix), write: write.includes(prefix) }))
-    const ticket = issueTicket(key, {
+    const ticket = issueTicket(held.key, {
       cluster,
       peerId: invocation.argument('PEER') ?? '',
       role: invocation.text('role') as Role | undefined,

@@ -3,9 +3,10 @@
  * flag and the value that was typed.
  */
 import { parseArgs } from 'node:util'
+import { suggestion } from '../../core/did-you-mean.ts'
 import { StoreError } from '../../core/errors.ts'
+import { nameDoubt, withoutExactMark } from '../../core/pasted-text.ts'
 import { Invocation, type Command, type Flag, type Flags, type FlagValue } from './command.ts'
-import { suggestion } from './did-you-mean.ts'
 
 const DURATION_UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
@@ -43,8 +44,14 @@ export function parseInvocation(command: Command, words: readonly string[]): Inv
 /** The value of a flag from its text; `where` is how the flag was written, for the error message. */
 export function parseFlagText(flag: Flag, where: string, text: string): FlagValue {
   if (flag.kind === 'integer') return parseInteger(flag, where, text)
-  if (flag.kind === 'duration') return parseDuration(where, text)
-  return text
+  if (flag.kind === 'duration') return parseDuration(flag, where, text)
+  return flag.isName === true ? parseName(where, text) : text
+}
+
+function parseName(where: string, text: string): string {
+  const doubt = nameDoubt(text)
+  if (doubt !== undefined) throw usageError(`${where} ${doubt}.`)
+  return withoutExactMark(text)
 }
 
 function tokenize(flags: Flags, words: readonly string[]): ReturnType<typeof parseTokens> {
@@ -106,9 +113,10 @@ function parseInteger(flag: Flag, where: string, text: string): number {
   throw usageError(`${where} takes a whole number from ${min} to ${max}, and '${text}' is not one.`)
 }
 
-function parseDuration(where: string, text: string): number {
+function parseDuration({ max = Infinity }: Flag, where: string, text: string): number {
   const [, digits, unit = ''] = /^(\d{1,9}(?:\.\d{1,3})?)(ms|s|m|h|d)$/.exec(text) ?? []
   const valueMs = Math.round(Number(digits) * (DURATION_UNITS_MS[unit] ?? Number.NaN))
+  if (valueMs > max) throw new StoreError('ERR_TIMEOUT_RANGE', `${where} takes at most ${max / 60_000}m, and '${text}' is longer.`)
   if (Number.isSafeInteger(valueMs)) return valueMs
   throw usageError(`${where} takes a time with its unit, like 500ms, 5s or 1m, and '${text}' is not one.`)
 }

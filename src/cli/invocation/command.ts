@@ -11,9 +11,11 @@ export interface Flag {
   /** What stands for the value in the help, e.g. `FOLDER`. */
   readonly value?: string
   readonly help: string
-  /** Range of an integer. */
+  /** Range of an integer; the longest duration in milliseconds. */
   readonly min?: number
   readonly max?: number
+  /** True for the name of a cluster or a zone, which is refused if it seems to have picked up quotes or spaces. */
+  readonly isName?: boolean
   /** One-letter form. */
   readonly short?: string
 }

@@ -14,7 +14,7 @@ export const commonFlags: Flags = {
 
 /** Flags that say which cluster a peer belongs to. */
 export const clusterFlags: Flags = {
-  cluster: { kind: 'text', value: 'NAME', help: 'Name of the cluster. Peers of another name refuse each other.' },
+  cluster: { kind: 'text', isName: true, value: 'NAME', help: 'Name of the cluster. Peers of another name refuse each other.' },
   join: { kind: 'list', value: 'ADDR', help: 'Address or URL of a peer to join by; may be repeated.' },
   'secret-file': {
     kind: 'text',
@@ -52,7 +52,12 @@ export const accessFlags: Flags = {
 }
 
 const timeoutFlag: Flags = {
-  timeout: { kind: 'duration', value: 'TIME', help: `Longest wait, like 500ms, 5s or 1m. Default: 5s; at most ${timeoutMsMax / 60_000}m.` },
+  timeout: {
+    kind: 'duration',
+    value: 'TIME',
+    max: timeoutMsMax,
+    help: `Longest wait, like 500ms, 5s or 1m. Default: 5s; at most ${timeoutMsMax / 60_000}m.`
+  },
   strict: { kind: 'switch', help: 'Count only owners of the key, no fallbacks.' }
 }
 

@@ -2,7 +2,7 @@
 import { faultKinds, lieKinds, type FaultKind, type FaultSelection, messageFaults, type SimulationOptions } from '../../entry/simulation.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Invocation } from '../invocation/command.ts'
-import { suggestion } from '../invocation/did-you-mean.ts'
+import { suggestion } from '../../core/did-you-mean.ts'
 import type { SeedRange } from './seed-range.ts'
 
 export interface Plan {

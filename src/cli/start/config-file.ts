@@ -2,109 +2,99 @@
  * `dynamesh start --config FILE`: the flags of the command as fields of a JSON object, `--ws-port` as `wsPort`. All that is wrong
  * with the fields is reported at once, each with file, line, column and field.
  */
+import type { Node } from 'jsonc-parser'
+import { suggestion } from '../../core/did-you-mean.ts'
 import { StoreError } from '../../core/errors.ts'
 import { parseFlagText } from '../invocation/arguments.ts'
 import type { Flag, Flags, FlagValue } from '../invocation/command.ts'
-import { suggestion } from '../invocation/did-you-mean.ts'
-import { decodeUtf8 } from '../terminal/escape.ts'
-import { JsonSourceError, parseJsonSource, type JsonEntry, type JsonNode, type TextPlace } from './json-source.ts'
-import { readNamedFile } from '../terminal/named-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { readTextFile } from '../terminal/text-file.ts'
+import { parseJsonSource, type Problem } from './config-syntax.ts'
 
 /** Largest configuration file in bytes; a larger one is refused. */
 const configBytesMax: number = 1024 * 1024
-
-interface Problem {
-  readonly at: TextPlace
-  readonly message: string
-}
+/** More problems than a configuration has fields mean that it is another file. */
+const problemsMax = 32
 
 /** Reads `file`; returns values by the names of `flags`. Throws `ERR_CONFIG` with all problems. */
 export async function readConfigFile(terminal: Terminal, file: string, flags: Flags): Promise<ReadonlyMap<string, FlagValue>> {
-  const bytes = await readNamedFile(terminal, file, configBytesMax)
-  const text = bytes.length > configBytesMax ? undefined : decodeUtf8(bytes)
-  if (text === undefined)
-    throw new StoreError('ERR_CONFIG', `${file} is not a configuration file: it takes UTF-8 text of at most ${configBytesMax} bytes.`)
+  const { text } = await readTextFile(terminal, file, configBytesMax, 'ERR_CONFIG')
   return configValues(file, text, flags)
 }
 
 /** The values in the configuration `text`. */
 export function configValues(file: string, text: string, flags: Flags): ReadonlyMap<string, FlagValue> {
-  const root = parse(file, text)
-  if (root.kind !== 'object') throw configError(file, [{ at: root.at, message: `expected an object { … }, found ${describe(root)}` }])
+  const root = parseJsonSource(text)
+  if ('message' in root) throw configError(file, text, [root])
+  if (root.type !== 'object')
+    throw configError(file, text, [{ offset: root.offset, message: `expected an object { … }, found ${describe(root)}` }])
   const problems: Problem[] = []
   const values = new Map<string, FlagValue>()
-  for (const entry of root.entries) {
-    const name = flagName(entry.name)
-    const flag = Object.hasOwn(flags, name) && fieldName(name) === entry.name ? flags[name] : undefined
-    const value = flag === undefined ? unknownField(entry, flags) : fieldValue(entry, flag)
+  const fields = new Set<string>()
+  for (const { offset, children: [key, node] = [] } of root.children ?? []) {
+    if (node === undefined || problems.length === problemsMax) break
+    const field = String(key?.value)
+    const value = fields.has(field)
+      ? { offset, message: `the field ${JSON.stringify(field)} is there twice` }
+      : fieldValue(field, offset, node, flags)
+    fields.add(field)
     if (isProblem(value)) problems.push(value)
-    else values.set(name, value)
+    else values.set(flagName(field), value)
   }
-  if (problems.length > 0) throw configError(file, problems)
+  if (problems.length > 0) throw configError(file, text, problems)
   return values
 }
 
-function parse(file: string, text: string): JsonNode {
+function fieldValue(field: string, offset: number, node: Node, flags: Flags): FlagValue | Problem {
+  const name = flagName(field)
+  const flag = Object.hasOwn(flags, name) && fieldName(name) === field ? flags[name] : undefined
+  if (flag === undefined)
+    return { offset, message: `there is no field ${JSON.stringify(field)}.${suggestion(field, Object.keys(flags).map(fieldName))}` }
+  if (flag.kind === 'list') return listValue(field, node)
+  if (flag.kind === 'switch') return node.type === 'boolean' ? node.value === true : wrongType(field, node, 'true or false')
+  if (flag.kind === 'integer') return node.type === 'number' ? parsed(field, node, flag) : wrongType(field, node, 'a number')
+  return node.type === 'string' ? parsed(field, node, flag) : wrongType(field, node, 'a text')
+}
+
+function parsed(field: string, node: Node, flag: Flag): FlagValue | Problem {
   try {
-    return parseJsonSource(text)
+    return parseFlagText(flag, `field ${field}`, String(node.value))
   } catch (error) {
-    if (error instanceof JsonSourceError) throw configError(file, [error])
-    throw error
+    return { offset: node.offset, message: error instanceof Error ? error.message : String(error) }
   }
 }
 
-function unknownField({ name, at }: JsonEntry, flags: Flags): Problem {
-  return { at, message: `there is no field ${JSON.stringify(name)}.${suggestion(name, Object.keys(flags).map(fieldName))}` }
-}
-
-function fieldValue({ name, value: node }: JsonEntry, flag: Flag): FlagValue | Problem {
-  if (flag.kind === 'list') return listValue(name, node)
-  const value = node.kind === 'scalar' ? node.value : undefined
-  if (flag.kind === 'switch') return typeof value === 'boolean' ? value : wrongType(name, node, 'true or false')
-  if (flag.kind === 'integer')
-    return typeof value === 'number' ? ranged(name, node, flag, String(value)) : wrongType(name, node, 'a number')
-  if (typeof value !== 'string') return wrongType(name, node, 'a text')
-  return ranged(name, node, flag, value)
-}
-
-function ranged(name: string, node: JsonNode, flag: Flag, text: string): FlagValue | Problem {
-  try {
-    return parseFlagText(flag, `field ${name}`, text)
-  } catch (error) {
-    return { at: node.at, message: error instanceof Error ? error.message : String(error) }
-  }
-}
-
-function listValue(name: string, node: JsonNode): FlagValue | Problem {
-  if (node.kind !== 'array') return wrongType(name, node, 'a list [ … ] of texts')
+function listValue(field: string, node: Node): FlagValue | Problem {
+  if (node.type !== 'array') return wrongType(field, node, 'a list [ … ] of texts')
   const texts: string[] = []
-  for (const [index, item] of node.items.entries()) {
-    if (item.kind !== 'scalar' || typeof item.value !== 'string') return wrongType(`${name}[${index}]`, item, 'a text')
-    texts.push(item.value)
+  for (const [index, item] of (node.children ?? []).entries()) {
+    if (item.type !== 'string') return wrongType(`${field}[${index}]`, item, 'a text')
+    texts.push(String(item.value))
   }
   return texts
 }
 
-function wrongType(name: string, node: JsonNode, expected: string): Problem {
-  return { at: node.at, message: `field ${name} takes ${expected}, found ${describe(node)}` }
+function wrongType(field: string, node: Node, expected: string): Problem {
+  return { offset: node.offset, message: `field ${field} takes ${expected}, found ${describe(node)}` }
 }
 
-function describe(node: JsonNode): string {
-  if (node.kind === 'object') return 'an object'
-  if (node.kind === 'array') return 'a list'
-  if (node.value === null) return 'null'
-  return typeof node.value === 'string' ? 'a text' : `${node.value}`
+function describe(node: Node): string {
+  if (node.type === 'object') return 'an object'
+  if (node.type === 'array') return 'a list'
+  return node.type === 'string' ? 'a text' : String(node.value)
 }
 
 function isProblem(value: FlagValue | Problem): value is Problem {
   return typeof value === 'object' && 'message' in value
 }
 
-function configError(file: string, problems: readonly Problem[]): StoreError {
-  const lines = problems.map(({ at, message }) => `${file}:${at.line}:${at.column}: ${message}`)
-  const fields = problems.map(({ at, message }) => ({ ...at, message }))
-  return new StoreError('ERR_CONFIG', lines.join('; '), { details: { file, problems: fields } })
+function configError(file: string, text: string, problems: readonly Problem[]): StoreError {
+  const placed = problems.map(({ offset, message }) => {
+    const before = text.slice(0, offset).split(/\r\n|[\r\n]/)
+    return { line: before.length, column: (before.at(-1)?.length ?? 0) + 1, message }
+  })
+  const lines = placed.map(({ line, column, message }) => `${file}:${line}:${column}: ${message}`)
+  return new StoreError('ERR_CONFIG', lines.join('; '), { details: { file, problems: placed } })
 }
 
 /** `wsPort` for `ws-port`. */

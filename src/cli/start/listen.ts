@@ -11,7 +11,8 @@ import { usageError } from '../invocation/arguments.ts'
 export const defaultPorts: { readonly tcp: number; readonly webSocket: number } = { tcp: 4301, webSocket: 4302 }
 
 /** The IP address of `--host`. */
-export function hostAddress(host: string, flag = '--host'): string {
+export function hostAddress(given: string, flag = '--host'): string {
+  const host = given.trim()
   if (host === 'localhost') return '127.0.0.1'
   if (isIP(host) !== 0) return host
   throw usageError(`${flag} takes an IP address to listen on, like 127.0.0.1 or 0.0.0.0, and '${host}' is not one.`)

@@ -1,9 +1,9 @@
 /** `--metrics-port`: `/metrics` for Prometheus, and the checks `/health` and `/ready`. It only reads, and has no login. */
 import { once } from 'node:events'
-import { statfs } from 'node:fs/promises'
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import process from 'node:process'
+import { diskSpace } from '../../adapters/filesystem/disk-space.ts'
 import { metric } from '../../store/operations/prometheus-text.ts'
 import { Monitor } from '../../store/operations/monitor.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -65,11 +65,11 @@ export async function metricsServer(peer: Peer, data: string, host: string, port
 }
 
 async function machineMetrics(data: string): Promise<string> {
-  const disk = await statfs(data).catch(() => undefined)
+  const disk = await diskSpace(data).catch(() => undefined)
   const { user, system } = process.cpuUsage()
   return [
-    metric('disk_free_bytes', 'gauge', 'Free space on the filesystem of the data folder.', disk ? disk.bavail * disk.bsize : []),
-    metric('disk_size_bytes', 'gauge', 'Size of the filesystem of the data folder.', disk ? disk.blocks * disk.bsize : []),
+    metric('disk_free_bytes', 'gauge', 'Free space on the filesystem of the data folder.', disk?.freeBytes ?? []),
+    metric('disk_size_bytes', 'gauge', 'Size of the filesystem of the data folder.', disk?.sizeBytes ?? []),
     metric('memory_bytes', 'gauge', 'Resident memory of the process.', process.memoryUsage.rss()),
     metric('cpu_seconds_total', 'counter', 'Processor time of the process.', (user + system) / 1e6)
   ].join('')

@@ -5,6 +5,7 @@
  * Current members take precedence: one that left long ago cannot make a name ambiguous.
  */
 import { StoreError } from '../errors.ts'
+import { bareToken } from '../pasted-text.ts'
 import type { MemberRecord } from './member-record.ts'
 import { isGone } from './member-record.ts'
 
@@ -23,7 +24,7 @@ const candidatesMax = 8
 export function memberNamed<Member extends Named>(members: readonly Member[], name: string): Member {
   const exact = members.find(({ peerId }) => peerId === name)
   if (exact !== undefined) return exact
-  const part = name.replace(/^…/, '')
+  const part = bareToken(name).replace(/^(…|\.{3})/, '')
   const meant = part.length < memberNameMin ? [] : members.filter(({ peerId }) => peerId.startsWith(part) || peerId.endsWith(part))
   const present = meant.filter(({ status }) => !isGone(status))
   const [found, another] = present.length > 0 ? present : meant

@@ -4,6 +4,7 @@ import { systemRandom } from '../../adapters/system/system-random.ts'
 import { fromBase64Url, toBase64Url } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { isKeyId } from '../../core/identifiers.ts'
+import { bareToken } from '../../core/pasted-text.ts'
 import type { Identity } from '../../ports/identity.ts'
 import type { TicketOptions } from '../../store/api/access.ts'
 import { issuedTicket } from '../../store/access/issuing.ts'
@@ -40,8 +41,9 @@ export function issueTicket(key: string, options: TicketOptions): string {
 }
 
 function identityOf(key: unknown): Identity {
-  const text = typeof key === 'string' ? key.trim() : ''
+  const text = typeof key === 'string' ? bareToken(key) : ''
   const seed = text.startsWith(keyPrefix) ? fromBase64Url(text.slice(keyPrefix.length)) : undefined
-  if (seed?.length !== 32) throw new StoreError('ERR_OPTIONS', 'This is not the key of a cluster: createKey() and "dynamesh key" make one.')
-  return ed25519Identity(seed)
+  if (seed?.length === 32) return ed25519Identity(seed)
+  const flaw = text.includes(keyPrefix) ? 'it is cut short, changed, or has other text around it' : `it does not begin with ${keyPrefix}`
+  throw new StoreError('ERR_OPTIONS', `This is not the key of a cluster: ${flaw}. createKey() and "dynamesh key" make one.`)
 }

@@ -16,7 +16,8 @@ const clientTicketMsDefault = 3_600_000
 export function issuedTicket(key: Identity, options: unknown, wallMs: number, isPeerId: (text: string) => boolean): string {
   const reader = new OptionReader('issueTicket options', options, ['cluster', 'peerId', 'role', 'grants', 'lifetimeMs'])
   const need = (holds: boolean, problem: string): void => (holds ? undefined : reader.problem('ERR_OPTIONS', problem))
-  const [peer, named = 'client', grants = []] = ['peerId', 'role', 'grants'].map(name => reader.get(name))
+  const [pasted, named = 'client', grants = []] = ['peerId', 'role', 'grants'].map(name => reader.get(name))
+  const peer = typeof pasted === 'string' ? pasted.trim() : pasted
   const role = roles.find(each => each === named) ?? 'client'
   const isClient = role === 'client'
   need(role === named, `role must be one of ${roles.join(', ')}`)

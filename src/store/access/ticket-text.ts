@@ -5,6 +5,10 @@
 import { fromBase64Url, toBase64Url } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { termsOf, ticketBytesMax } from '../../core/members/ticket.ts'
+import { bareToken } from '../../core/pasted-text.ts'
+
+/** Room for comments and line breaks around the longest ticket. */
+const pastedLengthMax = 64 * 1024
 
 export interface TicketParts {
   readonly ticket: Uint8Array
@@ -17,11 +21,23 @@ export function ticketText({ ticket, contextKey }: TicketParts): string {
 
 /** Checks the form, not the signature. Throws `ERR_NOT_ADMITTED`. */
 export function parseTicketText(text: unknown): TicketParts {
-  const parts = typeof text === 'string' && text.length <= 2 * ticketBytesMax ? text.trim().split('.') : []
+  const bare = typeof text === 'string' && text.length <= pastedLengthMax ? bareToken(text) : undefined
+  const parts = bare !== undefined && bare.length <= 2 * ticketBytesMax ? bare.split('.') : []
   const [ticket, contextKey] = parts.map(part => fromBase64Url(part))
   const role = termsOf(ticket)?.role
   const isWhole = role === 'client' ? parts.length === 1 : parts.length === 2 && contextKey?.length === 32
   if (ticket === undefined || role === undefined || !isWhole)
-    throw new StoreError('ERR_NOT_ADMITTED', 'This is not a ticket: pass the text that issueTicket or "dynamesh ticket" made.')
+    throw new StoreError(
+      'ERR_NOT_ADMITTED',
+      `This is not a ticket: ${flawOf(bare)}. Pass the text that issueTicket or "dynamesh ticket" made.`
+    )
   return { ticket, contextKey }
+}
+
+/** The text is not quoted: it may hold the key that seals contexts. */
+function flawOf(bare: string | undefined): string {
+  if (bare === undefined) return 'it is no text, or far too long'
+  if (bare === '') return 'it is empty, or has only comments'
+  if (bare.startsWith('dynamesh-key-')) return 'it is the key of a cluster'
+  return /[^\w.-]/.test(bare) ? 'it has other text in it' : 'it is cut short, changed, or has other text around it'
 }

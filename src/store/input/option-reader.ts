@@ -4,6 +4,7 @@
  * Only own properties of a plain object count, so a class instance, a Map or a polluted prototype cannot supply options. A getter that
  * throws is reported as an invalid option, not as an internal error.
  */
+import { didYouMean } from '../../core/did-you-mean.ts'
 import { StoreError, type ErrorCode } from '../../core/errors.ts'
 import { kindOf, reasonOf, utf8Bytes } from '../runtime/text.ts'
 
@@ -70,8 +71,7 @@ export class OptionReader {
     }
   }
 
-  text(name: string, fallback: string, bytesMax: number): string {
-    const value = this.get(name)
+  text(name: string, fallback: string, bytesMax: number, value: unknown = this.get(name)): string {
     if (value === undefined) return fallback
     const bytes = typeof value === 'string' && value.isWellFormed() ? utf8Bytes(value) : 0
     if (bytes > 0 && bytes <= bytesMax) return value as string
@@ -145,24 +145,6 @@ function isPlain(value: object): boolean {
 }
 
 function suggestion(name: string, known: readonly string[]): string {
-  if (name.length > 64) return ''
-  const nearest = known
-    .map(candidate => ({ candidate, distance: editDistance(name.toLowerCase(), candidate.toLowerCase()) }))
-    .sort((a, b) => a.distance - b.distance)[0]
-  return nearest !== undefined && nearest.distance <= Math.max(2, nearest.candidate.length / 3)
-    ? `; did you mean ${nearest.candidate}?`
-    : ''
-}
-
-function editDistance(a: string, b: string): number {
-  let previous = Array.from({ length: b.length + 1 }, (_, index) => index)
-  for (let row = 1; row <= a.length; row++) {
-    const current = [row]
-    for (let column = 1; column <= b.length; column++) {
-      const substitution = (previous[column - 1] ?? 0) + (a[row - 1] === b[column - 1] ? 0 : 1)
-      current.push(Math.min(substitution, (previous[column] ?? 0) + 1, (current[column - 1] ?? 0) + 1))
-    }
-    previous = current
-  }
-  return previous[b.length] ?? 0
+  const meant = didYouMean(name, known)
+  return meant === undefined ? '' : `; did you mean ${meant}?`
 }

@@ -17,6 +17,7 @@ import {
   tombstoneGraceMsMin,
   weightMax
 } from '../../core/limits.ts'
+import { bareToken, nameDoubt, withoutExactMark } from '../../core/pasted-text.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { IceServer } from '../../ports/network.ts'
 import type { Storage } from '../../ports/storage.ts'
@@ -25,7 +26,8 @@ import type { TicketSource } from '../api/access.ts'
 import { OptionReader } from './option-reader.ts'
 import type { Platform } from '../runtime/platform.ts'
 import { partBytes } from './key-input.ts'
-import { secretProblem } from './secret.ts'
+import { pastedAddresses } from './pasted-addresses.ts'
+import { meantSecret, secretRefusal } from './secret.ts'
 import { kindOf } from '../runtime/text.ts'
 
 /** {@link PeerOptions} with every default filled in. */
@@ -122,9 +124,9 @@ export function checkPeerOptions(platform: Pick<Platform, 'defaults' | 'isLocal'
     timeoutMs: reader.integer('timeoutMs', 5000, 1, timeoutMsMax, 'ERR_TIMEOUT_RANGE'),
     weight: reader.integer('weight', keepsData ? defaults.weight : 1, 0, weightMax),
     durable: reader.boolean('durable', keepsData && defaults.durable),
-    zone: reader.get('zone') === undefined ? undefined : reader.text('zone', 'unnamed', nameBytesMax),
+    zone: zoneOption(reader),
     listen: reader.texts('listen', isLocalOnly ? defaults.listenLocally : defaults.listen, joinAddressesMax),
-    announce: reader.texts('announce', [], joinAddressesMax),
+    announce: addressesIn(reader, 'announce', reader.texts('announce', [], joinAddressesMax)),
     relay: reader.boolean('relay', defaults.relay),
     iceServers: iceServersOption(reader),
     storageBytesMax: storageBytesOption(reader, defaults.storageBytesMax),
@@ -154,7 +156,22 @@ export function checkPeerOptions(platform: Pick<Platform, 'defaults' | 'isLocal'
 
 function joinOption(reader: OptionReader, name: string): readonly string[] {
   const given = reader.get(name)
-  return typeof given === 'string' ? [given] : reader.texts(name, [], joinAddressesMax)
+  return addressesIn(reader, name, typeof given === 'string' ? [given] : reader.texts(name, [], joinAddressesMax))
+}
+
+function addressesIn(reader: OptionReader, name: string, texts: readonly string[]): readonly string[] {
+  const addresses = texts.flatMap(pastedAddresses)
+  if (addresses.length > joinAddressesMax) reader.problem('ERR_OPTIONS', `${name} must have at most ${joinAddressesMax} addresses`)
+  return addresses.slice(0, joinAddressesMax)
+}
+
+/** Two spellings of a zone would be two zones, and all copies of a key could end up in one rack. */
+function zoneOption(reader: OptionReader): string | undefined {
+  const given = reader.get('zone')
+  if (given === undefined) return undefined
+  const doubt = typeof given === 'string' ? nameDoubt(given) : undefined
+  if (doubt !== undefined) reader.problem('ERR_OPTIONS', `zone ${doubt}`)
+  return reader.text('zone', 'unnamed', nameBytesMax, typeof given === 'string' ? withoutExactMark(given) : given)
 }
 
 function beyond(address: string): string {
@@ -166,7 +183,7 @@ function authorityOptions(reader: OptionReader): Pick<CheckedPeerOptions, 'autho
   const [given, ticket] = [reader.get('authority'), reader.get('ticket')]
   if (given === undefined && ticket === undefined) return { authorities: [], ticket }
   const authorities = (typeof given === 'string' ? [given] : reader.texts('authority', [], clusterKeysMax)).map(
-    text => text.trim() as PeerId
+    text => bareToken(text) as PeerId
   )
   if (authorities.length === 0 || !authorities.every(isKeyId))
     reader.problem('ERR_OPTIONS', 'authority must be what authorityOf(key) returns, and never the key itself')
@@ -181,14 +198,17 @@ function authorityOptions(reader: OptionReader): Pick<CheckedPeerOptions, 'autho
 function secretsOption(reader: OptionReader): readonly string[] {
   const given = reader.get('secret')
   if (given === undefined) return []
-  const secrets = (Array.isArray(given) ? given : [given]).map((secret: unknown) => (typeof secret === 'string' ? secret.trim() : secret))
+  const secrets = Array.isArray(given) ? (given as readonly unknown[]) : [given]
   if (secrets.length === 0 || secrets.length > clusterKeysMax)
     reader.problem('ERR_OPTIONS', `secret must be a text, or 1..${clusterKeysMax} of them`)
   for (const secret of secrets) {
-    const problem = secretProblem(secret)
-    if (problem !== undefined) reader.problem('ERR_SECRET_WEAK', `the secret ${problem}: "npx dynamesh secret" makes a strong one`)
+    const refusal = secretRefusal(secret)
+    if (refusal !== undefined) reader.problem('ERR_SECRET_WEAK', refusal)
   }
-  return secrets.filter(secret => typeof secret === 'string').slice(0, clusterKeysMax)
+  return secrets
+    .filter(secret => typeof secret === 'string')
+    .slice(0, clusterKeysMax)
+    .map(meantSecret)
 }
 
 /** Addresses to join by that can be used, and what is wrong with the others. */

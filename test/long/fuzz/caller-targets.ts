@@ -4,9 +4,11 @@ import { decodeFrame, encodeFrame } from '../../../src/cli/access/control/frame.
 import { startCommand } from '../../../src/cli/commands/start.ts'
 import { parseInvocation } from '../../../src/cli/invocation/arguments.ts'
 import { allCommands } from '../../../src/cli/program.ts'
+import { stripComments } from 'jsonc-parser'
 import { configValues } from '../../../src/cli/start/config-file.ts'
 import { toBase64Url } from '../../../src/core/bytes.ts'
 import { encodeUtf8, Reader } from '../../../src/core/codec.ts'
+import { bareToken } from '../../../src/core/pasted-text.ts'
 import { crc32 } from '../../../src/core/crc32.ts'
 import { contextSeal, openContext, sealContext } from '../../../src/core/versions/context-token.ts'
 import { readSeen, writeSeen } from '../../../src/core/versions/record-codec.ts'
@@ -73,7 +75,7 @@ export const targets: readonly Target[] = [
     ),
     read: bytes => {
       const text = ticketText(parseTicketText(textOf(bytes)))
-      assert.equal(text, textOf(bytes).trim())
+      assert.equal(text, bareToken(textOf(bytes)))
       return encodeUtf8(text)
     }
   },
@@ -107,8 +109,8 @@ export const targets: readonly Target[] = [
     seeds: ['{\n "cluster": "sh\\u006fp", "wsPort": 8080,\n "weight": 4 }', '{"join": [\n"a",\n"b",\n"c",\n"d"]}'].map(encodeUtf8),
     read: bytes => {
       const values = configValues('dynamesh.json', textOf(bytes), startCommand.flags)
-      // Whatever is accepted is JSON, and means the same there.
-      const parsed = JSON.parse(textOf(bytes)) as object
+      // Whatever is accepted is JSON without its comments and last commas, and means the same there.
+      const parsed = JSON.parse(stripComments(textOf(bytes)).replace(/("(?:[^"\\]|\\.)*")|,(?=\s*[\]}])/g, '$1')) as object
       assert.equal(JSON.stringify([...values.values()]), JSON.stringify(Object.values(parsed)))
       return encodeUtf8(JSON.stringify(parsed))
     }

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseInvocation } from '../../../src/cli/invocation/arguments.ts'
-import { didYouMean } from '../../../src/cli/invocation/did-you-mean.ts'
+import { didYouMean } from '../../../src/core/did-you-mean.ts'
 import { allCommands } from '../../../src/cli/program.ts'
 import { sample } from '../../setup/sample.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
@@ -190,12 +190,16 @@ describe('a start that fails', () => {
 
 describe('a configuration file', () => {
   const broken: readonly (readonly [what: string, text: string | Buffer, ...mentioned: readonly string[]])[] = [
-    ['a trailing comma', '{\n  "cluster": "shop",\n}', 'c.json:2:20', 'comma behind the last field'],
-    ['a trailing comma in a list', '{"join": ["a",]}', 'c.json:1:14', 'comma behind the last value'],
-    ['a byte order mark', '\uFEFF{"cluster": "shop"}', 'c.json:1:1', 'byte order mark'],
+    ['a missing comma', '{\r\n  "cluster": "shop"\r\n  "port": 1\r\n}', 'c.json:3:3', "expected ','"],
+    ['a backslash in a path', String.raw`{"data": "C:\data"}`, 'c.json:1:10', 'backslash'],
+    ['a no-break space', '{\u00a0"port": 1}', 'c.json:1:2', 'no-break space'],
+    ['the lines of an environment file', 'CLUSTER=shop', 'c.json:1:1', 'NAME=value'],
+    ['a zone that ends in a space', '{"zone": "eu-west "}', 'c.json:1:10', 'a space or a line break', 'dynamesh-exact:'],
+    ['a zone that ends in a carriage return', String.raw`{"zone": "eu-west\r"}`, 'c.json:1:10', 'carriage return'],
+    ['a cluster in two pairs of quotes', `{"cluster": "'shop'"}`, 'c.json:1:13', 'quotes around it'],
     ['the same field twice', '{"cluster": "a",\n "cluster": "b"}', 'c.json:2:2', '"cluster" is there twice'],
-    ['NaN', '{"port": NaN}', 'c.json:1:10', '"NaN" is not a JSON value'],
-    ['a number without end', '{"port": 1e999}', 'c.json:1:10', '1e999 is too large'],
+    ['NaN', '{"port": NaN}', 'c.json:1:10', 'is not a JSON value'],
+    ['a number without end', '{"port": 1e999}', 'c.json:1:10', '65535'],
     ['an unknown field', '{"cluster": "a", "prot": 1}', 'c.json:1:18', '"prot"', 'Did you mean port?'],
     ['a field in the spelling of the flag', '{"ws-port": 1}', 'c.json:1:2', '"ws-port"', 'Did you mean wsPort?'],
     ['__proto__', '{"__proto__": {"cluster": "a"}}', 'c.json:1:2', '"__proto__"'],
@@ -207,7 +211,7 @@ describe('a configuration file', () => {
     ['two mistakes, both told', '{"port": "x",\n"zone": 1}', 'c.json:1:10', 'c.json:2:9'],
     ['a list', '[]', 'c.json:1:1', 'found a list'],
     ['nothing', '', 'c.json:1:1', 'the end of the file'],
-    ['a comment', '{ // x\n}', 'c.json:1:3'],
+    ['a comment of the shell', '{ # x\n}', 'c.json:1:3', 'begins with //'],
     ['single quotes', "{'cluster': 1}", 'c.json:1:2', 'double quotes'],
     ['a text without end', '{"cluster": "a}', 'c.json:1:13', 'does not end'],
     ['something behind it', '{} {}', 'c.json:1:4'],

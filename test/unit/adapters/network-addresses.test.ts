@@ -27,8 +27,9 @@ describe('a join address', () => {
 
   test.each([
     ['', 'not a text like'],
-    ['localhost:4001', 'not a valid multiaddr'],
-    ['ws://127.0.0.1:4001', 'not a valid multiaddr'],
+    ['localhost:4001', "write /dns/localhost/tcp/4001 for a peer's TCP port, or http://localhost:4001"],
+    ['[::1]:4001', 'write /ip6/::1/tcp/4001'],
+    ['C:/Program Files/Git/ip4/127.0.0.1/tcp/4001', 'Git Bash'],
     ['/ip4/999.0.0.1/tcp/1', 'not a valid multiaddr'],
     ['/ip4/127.0.0.1/tcp/70000', 'not a valid multiaddr'],
     ['/ip4/127.0.0.1/tcp/4001/p2p/nonsense', 'not a valid multiaddr'],

@@ -8,6 +8,7 @@ import type { IncomingMessage } from 'node:http'
 import process from 'node:process'
 import { pipeline } from 'node:stream/promises'
 import { errorCodes, isStoreError, StoreError, type ErrorCode, type WriteOutcome } from '../../../core/errors.ts'
+import { timerDelay } from '../timer-delay.ts'
 import { readBytesMax } from '../../../core/limits.ts'
 import { encodeFrame, headBytesMax } from './frame.ts'
 import type { Plain } from './plain.ts'
@@ -144,7 +145,7 @@ async function send(
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const headers = { 'content-type': 'application/octet-stream', connection: 'close' }
     const where = { socketPath: socket.path, path: `/v1/${operation}`, method: 'POST', headers }
-    const request = httpRequest({ ...where, timeout: silenceMs, ...(signal === undefined ? {} : { signal }) }, resolve)
+    const request = httpRequest({ ...where, timeout: timerDelay(silenceMs), ...(signal === undefined ? {} : { signal }) }, resolve)
     request.on('timeout', () => request.destroy(silent(socket, operation, silenceMs)))
     request.on('error', error => reject(isStoreError(error) ? error : connectionError(socket, operation, error)))
     if (frame instanceof Uint8Array) request.end(frame)

@@ -1,13 +1,20 @@
-/** Validation by any Standard Schema. Its output is not used: a schema that strips unknown fields would drop a newer client's data. */
+/**
+ * Validation by a Standard Schema that answers at once: values are merged and read without waiting.
+ * Its output is not used: a schema that strips unknown fields would drop a newer client's data.
+ */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../../core/errors.ts'
 
 /** What the schema finds wrong with the value; `undefined` if it is valid. */
 export function issuesOf(schema: StandardSchemaV1 | undefined, value: unknown): readonly StandardSchemaV1.Issue[] | undefined {
   const result = schema?.['~standard'].validate(value)
-  if (!(result instanceof Promise)) return result?.issues
-  result.catch(() => undefined)
-  throw new StoreError('ERR_OPTIONS', 'The schema is asynchronous. Use one that answers at once.')
+  // A promise of another realm, such as a test runner's, is no instance of ours, and would pass for a result without issues.
+  if (result === undefined || !('then' in result)) return result?.issues
+  result.then(undefined, () => undefined)
+  throw new StoreError(
+    'ERR_OPTIONS',
+    'The schema is asynchronous, and values are checked without waiting. Use one that answers at once, like those of Zod, Valibot or ArkType without asynchronous refinements. Yup always answers later: wrap its validateSync.'
+  )
 }
 
 /** Returns the value if it is valid. The error names only paths: a schema's messages may quote the value. */

@@ -3,7 +3,7 @@
 /** The name among `names` nearest to `typed`, or `undefined` when none is near enough to be a typo. */
 export function didYouMean(typed: string, names: readonly string[]): string | undefined {
   const lower = typed.toLowerCase().slice(0, 64)
-  const prefixed = names.filter(name => lower.length > 1 && name.startsWith(lower))
+  const prefixed = names.filter(name => lower.length > 1 && name.toLowerCase().startsWith(lower))
   if (prefixed.length === 1) return prefixed[0]
   const near = Math.max(1, Math.floor(lower.length / 3))
   let best: string | undefined
