@@ -1,55 +1,79 @@
 /** `dynamesh backup`: saves what a running peer holds to a file. */
 import { randomUUID } from 'node:crypto'
-import { open, rename, rm, type FileHandle } from 'node:fs/promises'
-import { resolve } from 'node:path'
+import { open, rename, rm } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import { isStoreError, StoreError } from '../../core/errors.ts'
+import { syncFolder } from '../../adapters/filesystem/make-folder.ts'
 import { localAccess } from '../access/open-access.ts'
+import { usageError } from '../invocation/arguments.ts'
 import type { Command } from '../invocation/command.ts'
 import { commonFlags, localFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
-import { checkBackup, summaryText } from '../report/backup-summary.ts'
+import { checkBackup, summaryText, type BackupSummary } from '../report/backup-summary.ts'
 import { printableJson } from '../terminal/escape.ts'
-import { reason } from '../terminal/named-file.ts'
+import { namedPath, reason } from '../terminal/named-file.ts'
 
 export const backupCommand: Command = {
   name: 'backup',
   summary: 'Save what a running peer holds to a file.',
   description: [
-    'The peer keeps serving. The file has its copies, deletes and undelivered writes, but no key pair and no secret. It is not encrypted, and only its owner may read it. An existing FILE is replaced only by a complete backup.',
+    'The peer keeps serving. The file has its copies, deletes and undelivered writes, but no key pair and no secret. It is not encrypted, and only its owner may read it. An existing FILE is replaced only by a complete backup. With - as FILE, the backup goes to standard output.',
     'A peer holds only its share of the keys. Where there are more members than owners of a key, back up every server.'
   ],
   arguments: [{ name: 'FILE', required: true }],
   flags: { ...localFlags, ...commonFlags },
   examples: [
     ['dynamesh backup shop.backup', 'the peer on ./dynamesh-data'],
-    ['dynamesh backup shop.backup --data /var/lib/dynamesh', 'another one']
+    ['dynamesh backup shop.backup --data /var/lib/dynamesh', 'another one'],
+    ['dynamesh backup - | gzip > shop.backup.gz', 'compressed; restore reads that too']
   ],
   run: async (invocation, terminal) => {
-    const file = resolve(terminal.folder, invocation.argument('FILE') ?? '')
-    const partial = `${file}.${randomUUID()}.partial`
+    const name = invocation.argument('FILE') ?? ''
+    const isPiped = name === '-'
+    if (isPiped && terminal.stdoutIsTerminal)
+      throw usageError('A backup is not text. Pipe it into a program, or name a file in place of -.')
+    const file = isPiped ? name : namedPath(terminal, name)
     const access = await localAccess(invocation, terminal)
-    const save = async (): ReturnType<typeof checkBackup> => {
-      await using handle = await open(partial, 'wx', 0o600)
-      const summary = await checkBackup(written(access.export(), handle, file), terminal, 'saving')
-      await handle.sync()
-      await handle.close()
-      await rename(partial, file)
-      return summary
-    }
-    const summary = await save().catch(async (error: unknown) => {
-      await rm(partial).catch(() => undefined)
-      return failed(file, error)
-    })
-    await terminal.print(invocation.switch('json') ? printableJson({ file, ...summary }) : summaryText('saved', file, summary))
+    const copy: Copy = write => checkBackup(written(access.export(), write), terminal, 'saving')
+    const summary = await (isPiped ? copy(chunk => terminal.printBytes(chunk).catch(unread)) : save(file, copy))
+    const report = invocation.switch('json') ? printableJson({ file, ...summary }) : summaryText('saved', file, summary)
+    if (isPiped) terminal.note(report)
+    else await terminal.print(report)
     return exitCode.ok
   }
 }
 
-async function* written(chunks: AsyncIterable<Uint8Array>, handle: FileHandle, file: string): AsyncGenerator<Uint8Array> {
+type Write = (chunk: Uint8Array) => Promise<void>
+/** Passes the peer's backup to `write`, and checks it on the way. */
+type Copy = (write: Write) => Promise<BackupSummary>
+
+async function save(file: string, copy: Copy): Promise<BackupSummary> {
+  const partial = `${file}.${randomUUID()}.partial`
+  try {
+    await using handle = await open(partial, 'wx', 0o600)
+    const summary = await copy(chunk => handle.appendFile(chunk).catch((error: unknown) => failed(file, error)))
+    await handle.sync()
+    await handle.close()
+    await rename(partial, file)
+    // Without this, a power cut could bring back the file that was replaced, or none.
+    await syncFolder(dirname(file))
+    return summary
+  } catch (error) {
+    await rm(partial).catch(() => undefined)
+    return failed(file, error)
+  }
+}
+
+async function* written(chunks: AsyncIterable<Uint8Array>, write: Write): AsyncGenerator<Uint8Array> {
   for await (const chunk of chunks) {
-    await handle.appendFile(chunk).catch((error: unknown) => failed(file, error))
+    await write(chunk)
     yield chunk
   }
+}
+
+/** Other commands end quietly when their reader has had enough. A part of a backup is of no use, so this one must fail. */
+function unread(error: unknown): never {
+  throw isStoreError(error) ? error : new StoreError('ERR_IO', 'The backup is incomplete: standard output was closed.', { cause: error })
 }
 
 function failed(file: string, error: unknown): never {

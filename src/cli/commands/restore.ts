@@ -1,6 +1,7 @@
 /** `dynamesh restore`: merges a backup into the cluster of a running peer. */
-import { createReadStream } from 'node:fs'
-import { resolve } from 'node:path'
+import { open } from 'node:fs/promises'
+import { pipeline } from 'node:stream'
+import { createGunzip } from 'node:zlib'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { localAccess } from '../access/open-access.ts'
 import { usageError } from '../invocation/arguments.ts'
@@ -10,12 +11,15 @@ import { exitCode } from '../outcome/exit-code.ts'
 import { checkBackup, summaryText } from '../report/backup-summary.ts'
 import { bytesText } from '../report/bytes-text.ts'
 import { printableJson } from '../terminal/escape.ts'
+import { namedPath } from '../terminal/named-file.ts'
+
+const gzipStart = Uint8Array.of(0x1f, 0x8b)
 
 export const restoreCommand: Command = {
   name: 'restore',
   summary: 'Merge a backup into the cluster of a running peer.',
   description: [
-    'The whole file is checked first. Then each copy goes to its owners. Later writes and deletes stay, and a second restore changes nothing.',
+    'The file may be compressed with gzip. All of it is checked first. Then each copy goes to its owners. Later writes and deletes stay, and a second restore changes nothing.',
     'To rebuild a lost server, run `dynamesh start` on an empty folder and restore into it. It is a new peer with a new replica; evict the old one.',
     'A cluster forgets deletes after a day by default, so a backup of about that age can bring deleted values back. It is refused without --stale.'
   ],
@@ -31,7 +35,9 @@ export const restoreCommand: Command = {
     ['dynamesh restore shop.backup --stale restore', 'all of it, whatever its age']
   ],
   run: async (invocation, terminal) => {
-    const file = resolve(terminal.folder, invocation.argument('FILE') ?? '')
+    const name = invocation.argument('FILE') ?? ''
+    if (name === '-') throw usageError('restore reads a backup twice, first to check it, so it takes a file and not standard input.')
+    const file = namedPath(terminal, name)
     const [stale, isJson] = [invocation.text('stale'), invocation.switch('json')]
     if (stale !== undefined && stale !== 'restore' && stale !== 'skip') throw usageError('--stale must be "restore" or "skip".')
     let [bytes, bytesDone] = [0, 0]
@@ -55,7 +61,14 @@ export const restoreCommand: Command = {
 }
 
 async function* read(file: string, tell: (bytes: number) => void): AsyncGenerator<Uint8Array> {
-  for await (const chunk of createReadStream(file) as AsyncIterable<Uint8Array>) {
+  await using handle = await open(file, 'r')
+  const { buffer, bytesRead } = await handle.read(Buffer.alloc(gzipStart.length))
+  const start = buffer.subarray(0, bytesRead)
+  const stream = handle.createReadStream({ autoClose: false })
+  stream.unshift(start)
+  // A failure of the pipeline reaches the loop below, which reads its last stream.
+  const chunks = start.equals(gzipStart) ? pipeline(stream, createGunzip(), () => undefined) : stream
+  for await (const chunk of chunks as AsyncIterable<Uint8Array>) {
     tell(chunk.length)
     yield chunk
   }

@@ -77,7 +77,9 @@ export async function* readBackup(source: BackupSource): AsyncGenerator<{ head: 
   const chunks = chunksOf(source)
   const input = new FrameReader(chunks)
   try {
-    if (!equalBytes(await input.take(firstLine.length), firstLine)) input.fail('is not in a format that this version reads')
+    const start = await input.take(firstLine.length)
+    if (!equalBytes(start, firstLine))
+      throw new StoreError('ERR_BACKUP_CORRUPT', foreignStart(start), { details: { offset: start.length } })
     const head = headCodec.decode(await input.frame()) ?? input.fail('has a malformed head')
     yield { head, entries: [] }
     for (let body = await input.frame(); body.length > 0; body = await input.frame())
@@ -86,6 +88,27 @@ export async function* readBackup(source: BackupSource): AsyncGenerator<{ head: 
   } finally {
     await chunks.return()
   }
+}
+
+/** How files begin, with a character for each byte, and what then happened to the backup. */
+const FOREIGN_STARTS: readonly (readonly [RegExp, string])[] = [
+  [/^\x1f\x8b/, 'The backup is compressed with gzip. Unpack it first: with gunzip, or through a DecompressionStream.'],
+  [/^(PK\x03\x04|\x28\xb5\x2f\xfd|\xfd7zXZ|BZh|7z\xbc\xaf)/, 'The backup is compressed or in an archive. Unpack it first.'],
+  [
+    /^dynamesh backup \d\r/,
+    'The backup was copied as text, which changed its line ends to CRLF and damaged it. Copy the original again in binary mode; in git, mark it as binary.'
+  ],
+  [
+    /^(\xff\xfe|\xfe\xff|\xef\xbb\xbf|\0?d\0y\0)/,
+    'The backup was saved as text (UTF-16, or with a byte order mark), which damaged it. An editor does that, and so does ">" in PowerShell. Use the original, or take a new one straight into a file.'
+  ],
+  [/^dynamesh backup \d/, 'The backup is in a format that this version does not read. Restore it with the version that wrote it.']
+]
+
+function foreignStart(start: Uint8Array): string {
+  const text = String.fromCharCode(...start)
+  const found = FOREIGN_STARTS.find(([pattern]) => pattern.test(text))
+  return found?.[1] ?? 'This is not a backup, or its start is damaged: it does not begin with "dynamesh backup". Use another copy.'
 }
 
 class FrameReader {

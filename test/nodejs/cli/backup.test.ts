@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
 import { controlServer } from '../../../src/cli/access/control/server.ts'
 import { ringTools } from '../../../src/cli/access/ring-tools.ts'
@@ -34,6 +35,28 @@ test('a backup of a running peer restores into a new folder as a new replica, an
   expect((await run('restore', 'whole', 'other')).stderr).toContain('is of cluster "shop"')
   expect((await run('restore', 'whole', 'fresh', '--check')).text).toContain('intact')
   expect(fresh.status().keys).toBe(0)
+
+  const piped = await runCommand(['backup', '-', '--data', 'old'], { folder: place })
+  expect([piped.stderr.includes('saved'), (await readdir(place)).includes('-')]).toEqual([true, false])
+  expect((await runCommand(['backup', '-', '--data', 'old'], { folder: place, isTerminal: true })).stderr).toContain('not text')
+  expect((await runCommand(['restore', '-'], { folder: place })).stderr).toContain('not standard input')
+  const asText = piped.stdout.toString('latin1')
+  const copies: readonly (readonly [Uint8Array, string])[] = [
+    [piped.stdout, 'intact'],
+    [gzipSync(piped.stdout, { level: 1 }), 'intact'],
+    [gzipSync(piped.stdout, { level: 1 }).subarray(0, -100), 'unexpected end of file'],
+    [gzipSync(gzipSync(piped.stdout, { level: 1 }), { level: 0 }), 'compressed with gzip'],
+    [Buffer.from(asText.replaceAll('\n', '\r\n'), 'latin1'), 'CRLF'],
+    [Buffer.from(`\uFEFF${asText}`, 'utf16le'), 'PowerShell'],
+    [Buffer.from(asText.replace('backup 1', 'backup 9'), 'latin1'), 'format that this version does not read'],
+    [Buffer.from('{"cluster": "shop", "keys": []}'), 'not a backup'],
+    [Buffer.alloc(0), 'cut short']
+  ]
+  for (const [copy, told] of copies) {
+    await writeFile(join(place, 'copy'), copy)
+    const { text, stderr } = await run('restore', 'copy', 'fresh', '--check')
+    expect(text + stderr).toContain(told)
+  }
 
   await old.forget({ force: true, timeoutMs: 0 })
   const rows = join(place, 'old', 'rows')
