@@ -22,6 +22,26 @@ describe('an invite link', () => {
     expect(parseInvite(new URL(link).hash)).toEqual({ cluster: 'shop & co', join, peers: [], secret: 'a&b' })
   })
 
+  test('is the same after a sentence or a mail program has added to it', () => {
+    const invite = { cluster: 'my shop', join: [address], peers: [], secret: 'ends.' }
+    const { hash } = new URL(inviteLink('http://localhost/', invite))
+    const ended = ['.', ')', ').', ',', '%3E', '%22', '%20', '%E2%80%9D', '/'].map(end => hash + end)
+    const wrapped = ['\r\n', '%20', '%0D%0A'].flatMap(gap =>
+      Array.from(hash.slice(hash.indexOf('join=')), (_, back) => hash.slice(0, -back - 1) + gap + hash.slice(-back - 1))
+    )
+    for (const fragment of [...ended, ...wrapped, hash.replaceAll('&', '&amp;')]) expect(parseInvite(fragment), fragment).toEqual(invite)
+  })
+
+  test('does not guess whether a dot at its end belongs to the cluster or the secret', () => {
+    expect(() => parseInvite(`#join=${address}&cluster=shop.`)).toThrow(/punctuation.*add "&"/)
+    expect(() => parseInvite(`#cluster=shop&join=${address}&secret=one)`)).toThrow(/a part of the secret/)
+    expect(parseInvite(`#join=${address}&cluster=shop.&`)?.cluster).toBe('shop.')
+  })
+
+  test('gives a peer no name that reverses the text after it', () => {
+    expect(memberLooks([], [{ peerId, name: 'edge\u202e-1' }]).get(peerId)?.name).toBe('edgeU+202E-1')
+  })
+
   test('is not an invite when it has neither field', () => {
     expect(parseInvite('')).toBeUndefined()
     expect(parseInvite('#key-panel')).toBeUndefined()

@@ -6,6 +6,7 @@
  * secret must not stay in the history, or on a screen that is shared. Anybody can send a link, so an invite that differs from the server's
  * configuration needs the user's consent. The tab then remembers it across reloads.
  */
+import { visibleText } from './plain-text.ts'
 
 /** Why an invite was not followed, in words for the person who opened it. */
 export class InvitationError extends Error {
@@ -32,14 +33,38 @@ const peersMax = 256
 
 /** Reads the invite of an address fragment; `undefined` if it has none. */
 export function parseInvite(fragment: string): Invitation | undefined {
-  const fields = new URLSearchParams(fragment.replace(/^#/, ''))
+  const fields = inviteFields(fragment)
   if (!fields.has('cluster') && !fields.has('join')) return undefined
   const cluster = fields.get('cluster') ?? ''
-  const join = fields.getAll('join').slice(0, joinMax)
+  const join = fields.getAll('join').slice(0, joinMax).map(withoutSentenceEnd)
   if (cluster === '') throw new InvitationError('This invite link is cut short: it names no cluster. Ask for the whole link.')
   if (join.length === 0) throw new InvitationError('This invite link is cut short: it has no address to join by. Ask for the whole link.')
   for (const address of join) checkAddress(address)
+  // Links that this page makes end in an address. A cluster or a secret may really end in a dot, so there nothing is taken off.
+  const [, last] = /[#&](cluster|secret)=[^&]*(?:[.,;:!?)\]>"'\s]|%(?:20|22|3E))$/.exec(fragment) ?? []
+  if (last !== undefined)
+    throw new InvitationError(
+      `This invite link ends in punctuation or a space, which may come from the sentence around it. Take that away, or add "&" after it if it is a part of the ${last}.`
+    )
   return { cluster, join, peers: [], ...secretOf(fields.get('secret')) }
+}
+
+/** Undoes what mail programs do to a link: they wrap it, and write `&` as HTML does. A browser shows a pasted line break as `%20`. */
+function inviteFields(fragment: string): URLSearchParams {
+  const fields = fragment
+    .replace(/^#|[\r\n]/g, '')
+    .split(/&(?:amp;)?/)
+    .map(field => {
+      const unwrapped = field.replace(/\s|%(?:20|0D|0A|09)/gi, '')
+      // An address has no spaces of its own; a cluster's name or a secret may.
+      return unwrapped.startsWith('join=') ? unwrapped : field
+    })
+  return new URLSearchParams(fields.join('&'))
+}
+
+/** An address ends in a peer id, so punctuation after it belongs to the sentence that the link stood in. */
+function withoutSentenceEnd(address: string): string {
+  return address.replace(/(?<=[a-z\d])[^a-z\d]+$/i, '')
 }
 
 /** The invite as a link to this page. */
@@ -147,7 +172,7 @@ function checkAddress(address: string): void {
 }
 
 function preview(address: string): string {
-  return address.length > 60 ? `${address.slice(0, 60)}…` : address
+  return visibleText(address.length > 60 ? `${address.slice(0, 60)}…` : address)
 }
 
 function isNamedPeer(peer: unknown): peer is NamedPeer {

@@ -6,6 +6,7 @@
  */
 import type { MemberInfo } from 'dynamesh'
 import type { NamedPeer } from './invitation.ts'
+import { visibleText } from './plain-text.ts'
 
 /** Colours of the palette; a slot at or past it takes the colour `slot % paletteSize`, striped. */
 export const paletteSize = 8
@@ -33,7 +34,14 @@ export function memberLooks(members: readonly MemberInfo[], named: readonly Name
   const present = new Map(members.map(member => [member.peerId, member]))
   named.forEach(({ peerId, name }, slot) => {
     slots.add(slot)
-    looks.set(peerId, { peerId, name, badge: badgeOf(name), slot, kind: 'edge', self: present.get(peerId)?.self ?? false })
+    looks.set(peerId, {
+      peerId,
+      name: visibleText(name),
+      badge: badgeOf(name),
+      slot,
+      kind: 'edge',
+      self: present.get(peerId)?.self ?? false
+    })
   })
   const others = members.filter(member => !looks.has(member.peerId)).sort((a, b) => (a.peerId < b.peerId ? -1 : 1))
   for (const member of others) {

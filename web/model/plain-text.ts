@@ -28,6 +28,11 @@ export function textPieces(text: string, lines: boolean): readonly TextPiece[] {
   return pieces
 }
 
+/** The same as one text, for names that also stand in titles, labels and drawings. */
+export function visibleText(text: string): string {
+  return text.replace(hidden, nameOfHidden)
+}
+
 /** The first `lengthMax` characters, never half of a surrogate pair. */
 export function cutText(text: string, lengthMax: number): string {
   if (text.length <= lengthMax) return text

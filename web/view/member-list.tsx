@@ -3,6 +3,7 @@ import type { MemberInfo } from 'dynamesh'
 import { lookOf } from '../model/member-looks.ts'
 import { connectionWords, memberState } from '../model/member-state.ts'
 import { usePeerView } from '../model/use-peer.ts'
+import { visibleText } from '../model/plain-text.ts'
 import { MemberName } from './member-badge.tsx'
 import type { LookProps } from './look-props.ts'
 
@@ -72,5 +73,5 @@ function MemberRow({ member, lookedAt, onLook }: LookProps & { readonly member: 
 
 function memberKind(member: MemberInfo): string {
   const kind = member.durable ? 'durable' : 'may vanish'
-  return `weight ${member.weight}, ${kind}${member.zone === undefined ? '' : `, zone ${member.zone}`}`
+  return `weight ${member.weight}, ${kind}${member.zone === undefined ? '' : `, zone ${visibleText(member.zone)}`}`
 }

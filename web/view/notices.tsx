@@ -1,6 +1,7 @@
 /** Conditions that a person should know of, in plain words, above everything else. */
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { visibleText } from '../model/plain-text.ts'
 import { usePeerView } from '../model/use-peer.ts'
 
 export function Notices() {
@@ -45,12 +46,12 @@ export function Notices() {
       )}
       {ring.warnings.map(warning => (
         <Notice key={warning} tone='plain'>
-          {warning}
+          {visibleText(warning)}
         </Notice>
       ))}
       {trouble !== undefined && (
         <Notice tone='trouble' onClose={() => setTrouble(undefined)}>
-          {trouble}
+          {visibleText(trouble)}
         </Notice>
       )}
     </div>

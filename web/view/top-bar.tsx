@@ -2,6 +2,7 @@
 import { lookOf } from '../model/member-looks.ts'
 import type { PeerView } from '../model/use-peer.ts'
 import { usePeerView } from '../model/use-peer.ts'
+import { visibleText } from '../model/plain-text.ts'
 import { Mark } from './mark.tsx'
 import { MemberBadge } from './member-badge.tsx'
 import { NetworkSwitch } from './network-switch.tsx'
@@ -17,7 +18,7 @@ export function TopBar() {
         dynamesh
       </h1>
       <p class='cluster'>
-        cluster <strong>{status.cluster}</strong>
+        cluster <strong>{visibleText(status.cluster)}</strong>
       </p>
       <p class='self'>
         <MemberBadge look={self} />
