@@ -9,7 +9,7 @@
  * LevelDB begins a new log once the old one has 4 MiB. So after an unclean shutdown that much is written, to a database of its own that is
  * then deleted. It takes some 50 ms in the background, and nobody waits for it.
  */
-import { completion, resultOf } from './requests.ts'
+import { deleteDB, openDB } from 'idb'
 
 const NAME = 'dynamesh-new-log'
 /** Together they make more than 4 MiB of log, as each put goes into it twice; values are random because others are compressed. */
@@ -19,15 +19,13 @@ const ROW_BYTES = 50_000
 /** Does nothing outside Chromium. */
 export async function beginNewLog(): Promise<void> {
   if (!('userAgentData' in navigator)) return
-  const opening = indexedDB.open(NAME, 1)
-  opening.onupgradeneeded = () => opening.result.createObjectStore('rows')
-  const database = await resultOf(opening)
+  const database = await openDB(NAME, 1, { upgrade: created => void created.createObjectStore('rows') })
   try {
-    const transaction = database.transaction('rows', 'readwrite', { durability: 'relaxed' })
-    for (let row = 0; row < ROWS; row++) transaction.objectStore('rows').put(crypto.getRandomValues(new Uint8Array(ROW_BYTES)), row)
-    await completion(transaction)
+    const { store, done } = database.transaction('rows', 'readwrite', { durability: 'relaxed' })
+    const puts = Array.from({ length: ROWS }, (_, row) => store.put(crypto.getRandomValues(new Uint8Array(ROW_BYTES)), row))
+    await Promise.all([...puts, done])
   } finally {
     database.close()
-    await resultOf(indexedDB.deleteDatabase(NAME))
+    await deleteDB(NAME)
   }
 }

@@ -2,40 +2,33 @@
  * One connection to the database of a storage, and the few transactions that the storage needs.
  *
  * `stored-rows.ts` says where the rows are. `meta` holds the epoch of the current opener, whether it is open, whether rows were lost, rows
- * that were found damaged, and a reserve of space. The version of the database is the format of its contents.
+ * that were found damaged, and a reserve of space.
  *
  * A transaction commits by itself as soon as it has nothing to do, so nothing but its own requests is awaited inside one. In Chromium a
  * write is committed in the task that begins it. One that waits for its tab locks out the next opener if that tab hangs.
  */
+import { unwrap, type IDBPDatabase } from 'idb'
 import { pooledBytes } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { browserReserveBytes } from '../../core/limits.ts'
+import type { Logger } from '../../ports/logger.ts'
 import { systemRandom } from '../system/system-random.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 import { encodeRow } from '../rows/row-checksum.ts'
-import { isConnectionLost, isQuotaExceeded, unavailableError } from './indexeddb-error.ts'
+import { connect, deleteDatabase, STORES, writing } from './connection.ts'
+import { isFirstFormat, loadRebuilding } from './earlier-database.ts'
+import { evictedError, isQuotaExceeded } from './indexeddb-error.ts'
 import { packedBytes, type PackedRow } from './packed-rows.ts'
 import { recover, type Recovered } from './recovery.ts'
-import { completion, reading, resultOf } from './requests.ts'
+import { abort, completion, resultOf, unwatched } from './requests.ts'
 import { binaryKey, DamagedPage, readRows, readStretch, type Stretch, type Wanted } from './stored-rows.ts'
 import { seal, type Write, type WriteAheadLog } from './write-ahead-log.ts'
-
-/** Format of the database's contents that this code writes and reads. */
-const FORMAT_VERSION = 1
-/** First release of dynamesh that reads it; told to people who have an older one. */
-const READABLE_SINCE = '0.1.0'
-/** Browsers have been seen to leave an open request unanswered for ever. */
-const OPEN_TIMEOUT_MS = 10_000
-/** How long `erase` waits for other tabs to close the emptied database. */
-const DELETE_WAIT_MS = 2000
 
 /** Earlier openers whose fence is kept. An older one is still refused its acknowledgement. */
 const FENCES_MAX = 1024
 
 /** A row whose key and value have more bytes gets a record of its own. */
 export const SMALL_ROW_BYTES_MAX = 2048
-
-const STORES = ['log', 'pages', 'large', 'meta']
 
 /**
  * What stops the write of an opener that was replaced. `key`: see {@link passFence}; it nearly doubles the time of a commit. `seal`: the
@@ -60,10 +53,14 @@ export interface DatabaseOptions {
   readonly epoch: number | undefined
   /** The browser closed the connection, or somebody wants to delete the database. */
   readonly onLost: (database: IndexedDbDatabase) => void
+  /** Is told how far the rebuilding of an earlier database has got. */
+  readonly logger: Logger | undefined
 }
 
 /** One connection of one opener. */
 export class IndexedDbDatabase {
+  readonly #wrapped: IDBPDatabase
+  /** The same without `idb`, for reads and commits. */
   readonly #connection: IDBDatabase
   readonly #location: string
   readonly #log: WriteAheadLog
@@ -83,8 +80,9 @@ export class IndexedDbDatabase {
   /** A commit of large rows. Reads wait for it, or they would see those before its small rows. */
   #largeCommit: Promise<unknown> | undefined
 
-  private constructor(connection: IDBDatabase, location: string, entered: Entered, recovered: Recovered) {
-    this.#connection = connection
+  private constructor(connection: IDBPDatabase, location: string, entered: Entered, recovered: Recovered) {
+    this.#wrapped = connection
+    this.#connection = unwrap(connection)
     this.#location = location
     this.#log = recovered.log
     this.epoch = entered.epoch
@@ -111,13 +109,13 @@ export class IndexedDbDatabase {
   /** Opens the database, or creates it for a new opener. */
   static async open(options: DatabaseOptions): Promise<IndexedDbDatabase> {
     let database: IndexedDbDatabase | undefined
-    const connection = await connect(options, () => {
+    const connection = await connectCurrent(options, () => {
       if (database !== undefined) options.onLost(database)
     })
     try {
       if (!STORES.every(store => connection.objectStoreNames.contains(store))) throw foreignError(options.name)
       const entered = await enter(connection, options)
-      const recovered = await recover(connection)
+      const recovered = await recover(unwrap(connection))
       // Only a peer that starts asks whether rows were lost.
       if (recovered.hasLostRows && options.epoch !== undefined) throw damagedPageError(options.name)
       database = new IndexedDbDatabase(connection, options.name, entered, recovered)
@@ -130,10 +128,16 @@ export class IndexedDbDatabase {
 
   /** Records a clean close, unless a later opener has taken over. */
   async leave(): Promise<void> {
-    const transaction = this.#connection.transaction('meta', 'readwrite', { durability: 'relaxed' })
-    const [meta, done] = [transaction.objectStore('meta'), unwatched(completion(transaction))]
-    if ((await resultOf(meta.get('open'))) === this.epoch) meta.delete('open')
+    const { store, done } = this.#wrapped.transaction('meta', 'readwrite', { durability: 'relaxed' })
+    void unwatched(done)
+    if ((await store.get('open')) === this.epoch) await store.delete('open')
     await done
+  }
+
+  /** Records that rows are missing. Openers report that until the next commit. */
+  async noteLoss(): Promise<void> {
+    await writing(this.#wrapped, ['meta'], transaction => transaction.objectStore('meta').put(0, 'lost'))
+    this.hasLostRows = true
   }
 
   /**
@@ -141,16 +145,16 @@ export class IndexedDbDatabase {
    * as it hangs, so the contents go first.
    */
   async erase(): Promise<void> {
-    const transaction = this.#connection.transaction(STORES, 'readwrite', { durability: 'strict' })
-    const done = unwatched(completion(transaction))
-    const epoch = await resultOf<unknown>(transaction.objectStore('meta').get('epoch'))
-    if (epoch !== this.epoch) throw this.#fenced(epoch === undefined)
-    for (const store of STORES) transaction.objectStore(store).clear()
-    // Asked for in the task of the check, so that a later opener queues behind it.
-    const deleted = unwatched(resultOf(indexedDB.deleteDatabase(this.#location)))
-    this.close()
-    await done
-    await Promise.race([deleted, new Promise(resolve => setTimeout(resolve, DELETE_WAIT_MS))])
+    let deleted: Promise<void> | undefined
+    await writing(this.#wrapped, STORES, async transaction => {
+      const epoch: unknown = await transaction.objectStore('meta').get('epoch')
+      if (epoch !== this.epoch) throw this.#fenced(epoch === undefined)
+      const cleared = STORES.map(store => transaction.objectStore(store).clear())
+      // Asked for in the task of the check, so that a later opener queues behind it.
+      deleted = unwatched(deleteDatabase(this.#wrapped))
+      await Promise.all(cleared)
+    })
+    await deleted
   }
 
   close(): void {
@@ -299,58 +303,18 @@ function passFence(meta: IDBObjectStore, epoch: number): void {
   meta.delete(epoch)
 }
 
-/** Keeps a failure from being reported as unhandled; whoever awaits the promise still gets it. */
-function unwatched<Result>(done: Promise<Result>): Promise<Result> {
-  done.catch(() => undefined)
-  return done
-}
-
-/** Does nothing for a transaction that has ended already. */
-function abort(transaction: IDBTransaction): void {
+/** A database of the first format gives way to an empty one. The storage then fills that from the copy. */
+async function connectCurrent({ name, epoch, logger }: DatabaseOptions, onLost: () => void): Promise<IDBPDatabase> {
+  const mayCreate = epoch === undefined
+  const connection = await connect(name, { mayCreate, onLost })
+  if (!mayCreate || !isFirstFormat(connection)) return connection
+  connection.addEventListener('versionchange', () => connection.close())
   try {
-    transaction.abort()
-  } catch {
-    // The transaction has already ended.
+    await (await loadRebuilding(name)).setAside(connection, logger)
+  } finally {
+    connection.close()
   }
-}
-
-/** Throws `ERR_IDB_UNAVAILABLE` where the platform has no IndexedDB at all. */
-export function assertIndexedDb(location: string): void {
-  if (typeof indexedDB === 'undefined') throw unavailableError(location, new Error('there is none here'))
-}
-
-async function connect({ name, epoch }: DatabaseOptions, onLost: () => void): Promise<IDBDatabase> {
-  let isGone = false
-  try {
-    const opening = indexedDB.open(name, FORMAT_VERSION)
-    opening.onupgradeneeded = () => {
-      isGone = epoch !== undefined
-      if (isGone) return opening.transaction?.abort()
-      for (const store of STORES) opening.result.createObjectStore(store)
-      opening.transaction?.objectStore('meta').put(READABLE_SINCE, 'needs')
-    }
-    const connection = await withTimeout(resultOf(opening), name)
-    for (const event of ['versionchange', 'close']) connection.addEventListener(event, onLost)
-    return connection
-  } catch (error) {
-    if (isGone) throw evictedError(name)
-    if (error instanceof DOMException && error.name === 'VersionError') throw await versionError(name)
-    // The browser aborts a reconnection while it clears the site's data.
-    throw epoch !== undefined && isConnectionLost(error) ? error : unavailableError(name, error)
-  }
-}
-
-async function withTimeout(opening: Promise<IDBDatabase>, location: string): Promise<IDBDatabase> {
-  let timer: ReturnType<typeof setTimeout> | undefined
-  const timeout = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(() => {
-      // Close a connection that opens too late, so that it blocks no other opener.
-      opening.then(connection => connection.close()).catch(() => undefined)
-      const message = `The browser did not open the storage ${location} within ${OPEN_TIMEOUT_MS} ms. Close other tabs of this page and reload.`
-      reject(new StoreError('ERR_IDB_CONNECTION_LOST', message, { details: { location, timeoutMs: OPEN_TIMEOUT_MS } }))
-    }, OPEN_TIMEOUT_MS)
-  })
-  return Promise.race([opening, timeout]).finally(() => clearTimeout(timer))
+  return connect(name, { mayCreate, onLost })
 }
 
 /** The state read when a connection opens. */
@@ -360,7 +324,7 @@ interface Entered {
 }
 
 /** A new opener takes the next epoch; a reconnecting opener must find its own epoch unchanged. */
-async function enter(connection: IDBDatabase, options: DatabaseOptions): Promise<Entered> {
+async function enter(connection: IDBPDatabase, options: DatabaseOptions): Promise<Entered> {
   try {
     return await enterWith(connection, options, true)
   } catch (error) {
@@ -370,44 +334,27 @@ async function enter(connection: IDBDatabase, options: DatabaseOptions): Promise
 }
 
 /** Where there is no room for the next epoch, a new opener shares that of the last one: then the lock alone keeps others out. */
-async function enterWith(connection: IDBDatabase, { name, epoch: own }: DatabaseOptions, hasRoom: boolean): Promise<Entered> {
-  const transaction = connection.transaction(['meta', 'log'], 'readwrite', { durability: 'strict' })
-  const [meta, done] = [transaction.objectStore('meta'), unwatched(completion(transaction))]
-  const [stored, open] = await Promise.all(['epoch', 'open'].map(key => resultOf<unknown>(meta.get(key))))
-  const last = typeof stored === 'number' ? stored : undefined
-  const epoch = own ?? (last ?? 0) + (hasRoom ? 1 : 0)
-  if (own === undefined && hasRoom) {
-    // Also after a clean close: an opener at the quota could not say that it is open.
-    meta.put(0, epoch - 1)
-    meta.delete(IDBKeyRange.upperBound(epoch - FENCES_MAX))
-    for (const key of ['epoch', 'open']) meta.put(epoch, key)
-    // If the transaction fails, its own error says why.
-    await seal(transaction.objectStore('log')).catch(async (error: unknown) => {
-      abort(transaction)
-      throw transaction.error ?? error
-    })
-  }
-  await done
+async function enterWith(connection: IDBPDatabase, { name, epoch: own }: DatabaseOptions, hasRoom: boolean): Promise<Entered> {
+  const { last, ...entered } = await writing(connection, ['meta', 'log'], async transaction => {
+    const meta = transaction.objectStore('meta')
+    const [stored, open] = await Promise.all<unknown>([meta.get('epoch'), meta.get('open')])
+    const before = typeof stored === 'number' ? stored : undefined
+    const epoch = own ?? (before ?? 0) + (hasRoom ? 1 : 0)
+    if (own === undefined && hasRoom) {
+      await Promise.all([
+        // Also after a clean close: an opener at the quota could not say that it is open.
+        meta.put(0, epoch - 1),
+        meta.delete(IDBKeyRange.upperBound(epoch - FENCES_MAX)),
+        meta.put(epoch, 'epoch'),
+        meta.put(epoch, 'open'),
+        seal(unwrap(transaction).objectStore('log'))
+      ])
+    }
+    return { last: before, epoch, wasLeftOpen: open !== undefined }
+  })
   if (own !== undefined && last === undefined) throw evictedError(name)
   if (own !== undefined && last !== own) throw lockedError(name, 'another tab has taken it over')
-  return { epoch, wasLeftOpen: open !== undefined }
-}
-
-async function versionError(location: string): Promise<StoreError> {
-  const connection = await resultOf(indexedDB.open(location))
-  const found = connection.version
-  const needs: unknown = connection.objectStoreNames.contains('meta')
-    ? await reading(connection, 'meta', of => resultOf(of.objectStore('meta').get('needs')))
-    : undefined
-  connection.close()
-  const release = typeof needs === 'string' ? `dynamesh ${needs} or newer` : 'a newer dynamesh'
-  const message = `The storage ${location} has format ${found}, and this dynamesh reads up to ${FORMAT_VERSION}. Install ${release}; nothing was changed.`
-  return new StoreError('ERR_STORE_VERSION', message, { details: { location, found, supported: FORMAT_VERSION, needs } })
-}
-
-function evictedError(location: string): StoreError {
-  const message = `The browser removed the storage ${location} while it was open: the site's data was cleared, or there was too little room. Opened again, it starts empty.`
-  return new StoreError('ERR_STORE_EVICTED', message, { details: { location } })
+  return entered
 }
 
 function damagedPageError(location: string): StoreError {

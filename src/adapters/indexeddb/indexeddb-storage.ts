@@ -6,6 +6,7 @@
  * - One opener per origin and name, by a Web Lock; each commit also checks the opener's epoch, in case the lock was stolen.
  * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and it is kept aside once the caller overwrites it.
  * - Where the browser has no room left, large rows can still be deleted. Small ones often cannot: see `README.md`.
+ * - A database of the first format is rebuilt when it is opened (`first-database.ts`).
  * - When the browser closes the connection, the storage opens a new one and retries pending operations once.
  *
  * A browser may remove the whole database at any time unless it granted persistence (`status().persistent`); then the storage says
@@ -13,13 +14,16 @@
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { browserStorageBytesMaxDefault, damagedRowsMax } from '../../core/limits.ts'
+import type { Logger } from '../../ports/logger.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
 import { afterTurn } from '../system/after-turn.ts'
 import { AbsentRows } from '../rows/absent-rows.ts'
 import { ByteLimit } from '../rows/byte-limit.ts'
 import { CommitPlan } from '../rows/commit-plan.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'
-import { assertIndexedDb, IndexedDbDatabase, SMALL_ROW_BYTES_MAX, type RowChange } from './indexeddb-database.ts'
+import { assertIndexedDb } from './connection.ts'
+import { loadRebuilding, mayHaveCopy } from './earlier-database.ts'
+import { IndexedDbDatabase, SMALL_ROW_BYTES_MAX, type RowChange } from './indexeddb-database.ts'
 import { beginNewLog } from './chromium-log.ts'
 import { damagedError, indexedDbError, isConnectionLost } from './indexeddb-error.ts'
 import { keyText } from '../rows/key-text.ts'
@@ -99,18 +103,20 @@ class IndexedDbStorage implements Storage {
     holder?.lease.addEventListener('abort', () => this.#disconnect())
   }
 
-  async open(): Promise<void> {
+  async open(logger?: Logger): Promise<void> {
     await this.#lifecycle.open(async () => {
       assertIndexedDb(this.#location)
       if (this.#holder === undefined) this.#releaseLock = await holdWebLock(this.#location, this.#location, this.#lockWaitMs)
       try {
         this.#epoch = undefined
         this.#eviction = undefined
-        const { wasLeftOpen, hasLostRows } = await this.#connected()
+        const { wasLeftOpen, hasLostRows } = await this.#connected(logger)
         this.#recovered = Number(hasLostRows)
+        if (await mayHaveCopy(this.#location)) await this.#takeBack(logger)
         // Only a precaution: the storage still works if it fails, for example at the quota.
         if (wasLeftOpen && this.#holder?.isTakeover !== true) void beginNewLog().catch(() => undefined)
       } catch (error) {
+        this.#disconnect()
         this.#releaseLock?.()
         throw indexedDbError(error, 'open', this.#location)
       }
@@ -185,6 +191,20 @@ class IndexedDbStorage implements Storage {
       bytesMax: this.#limit.bytesMax,
       recovered: this.#recovered
     }
+  }
+
+  /** Fills a database that has replaced one of the first format. */
+  async #takeBack(logger: Logger | undefined): Promise<void> {
+    const { takeBack } = await loadRebuilding(this.#location)
+    const rebuilt: Parameters<typeof takeBack>[0] = {
+      has: async keys => (await this.#readRows(keys)).map(row => row !== undefined),
+      write: batch => this.#commits.write(batch),
+      noteLoss: async () => {
+        await this.#whileOpen('write', database => database.noteLoss())
+        this.#recovered = 1
+      }
+    }
+    await this.#limit.liftedFor(() => takeBack(rebuilt, this.#location, logger))
   }
 
   /** Remembers the sizes, because a row that is read is often written next. */
@@ -270,21 +290,21 @@ class IndexedDbStorage implements Storage {
     }
   }
 
-  async #connected(): Promise<IndexedDbDatabase> {
+  async #connected(logger?: Logger): Promise<IndexedDbDatabase> {
     if (this.#holder?.lease.aborted === true) throw lockedError(this.#location, 'another tab has taken it over')
     if (this.#eviction !== undefined) throw this.#eviction
     if (this.#database !== undefined) return this.#database
-    this.#connecting ??= this.#connect().finally(() => {
+    this.#connecting ??= this.#connect(logger).finally(() => {
       this.#connecting = undefined
     })
     return this.#connecting
   }
 
-  async #connect(): Promise<IndexedDbDatabase> {
+  async #connect(logger: Logger | undefined): Promise<IndexedDbDatabase> {
     const onLost = (lost: IndexedDbDatabase): void => {
       if (this.#database === lost) this.#disconnect()
     }
-    const database = await IndexedDbDatabase.open({ name: this.#location, epoch: this.#epoch, onLost })
+    const database = await IndexedDbDatabase.open({ name: this.#location, epoch: this.#epoch, onLost, logger })
     this.#epoch = database.epoch
     this.#bytes = database.total
     this.#sizes.clear()

@@ -1,16 +1,18 @@
 /** Reads the rows of a database without its lock and without an epoch. It creates nothing, and leaves no connection open. */
+import { unwrap } from 'idb'
 import type { Storage } from '../../ports/storage.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
+import { connectIfThere } from './connection.ts'
 import { damagedError, unavailableError } from './indexeddb-error.ts'
-import { resultOf } from './requests.ts'
 import { readLog, readRows, readStretch, stretches, type LoggedRows, type ReadStretch } from './stored-rows.ts'
 
 /** A database that does not exist has no rows. A read fails if a peer writes meanwhile: then that peer can be asked. */
 export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {
   let log = Promise.resolve(NO_LOG)
   const using = async <Result>(read: (connection: IDBDatabase, logged: LoggedRows) => Promise<Result>): Promise<Result | undefined> => {
-    const connection = await connect(location)
-    if (connection === undefined) return undefined
+    const wrapped = await connectIfThere(location)
+    if (wrapped === undefined) return undefined
+    const connection = unwrap(wrapped)
     try {
       // One after the other, so that a page that begins with many reads loads the log once.
       const followed = log.then(known => follow(connection, known))
@@ -63,15 +65,4 @@ async function follow(connection: IDBDatabase, known: KnownLog): Promise<KnownLo
   })
   const [last = 0, entry] = entries.at(-1) ?? []
   return { rows: new Map(rows), last, total: entry?.total ?? 0 }
-}
-
-async function connect(location: string): Promise<IDBDatabase | undefined> {
-  const opening = indexedDB.open(location)
-  const absent = new Promise<undefined>(resolve => {
-    opening.onupgradeneeded = () => {
-      opening.transaction?.abort()
-      resolve(undefined)
-    }
-  })
-  return Promise.race([absent, resultOf(opening).catch((error: unknown) => Promise.reject(unavailableError(location, error)))])
 }

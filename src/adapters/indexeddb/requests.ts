@@ -1,4 +1,7 @@
-/** IndexedDB's requests and transactions as promises. */
+/**
+ * IndexedDB's own requests and transactions as promises, for reads and commits. Those do without `idb`: they commit before their requests
+ * have answered, and a failed request must not end the others.
+ */
 
 export function resultOf<Result>(request: IDBRequest<Result>): Promise<Result> {
   return new Promise((resolve, reject) => {
@@ -28,4 +31,19 @@ export function reading<Result>(
   const result = ask(transaction)
   transaction.commit()
   return result
+}
+
+/** Keeps a failure from being reported as unhandled; whoever awaits the promise still gets it. */
+export function unwatched<Result>(done: Promise<Result>): Promise<Result> {
+  done.catch(() => undefined)
+  return done
+}
+
+/** Does nothing for a transaction that has ended already. */
+export function abort(transaction: IDBTransaction): void {
+  try {
+    transaction.abort()
+  } catch {
+    // The transaction has already ended.
+  }
 }

@@ -11,6 +11,7 @@
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { browserTabsMax } from '../../core/limits.ts'
+import type { Logger } from '../../ports/logger.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } from '../../ports/storage.ts'
 import { indexedDbStorage } from './indexeddb-storage.ts'
 import { Lifecycle } from '../rows/lifecycle.ts'
@@ -78,9 +79,10 @@ export class TabStorage implements Storage {
     this.#lifecycle = new Lifecycle(this.#storage.status().location)
   }
 
-  async open(): Promise<void> {
+  async open(logger?: Logger): Promise<void> {
     await this.#lifecycle.open(async () => {
-      const number = this.#number === undefined ? await this.#openFree() : await this.#openNumber(this.#number, this.#tab.ownWaitMs)
+      const number =
+        this.#number === undefined ? await this.#openFree(logger) : await this.#openNumber(this.#number, this.#tab.ownWaitMs, logger)
       this.#number = number
       this.#tab.memory.hold(this.#name, number, this.#tab.tabsMax)
     })
@@ -122,13 +124,13 @@ export class TabStorage implements Storage {
   }
 
   /** Opens the database that this tab had, else the lowest that is free. */
-  async #openFree(): Promise<number> {
+  async #openFree(logger: Logger | undefined): Promise<number> {
     const { memory, tabsMax, ownWaitMs } = this.#tab
     const own = memory.recall(this.#name, tabsMax)
     const numbers = Array.from({ length: tabsMax }, (_, index) => index + 1).filter(number => number !== own)
     for (const number of own === undefined ? numbers : [own, ...numbers]) {
       try {
-        return await this.#openNumber(number, number === own ? ownWaitMs : 0)
+        return await this.#openNumber(number, number === own ? ownWaitMs : 0, logger)
       } catch (error) {
         if (!isStoreError(error) || error.code !== 'ERR_STORE_LOCKED') throw error
       }
@@ -136,9 +138,9 @@ export class TabStorage implements Storage {
     throw allTakenError(this.#storage.status().location, tabsMax)
   }
 
-  async #openNumber(number: number, lockWaitMs: number): Promise<number> {
+  async #openNumber(number: number, lockWaitMs: number, logger: Logger | undefined): Promise<number> {
     const storage = indexedDbStorage(numbered(this.#name, number), { ...this.#options, lockWaitMs })
-    await storage.open()
+    await storage.open(logger)
     this.#storage = storage
     return number
   }

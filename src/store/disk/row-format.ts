@@ -3,8 +3,7 @@
  * in a read that a start makes anyway: the code of the migration is not loaded.
  */
 import { Reader } from '../../core/codec.ts'
-import { StoreError } from '../../core/errors.ts'
-import { storedFormat, unknownFormatError } from '../../core/stored-format.ts'
+import { scriptNotLoadedError, storedFormat, unknownFormatError } from '../../core/stored-format.ts'
 import type { Storage } from '../../ports/storage.ts'
 import { decodeNumber, firstFormatSpareKey, formatKey, metaKey, prefixes, spareKey } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from './intact-rows.ts'
@@ -42,8 +41,7 @@ export async function formatOf(storage: Storage, rows: readonly (Uint8Array | 'd
 export async function migrateFrom(format: number, storage: Storage, options: MigrationOptions): Promise<void> {
   if (format === storedFormat) return
   const { migrate } = await import('./migration/migration.ts').catch((cause: unknown) => {
-    const message = `The script that migrates the storage ${storage.status().location} could not be loaded; nothing was changed. Check the connection, and start again.`
-    throw new StoreError('ERR_NETWORK', message, { cause })
+    throw scriptNotLoadedError(storage.status().location, cause)
   })
   await migrate(storage, format, options)
 }

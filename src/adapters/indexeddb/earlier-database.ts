@@ -1,0 +1,19 @@
+/** Tells whether a storage's database is of the first format, or in the middle of being rebuilt, and loads the code for that only then. */
+import type { IDBPDatabase } from 'idb'
+import { scriptNotLoadedError } from '../../core/stored-format.ts'
+import { copyNameOf } from './connection.ts'
+
+/** Both formats have version 1, and differ in their object stores. */
+export function isFirstFormat({ objectStoreNames: stores }: IDBPDatabase): boolean {
+  return stores.length === 2 && stores.contains('rows') && stores.contains('meta')
+}
+
+/** A browser that does not list its databases may have one. */
+export async function mayHaveCopy(location: string): Promise<boolean> {
+  if (!('databases' in IDBFactory.prototype)) return true
+  return (await indexedDB.databases()).some(({ name }) => name === copyNameOf(location))
+}
+
+export function loadRebuilding(location: string): Promise<typeof import('./first-database.ts')> {
+  return import('./first-database.ts').catch((cause: unknown) => Promise.reject(scriptNotLoadedError(location, cause)))
+}

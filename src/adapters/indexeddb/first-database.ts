@@ -1,0 +1,118 @@
+/**
+ * Rebuilds a database of the first format, which had one object store `rows` with a record for each row. Only such a database loads this
+ * module. It carries the rows over byte for byte; the store above migrates their contents.
+ *
+ * Object stores can be added only by raising the database's version, and the release before this one would then refuse it. So the rows
+ * are copied to a database of their own, the old database is deleted and made anew, and the rows are written back. At every moment one of
+ * the two has all rows, and each opener looks for the copy. So a tab may be closed at any point.
+ */
+import { openDB, unwrap, type IDBPDatabase } from 'idb'
+import { scanPageBytes } from '../../core/limits.ts'
+import type { Logger } from '../../ports/logger.ts'
+import type { Storage, StorageOperation } from '../../ports/storage.ts'
+import { lockedError } from '../rows/lifecycle.ts'
+import { decodeRow } from '../rows/row-checksum.ts'
+import { connectIfThere, copyNameOf, deleteDatabase, withTimeout, writing } from './connection.ts'
+import { isQuotaExceeded } from './indexeddb-error.ts'
+import { reading, resultOf } from './requests.ts'
+import { recordOf } from './stored-rows.ts'
+
+/** A row may have megabytes, so the first page is small, and pages grow only while their rows are. */
+const PAGE_ROWS = { first: 4, max: 128 } as const
+
+type StoredRow = readonly [key: Uint8Array<ArrayBuffer>, row: Uint8Array]
+
+/** Copies the rows of the open database `old`, and deletes it. Without room for the copy, `old` keeps all its rows. */
+export async function setAside(old: IDBPDatabase, logger: Logger | undefined): Promise<void> {
+  let isNew = false
+  const opening = openDB(copyNameOf(old.name), 1, {
+    upgrade(database) {
+      isNew = true
+      database.createObjectStore('rows')
+    },
+    blocking: () => void opening.then(connection => connection.close())
+  })
+  // Rows that an earlier attempt has copied stay. They may be of a database that was deleted before an old page made this one.
+  const copy = await withTimeout(opening, old.name)
+  try {
+    const epoch = await takeOver(old)
+    for await (const rows of pagesOf(old, percent => logger?.warn('the rows of an earlier database are being copied', { percent })))
+      await writing(copy, ['rows'], async transaction =>
+        Promise.all(rows.map(([key, row]) => transaction.objectStore('rows').put(row, key)))
+      )
+    // The deletion is asked for in the task of the check, so that it cannot reach the database that a later opener has made.
+    if ((await old.get('meta', 'epoch')) !== epoch) throw lockedError(old.name, 'another tab has taken it over')
+    await deleteDatabase(old)
+  } catch (error) {
+    if (isNew && isQuotaExceeded(error)) await deleteDatabase(copy)
+    throw error
+  } finally {
+    copy.close()
+  }
+}
+
+/** The new database, as it is filled. */
+export interface Rebuilt extends Pick<Storage, 'write'> {
+  /** For each key, whether it has a row. */
+  has(keys: readonly Uint8Array[]): Promise<readonly boolean[]>
+  /** Records durably that rows were damaged, and so left out. */
+  noteLoss(): Promise<void>
+}
+
+/** Writes the copied rows, if there are any, into the new database, and deletes the copy. A row that is there already stays. */
+export async function takeBack(storage: Rebuilt, location: string, logger: Logger | undefined): Promise<void> {
+  const copy = await connectIfThere(copyNameOf(location))
+  if (copy === undefined) return
+  copy.addEventListener('versionchange', () => copy.close())
+  try {
+    let isWhole = true
+    for await (const rows of pagesOf(copy, percent => logger?.warn('the rows of an earlier database are being restored', { percent }))) {
+      const isThere = await storage.has(rows.map(([key]) => key))
+      const batch: StorageOperation[] = []
+      for (const [key, row] of rows.filter((_row, index) => isThere[index] !== true)) {
+        const value = decodeRow(key, row)
+        if (value === undefined) isWhole = false
+        else batch.push({ type: 'put', key, value })
+      }
+      await storage.write(batch)
+    }
+    if (!isWhole) await storage.noteLoss()
+    // A deletion can be held up, and the rows must not come back after the peer has changed them.
+    await writing(copy, ['rows'], transaction => transaction.objectStore('rows').clear())
+    await deleteDatabase(copy)
+  } finally {
+    copy.close()
+  }
+}
+
+/** Takes the next epoch. Each commit of the first release checks it, so a tab that still runs that release acknowledges no more writes. */
+function takeOver(old: IDBPDatabase): Promise<number> {
+  return writing(old, ['meta'], async transaction => {
+    const meta = transaction.objectStore('meta')
+    const epoch = Number((await meta.get('epoch')) ?? 0) + 1
+    await meta.put(epoch, 'epoch')
+    return epoch
+  })
+}
+
+/** All records of `rows`. Each has a request of its own, so that one which cannot be read hides no other. `tell` gets each tenth. */
+async function* pagesOf(database: IDBPDatabase, tell: (percent: number) => void): AsyncGenerator<readonly StoredRow[], void, undefined> {
+  const connection = unwrap(database)
+  const total = await database.count('rows')
+  let [done, toldPercent, rowsMax]: [number, number, number] = [0, Number.NEGATIVE_INFINITY, PAGE_ROWS.first]
+  for (let ahead: IDBKeyRange | undefined; ;) {
+    const found = await reading(connection, 'rows', of => resultOf(of.objectStore('rows').getAllKeys(ahead, rowsMax)))
+    const keys = found.map(key => new Uint8Array(key as ArrayBuffer))
+    if (keys.length === 0) return
+    const percent = Math.floor((done / total) * 10) * 10
+    if (percent > toldPercent) tell((toldPercent = percent))
+    const rows = await reading(connection, 'rows', of =>
+      Promise.all(keys.map(async (key): Promise<StoredRow> => [key, (await recordOf(of.objectStore('rows'), key)) ?? new Uint8Array(0)]))
+    )
+    yield rows
+    const bytes = rows.reduce((sum, [, row]) => sum + row.length, 1)
+    rowsMax = Math.max(1, Math.min(rowsMax * 4, PAGE_ROWS.max, Math.floor((scanPageBytes * rows.length) / bytes)))
+    done += rows.length
+    ahead = IDBKeyRange.lowerBound(keys.at(-1), true)
+  }
+}
