@@ -16,7 +16,6 @@
  *
  * It does not notice a folder that was restored from an old backup; the store above does.
  */
-import { statfs } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
 import { damagedRowsMax, diskReserveBytesDefault, rowSizesMax, scanPageBytes, scanPageRows } from '../../core/limits.ts'
@@ -25,6 +24,7 @@ import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } 
 import { AbsentRows } from '../rows/absent-rows.ts'
 import { ByteLimit } from '../rows/byte-limit.ts'
 import { CommitPlan } from '../rows/commit-plan.ts'
+import { diskSpace } from './disk-space.ts'
 import { filesystemError } from './filesystem-error.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'
 import { keyText, scanBounds } from '../rows/key-text.ts'
@@ -291,8 +291,8 @@ class FilesystemStorage implements Storage {
 
   async #checkRoom(): Promise<void> {
     if (this.#hasRoom && this.#bytesUntilRoomCheck > 0) return
-    const { bavail, bsize } = await statfs(this.#path)
-    this.#hasRoom = bavail * bsize >= this.#reserveBytes
+    const { freeBytes } = await diskSpace(this.#path)
+    this.#hasRoom = freeBytes >= this.#reserveBytes
     this.#bytesUntilRoomCheck = ROOM_CHECK_BYTES
   }
 
