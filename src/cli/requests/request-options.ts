@@ -2,17 +2,17 @@
 import { fromBase64Url, fromHex } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { contextTokenBytesMax } from '../../core/limits.ts'
+import { bareToken } from '../../core/pasted-text.ts'
 import type { GetOptions, PutOptions } from '../../store/api/requests.ts'
 import { itemKey } from '../../core/ring/two-part-key.ts'
 import { usageError } from '../invocation/arguments.ts'
 import { shellQuoted } from '../invocation/invocation-text.ts'
 import type { Invocation } from '../invocation/command.ts'
-import { decodeUtf8 } from '../terminal/escape.ts'
-import { readNamedFile } from '../terminal/named-file.ts'
+import { readTextFile } from '../terminal/text-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
-/** Longest file of a context: its base64url text, and white space around it. */
-const contextTextBytesMax: number = 2 * contextTokenBytesMax
+/** Longest file of a context: its base64url text in UTF-16, and white space around it. */
+const contextTextBytesMax: number = 4 * contextTokenBytesMax
 
 const encoder = new TextEncoder()
 
@@ -89,7 +89,8 @@ export async function givenContext(invocation: Invocation, terminal: Terminal): 
   if (text !== undefined && file !== undefined) throw usageError('--context and --context-file say the same thing; give one of them.')
   if (text !== undefined) return parseContext(text, '--context')
   if (file === undefined) return undefined
-  return parseContext((decodeUtf8(await readNamedFile(terminal, file, contextTextBytesMax)) ?? '').trim(), `The context in ${file}`)
+  const saved = await readTextFile(terminal, file, contextTextBytesMax, 'ERR_CONTEXT_MALFORMED')
+  return parseContext(bareToken(saved.text), `The context in ${file}`)
 }
 
 function parseContext(text: string, where: string): Uint8Array {
