@@ -19,11 +19,15 @@ const ERRNO_BY_TEXT: readonly (readonly [text: string, errno: string])[] = [
   ['input/output error', 'EIO'],
   ['too many open files', 'EMFILE'],
   ['no such file or directory', 'ENOENT'],
-  ['not a directory', 'ENOTDIR']
+  ['not a directory', 'ENOTDIR'],
+  ['being used by another process', 'EBUSY']
 ]
 
 /** Error numbers that mean "there is no room". */
 const FULL: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'EFBIG'])
+
+/** Actions that begin by taking the folder's lock. */
+const OPENING: ReadonlySet<string> = new Set(['open', 'repair'])
 
 /** The typed error for `error`, met while doing `action` on the storage in `folder`. */
 export function filesystemError(error: unknown, action: string, folder: string, outcome: WriteOutcome = 'none'): StoreError {
@@ -33,6 +37,8 @@ export function filesystemError(error: unknown, action: string, folder: string, 
   if (code === 'LEVEL_LOCKED') return lockedError(folder, 'this or another process has it open', error)
   if (code === 'LEVEL_CORRUPTION') return damaged(action, folder, error)
   const errno = errnoOf(root)
+  // Windows lets nobody else read or link the files of an open database, so the lock is never reached.
+  if (errno === 'EBUSY' && OPENING.has(action)) return lockedError(folder, 'another process has its files open', error)
   const details = { folder, action, errno, engineCode: code }
   if (errno !== undefined && FULL.has(errno)) {
     const message = `There is no room left for the storage ${folder} (${errno} on ${action}). Free some space on its disk; nothing acknowledged is lost.`

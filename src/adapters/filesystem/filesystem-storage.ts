@@ -2,6 +2,7 @@
  * A storage in a folder, for Node.js: durable on return, exclusive, and checked row by row.
  *
  * - A write is acknowledged after the engine flushed it to the disk; concurrent writes share a flush (see group-commit.ts).
+ *   On macOS the engine calls `fsync`, which leaves the data in the drive's cache: a power cut can lose the last writes there.
  * - The operating system's file lock keeps other processes out and goes away with its process, however that ends; within the process, the
  *   claim of storage-folder.ts does.
  * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and once the caller overwrites it the damaged bytes are kept aside

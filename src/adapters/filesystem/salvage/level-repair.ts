@@ -78,7 +78,8 @@ export class LevelRepair {
     }
     const { ClassicLevel } = await loadEngine()
     await ClassicLevel.repair(rows)
-    const infoLog = await readFile(join(rows, 'LOG'), 'latin1')
+    // On Windows LevelDB writes no info log below a path that is not ASCII. The checksums of the files and the byte total show a loss too.
+    const infoLog = (await unlessMissing(readFile(join(rows, 'LOG'), 'latin1'))) ?? ''
     const engine = await LevelEngine.open(this.bench)
     try {
       // Repaired tables overlap, and a read would take the one with the highest number, which need not be the latest.
