@@ -1,5 +1,5 @@
 /**
- * From the first format to the second. Records are encoded anew and keep their dots and request ids, so every replica of a key arrives at
+ * From the first format to the second. Records are encoded anew and keep their dots, so every replica of a key arrives at
  * the same record without asking the others. Key pair, replica id, epoch lease and member records are the same in both formats.
  *
  * A collection's entry was the plain key `cart:42`, and is now `['cart', '42']`. Nothing in a row tells an entry from a plain key with a
@@ -11,6 +11,7 @@ import { Reader } from '../../../core/codec.ts'
 import { isStoreError, StoreError } from '../../../core/errors.ts'
 import { epochMax, identifierBytes, type RequestId } from '../../../core/identifiers.ts'
 import { partBytesMaxDefault, valueBytesMax } from '../../../core/limits.ts'
+import { storedRequest } from '../../../core/request-names.ts'
 import { dotBytesMax, readDot } from '../../../core/versions/context-codec.ts'
 import { asCopiedEntry, entryKeyOf, readFirstContext } from '../../../core/versions/first-format.ts'
 import { mergeRecords, nothingSuperseded, type Sibling, type StoredRecord } from '../../../core/versions/record.ts'
@@ -139,7 +140,10 @@ function readFirstRecord(reader: Reader): StoredRecord {
   return { context, siblings }
 }
 
-/** There was no cluster time. A delete without one gets its whole grace period from now on. */
+/**
+ * The request gets the id that a caller's id is stored under now, so a write that is retried after the upgrade counts once. There was no
+ * cluster time. A delete without one gets its whole grace period from now on.
+ */
 function readFirstSibling(reader: Reader): Sibling {
   const dot = readDot(atField(reader, 1).message(dotBytesMax))
   const request = atField(reader, 2).hex(identifierBytes.request) as RequestId
@@ -150,7 +154,7 @@ function readFirstSibling(reader: Reader): Sibling {
     else if (field === 4) value = reader.bytes(valueBytesMax)
     else reader.unknown(field)
   }
-  return { dot, request, wallTime, clusterMs: 0, value, superseded: nothingSuperseded }
+  return { dot, request: storedRequest(request, value), wallTime, clusterMs: 0, value, superseded: nothingSuperseded }
 }
 
 function atField(reader: Reader, field: number): Reader {
