@@ -45,13 +45,16 @@ export function tabStorage(name: string, options: TabStorageOptions = {}): Stora
   return new TabStorage(name, options, { memory: thisTab, tabsMax: browserTabsMax, ownWaitMs })
 }
 
-/** The storages of all tabs that ever had one of this name. Those of tabs that are open are refused with `ERR_STORE_LOCKED`. */
-export async function* storagesOfTabs(name: string, options: TabStorageOptions = {}): AsyncGenerator<Storage, void, undefined> {
+/**
+ * The storages of all tabs that ever had one of this name, from the tab with the number `first` on. Those of tabs that are open are refused
+ * with `ERR_STORE_LOCKED`.
+ */
+export async function storagesOfTabs(name: string, options: TabStorageOptions = {}, first = 1): Promise<readonly Storage[]> {
   const databases = new Set((await indexedDB.databases()).map(database => database.name))
-  for (let number = 1; number <= browserTabsMax; number++) {
-    const storage = indexedDbStorage(numbered(name, number), { ...options, lockWaitMs: 0 })
-    if (databases.has(storage.status().location)) yield storage
-  }
+  const numbers = Array.from({ length: browserTabsMax - first + 1 }, (_, index) => first + index)
+  return numbers
+    .map(number => indexedDbStorage(numbered(name, number), { ...options, lockWaitMs: 0 }))
+    .filter(storage => databases.has(storage.status().location))
 }
 
 /** The tab that a {@link TabStorage} is in. */

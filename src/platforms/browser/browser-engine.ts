@@ -62,20 +62,35 @@ export function prepareToLead(
 ): (term: Term) => Promise<Leader> {
   const keys = new Map(secrets.map(secret => [secret, clusterKey(secret, cluster)]))
   const platform: Platform = { ...browserPlatform(clock), clusterKey: secret => keys.get(secret) ?? clusterKey(secret, cluster) }
-  return term => lead({ ...platform, storage: (_name, bytesMax) => leasedStorage(location, bytesMax, term) }, options, term)
+  return async term => {
+    const leader = await lead({ ...platform, storage: (_name, bytesMax) => leasedStorage(location, bytesMax, term) }, options, term)
+    // In the first release each further tab had a database of its own, which may still hold writes. The shared one has the number 1.
+    sendForOtherTabs(leader.peer, options, 2)
+    return leader
+  }
 }
 
 /** Runs a peer for this tab alone. */
 export async function ownPeer(options: PeerOptions): Promise<Peer> {
   const peer = await createPeerOn(browserPlatform(), options)
-  const { storage, storageBytesMax, ...others } = options
-  if (typeof storage !== 'string' || storage === 'memory') return peer
+  sendForOtherTabs(peer, options, 1)
+  return peer
+}
+
+/** Hands off, in the background, the writes that wait in the databases of closed tabs, from the tab with the number `first` on. */
+function sendForOtherTabs(peer: Peer, { storage, storageBytesMax, ...others }: PeerOptions, first: number): void {
+  if (typeof storage !== 'string' || storage === 'memory') return
+  const find = (): Promise<readonly Storage[]> =>
+    storagesOfTabs(storage, storageBytesMax === undefined ? {} : { bytesMax: storageBytesMax }, first)
   const closedTabs = {
     clock: systemClock(),
-    storages: () => storagesOfTabs(storage, storageBytesMax === undefined ? {} : { bytesMax: storageBytesMax }),
+    async *storages() {
+      yield* await find()
+    },
     start: (left: Storage) => createPeerOn(browserPlatform(), { ...others, storage: left, weight: 0 })
   }
   // Where it fails, the next tab tries again.
-  void sendForClosedTabs(peer, closedTabs).catch(() => undefined)
-  return peer
+  find()
+    .then(found => (found.length > 0 ? sendForClosedTabs(peer, closedTabs) : undefined))
+    .catch(() => undefined)
 }
