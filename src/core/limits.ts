@@ -74,11 +74,11 @@ export const addressBytesMax = 512
 export const nameBytesMax = 64
 /** Largest weight of a peer. (*wire*) */
 export const weightMax = 64
-/** Fewest and most partitions of a ring; the number is a power of two. (*wire*) */
+/** Fewest partitions of a ring (Q); the number is a power of two. (*wire*) */
 export const partitionsMin = 8
-/** See {@link partitionsMin}. (*wire*) */
+/** Most partitions of a ring (Q). (*wire*) */
 export const partitionsMax = 65536
-/** Most owners of a partition. (*wire*) */
+/** Most owners of a partition (N). (*wire*) */
 export const replicasMax = 16
 /** Partitions whose whole preference list a ring remembers; past it the remembered lists are dropped and computed again when asked for. */
 export const walksCachedMax = 2048
@@ -86,9 +86,9 @@ export const walksCachedMax = 2048
  * Requests of this peer's own callers that may be in flight; past it the one that has waited longest fails at once with `ERR_OVERLOADED`.
  */
 export const requestsInFlightMax = 2048
-/** Bounds of the adaptive concurrency limit for this peer's own callers; calls past the limit are queued. */
+/** Upper bound of the adaptive concurrency limit for this peer's own callers; calls past the limit are queued. */
 export const callsAtOnceMax = 1024
-/** See {@link callsAtOnceMax}. */
+/** Lower bound of that concurrency limit. */
 export const callsAtOnceMin = 32
 /** Watches that a peer serves for other peers, counted per key and peer; past it the watcher polls once a second instead. */
 export const watchersMax = 65_536
@@ -102,7 +102,7 @@ export const keptRowBytesMin = 1024
 export const keptReadsMax = 64
 /** Recent local writes that are merged into later reads; past it the oldest is forgotten. */
 export const recentWritesMax = 1024
-/** Bytes of their keys and values. */
+/** Bytes of the keys and values of those recent writes; past it the oldest is forgotten. */
 export const recentWriteBytesMax: number = 4 * 1024 * 1024
 /**
  * Bytes of keys and values that this peer's own callers may have in flight; past it the write that has waited longest fails at once with
@@ -145,7 +145,10 @@ export const epochLeaseSize = 1024
 export const keysMaxDefault = 10_000_000
 /** Bytes of storage used by default in a browser (`storageBytesMax`); past it writes are refused with `ERR_QUOTA`. */
 export const browserStorageBytesMaxDefault: number = 256 * 1024 * 1024
-/** Databases of one storage name in a browser, one for each tab that is open; a further tab is refused with `ERR_STORE_LOCKED`. */
+/**
+ * Tabs that can be open on one storage name with `tabs: 'each'`; a further one is refused with `ERR_STORE_LOCKED`. Tabs that share a peer
+ * have no limit.
+ */
 export const browserTabsMax = 32
 /** Bytes of hints kept for one peer; past it the fallback refuses further hints and does not count toward W. */
 export const hintBytesPerTargetMax: number = 64 * 1024 * 1024
@@ -193,8 +196,9 @@ export const peerListBytesMax: number = 64 * 1024
 export const transferPageRows = 256
 /** Pending hints for one peer during a ring change; past it no more are added until some are delivered. */
 export const transferHintsMax = 512
-/** Copies in a block of a backup, and the bytes from which it is full. Further copies go into the next. */
+/** Copies in a block of a backup; further copies go into the next block. */
 export const backupBlockCopiesMax = 128
+/** Bytes from which a block of a backup is full. */
 export const backupBlockBytes: number = 256 * 1024
 /** Partitions handed off to one peer at the same time; the others wait. */
 export const givenPartitionsMax = 8
@@ -269,7 +273,7 @@ export const strangerFramesMax = 128
 export const unreadFramesMax = 4096
 /** Handshakes that a peer makes in a second with connections that are not admitted yet; the others wait for their turn. */
 export const handshakesPerSecondMax = 25
-/** Burst size of that rate limit. */
+/** Burst size of {@link handshakesPerSecondMax}. */
 export const handshakesAtOnceMax = 50
 /** Inbound WebRTC handshakes in progress at a Node.js peer; further ones must be retried. */
 export const webRtcHandshakesMax = 32
@@ -281,7 +285,7 @@ export const dialsPerMinuteMax = 12
 export const dialsOfHostPerMinuteMax = 120
 /** Secrets that a cluster accepts at the same time, during a rotation. (*wire*) */
 export const clusterKeysMax = 4
-/** Key prefixes that one ticket grants. (*wire*) */
+/** Grants that one ticket holds; `issueTicket` refuses more with `ERR_OPTIONS`. (*wire*) */
 export const grantsMax = 32
 /** Longest lifetime of a client's ticket, and so the time for which its revocation must be remembered. */
 export const clientTicketMsMax: number = 30 * 86_400_000
@@ -313,7 +317,7 @@ export const greetedPeersMax = 1024
  * recently used first.
  */
 export const neighboursMaxNodejs = 96
-/** The same for a browser tab. */
+/** Members that a browser tab stays connected to. Others are dialled on demand. */
 export const neighboursMaxBrowser = 24
 /** Idle timeout of an on-demand connection, in milliseconds. */
 export const distantIdleMs = 60_000
@@ -330,10 +334,11 @@ export const relayGrantsMax = 1000
 /** Longest gossip message in bytes; a longer one is not decoded. (*wire*) */
 export const gossipBytesMax: number = 64 * 1024
 /**
- * Connected peers outside the mesh to which a peer announces its message ids each second: a minimum, and a share of all. Half of
- * gossipsub's default, because view comparison makes up for missed messages.
+ * Fewest connected peers outside the mesh to which a peer announces its message ids each second. It is half of gossipsub's default,
+ * because view comparison makes up for missed messages.
  */
 export const gossipLazyMin = 3
+/** Share of all connected peers that get those announcements, where that is more than {@link gossipLazyMin}. */
 export const gossipLazyShare = 0.1
 /** Bytes of writes that share one commit to storage; the rest waits for the next commit. A larger batch is a commit of its own. */
 export const commitBytesMax: number = 4 * 1024 * 1024
@@ -347,16 +352,20 @@ export const commitRetryFailuresMax = 8
  * Bytes that a storage leaves free on its disk, so that deletes and recovery still work; growing writes get `ERR_QUOTA` (`reserveBytes`).
  */
 export const diskReserveBytesDefault: number = 32 * 1024 * 1024
-/** The same in a browser, which does not tell how much is free: a record of this size is deleted when the quota is reached. */
+/**
+ * Bytes of a record that a browser deletes when its quota is reached, so that deletes still work. A browser does not tell how much is
+ * free.
+ */
 export const browserReserveBytes: number = 512 * 1024
-/** Bytes and entries in a browser's write-ahead log at which a checkpoint begins. A start reads the whole log, and keeps it in memory. */
+/** Bytes in a browser's write-ahead log at which a checkpoint begins. A start reads the whole log, and keeps it in memory. */
 export const checkpointBytes: number = 2 * 1024 * 1024
+/** Entries in that log at which a checkpoint begins. */
 export const checkpointEntries = 1024
 /** Pages of a browser's storage whose rows stay in memory after a read. Past it the cache starts empty. */
 export const cachedPagesMax = 256
-/** Rows and bytes that a scan reads from storage at a time. */
+/** Rows that a scan reads from storage at a time. */
 export const scanPageRows = 512
-/** See {@link scanPageRows}. */
+/** Bytes that a scan reads from storage at a time. */
 export const scanPageBytes: number = 1024 * 1024
 /** Damaged rows that a storage remembers so as to set them aside when they are overwritten; further ones are overwritten without a copy. */
 export const damagedRowsMax = 1024

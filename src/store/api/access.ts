@@ -20,6 +20,7 @@ export interface TicketGrant {
 
 /** What a ticket says. */
 export interface TicketOptions {
+  /** Name of the cluster in which the ticket counts. */
   readonly cluster: string
   /** The one peer that can use it. */
   readonly peerId: string
@@ -42,6 +43,7 @@ export interface TicketInfo {
 export interface RevokeOptions {
   /** Rejects with `ERR_FORBIDDEN` if the peer is a member. A visitor can name any id to your ticket route, also a server's. @default false */
   readonly onlyClient?: boolean | undefined
+  /** Ends the wait early. */
   readonly signal?: AbortSignal | undefined
 }
 

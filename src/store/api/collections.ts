@@ -47,11 +47,12 @@ export interface CollectionOptions<Value> {
 
 /** A collection with your own encoding and merge. */
 export interface CodecCollectionOptions<Value> extends Pick<CollectionOptions<Value>, 'schema'> {
+  /** Turns your values into bytes and back, e.g. `json()`. */
   readonly codec: Codec<Value> | Encrypted<Codec<Value>>
   /**
    * Merges one or more siblings into one value; must not depend on their order. `writes[i]` has the writer and time of `values[i]`.
    * `'last-write-wins'` takes the sibling with the latest hybrid time and loses concurrent writes: 6 or 7 in 10 when five clients add to
-   * one set (`npm run experiments -- one-key-set`).
+   * one set (`npm run bench -- experiments one-key-set`).
    */
   readonly merge: ((values: readonly Value[], writes: readonly SiblingInfo[]) => Value) | 'last-write-wins'
   /** Merges siblings in several orders, and reports `ERR_OPTIONS` if the results differ. @default true if NODE_ENV is 'development' */

@@ -11,6 +11,7 @@ export interface ImportOptions {
    * @default an old backup is refused, and stale kept copies are skipped
    */
   readonly stale?: 'restore' | 'skip' | undefined
+  /** Ends the import early. What was merged until then stays. */
   readonly signal?: AbortSignal | undefined
 }
 

@@ -8,12 +8,19 @@ import type { MisconductReport, RingInfo, JoinRefusal } from './status.ts'
 
 /** Events by name; each is a `CustomEvent` whose `detail` has the type given here. */
 export interface PeerEvents {
+  /** A member has begun to join the ring. It is receiving the copies of its partitions. */
   'member:joining': MemberInfo
+  /** A member has joined, and holds the copies of its partitions. `detail.self` is true if it is this peer. */
   'member:up': MemberInfo
+  /** A member has begun to leave. It serves until it has handed off its copies. */
   'member:leaving': MemberInfo
+  /** A member has handed off its copies, and has left the ring for good. */
   'member:left': MemberInfo
+  /** A member was taken out of the ring without a handoff, by an operator or after a long absence. */
   'member:evicted': MemberInfo
+  /** This peer cannot reach a member any more. The member keeps its place in the ring, and fallbacks take its writes. */
   'member:suspect': MemberInfo
+  /** A member that this peer could not reach answers now. */
   'member:reachable': MemberInfo
   /** Follows each of the `member:` events above. */
   'members:changed': MemberInfo
@@ -25,17 +32,23 @@ export interface PeerEvents {
    * Views were exchanged with another member for the first time since the start: `members()` and `ring()` now include that member's view.
    */
   'members:known': { readonly members: number }
+  /** The ring has changed, because its members have. The detail is what `ring()` now returns. */
   'ring:changed': RingInfo
   /** Progress of the moves after a ring change. Emitted at most a few times a second, and once at the end. */
   'moves:progress': MoveProgress
   /** This peer's own copy of a key changed, or was dropped. To follow a key wherever it is stored, use `watch`. */
   'key:changed': { readonly key: Uint8Array }
+  /** This peer has noted that it owes its copy of `key` to the owner `target`, as when that owner is away. */
   'hint:stored': { readonly target: string; readonly key: Uint8Array }
+  /** The owner `target` has stored the copy of `key` that this peer owed it. */
   'hint:delivered': { readonly target: string; readonly key: Uint8Array }
+  /** A read found that the owner `target` has a stale copy of `key`, and this peer has sent it the merged one. */
   'repair:sent': { readonly target: string; readonly key: Uint8Array }
   /** Anti-entropy found copies that are missing or different at another owner of a partition. They are sent to that owner. */
   'difference:found': { readonly peer: string; readonly partition: number; readonly copies: number }
+  /** This peer is now connected to another peer, and each has admitted the other. */
   'connection:opened': ConnectionInfo
+  /** This peer is no longer connected to `peer`. */
   'connection:closed': { readonly peer: string }
   /** An outbound handshake was refused, by either side: see `refusal` in {@link PeerStatus}. */
   'join:refused': JoinRefusal
@@ -43,7 +56,9 @@ export interface PeerEvents {
   'peer:refused': { readonly peer: string | undefined; readonly code: string; readonly message: string }
   /** A member lied or flooded this peer. Emitted for the 1st, 10th, 100th case and so on; `status().misconduct` has the counts. */
   'peer:misconduct': MisconductReport
+  /** The storage has refused a write for lack of room. Delete something, or raise `storageBytesMax`. */
   'storage:full': { readonly message: string }
+  /** A stored row was found damaged. It counts as lost, and the other owners refill it. */
   'storage:corrupt': { readonly message: string }
   /**
    * The storage was deleted, unmounted or closed from under the peer, or site data was cleared. Nothing is served until `storage:reopened`.
@@ -57,6 +72,8 @@ export interface PeerEvents {
   'storage:forgotten': { readonly location: string }
   /** Progress of `export` or `import`, after each block. */
   'backup:progress': BackupProgress
+  /** `cutNetwork` has cut or restored this peer's network. */
   'network:cut': { readonly cut: boolean }
+  /** Something failed that no call was waiting for, such as background work or one of your listeners. */
   error: { readonly code: ErrorCode; readonly message: string; readonly outcome: WriteOutcome }
 }

@@ -24,6 +24,7 @@ export interface MemberInfo {
 export interface EvictOptions {
   /** Evict the member even if it is reachable. A live member rejoins at once. @default false */
   readonly force?: boolean
+  /** Ends the wait early. */
   readonly signal?: AbortSignal | undefined
 }
 

@@ -155,12 +155,15 @@ export interface PutResult {
   readonly durable: boolean
   /** Peer that coordinated the write. */
   readonly coordinator: string
+  /** Identifies this write: see the option `requestId`. */
   readonly requestId: string
   /** The write event, `actor:counter`. */
   readonly dot: string
   /** Siblings that the coordinator held after the write: more than 1 means that somebody wrote concurrently. */
   readonly siblings: number
+  /** The W that the write waited for, capped at the number of peers. */
   readonly w: number
+  /** N at the moment: less than configured while fewer peers are known. */
   readonly n: number
 }
 
@@ -172,6 +175,7 @@ export interface DeleteResult {
   readonly existed: boolean
   /** True when a durable peer has the delete, as in {@link PutResult}, or when nothing was written. */
   readonly durable: boolean
+  /** Covers what the caller had read and this delete. Pass it to the next write of the key. */
   readonly context: Context
 }
 

@@ -62,8 +62,11 @@ export interface JoinRefusal {
 export interface PeerStatus {
   /** In a cluster with an authority, once this peer has one. */
   readonly ticket?: TicketInfo | undefined
+  /** This peer's id, which follows from its key pair. */
   readonly peerId: string
+  /** The id of this peer's storage. It changes when the storage was emptied or rolled back. */
   readonly replicaId: string
+  /** Name of the cluster. */
   readonly cluster: string
   /**
    * `isolated` while no other member can be reached though some are known or `join` was given; `storage-lost` while the storage is gone:
@@ -74,24 +77,31 @@ export interface PeerStatus {
   readonly refusal: JoinRefusal | undefined
   /** Where tabs share a peer: whether this one runs it. A follower's status may be a second old. */
   readonly tab?: 'leader' | 'follower'
+  /** Where other peers reach this one. They can pass these as `join`. */
   readonly addresses: readonly string[]
+  /** The peers that are connected now, and by which transport. */
   readonly connections: readonly ConnectionInfo[]
   /** For every other member: how it is reached, and if not directly, why. */
   readonly links: readonly Link[]
   /** While no peer is connected: why the addresses of `join` lead to none. */
   readonly joinFailures: readonly JoinFailure[]
+  /** Where the data is, and how many bytes it takes. */
   readonly storage: StorageStatus
   /** Keys stored. An estimate until the count after a start finishes, which takes seconds for a million keys. */
   readonly keys: number
+  /** For each owner that this peer owes copies to: how many, and their bytes. */
   readonly hints: readonly HintInfo[]
+  /** The `digest` of `ring()`, which is equal on peers with the same view. */
   readonly ringDigest: string
   /** What the ring cannot do with its members, in plain sentences: too few members, durable ones or zones. */
   readonly warnings: readonly string[]
+  /** How many members this peer knows, itself included. */
   readonly members: number
   /** Progress of the last ring change at this peer. */
   readonly moves: MoveProgress
   /** Current rate limit for handoff, moves and repair. It drops while requests wait for this peer's disk. */
   readonly backgroundRecordsPerSecond: number
+  /** True while `cutNetwork` has cut the network. */
   readonly networkCut: boolean
   /** Lies and floods that this peer has seen since it started: at most 64 reports. */
   readonly misconduct: readonly MisconductReport[]
