@@ -50,6 +50,7 @@ export function strayCharacters(text: string): string | undefined {
   if (text.includes('\0')) return 'zero bytes in it, as UTF-16 has when it is read as UTF-8'
   if (text.includes('\r')) return 'a carriage return in it, as a line of a Windows file has'
   if (text !== text.trim()) return 'a space or a line break at its start or end'
+  if (/[\t\n]/.test(text)) return 'a tab or a line break in it'
   // Other scripts and emoji need joiners, which are invisible too.
   const isAsciiOtherwise = /^[ -~\p{Cf}\p{Z}]*$/u.test(text)
   if (/[\p{Cc}\p{Bidi_Control}]/u.test(text) || (isAsciiOtherwise && /[^ -~]/.test(text))) return 'an invisible character in it'

@@ -52,6 +52,7 @@ export function parseJsonSource(text: string): Node | Problem {
 /** The word is not quoted: the file may be that of the secret, named by mistake. */
 function strayWord(word: string): string {
   if (/^[#;]/.test(word)) return 'a comment begins with // in this file'
+  if (word.startsWith('```')) return 'this is the fence of a block of code in Markdown; take its lines away'
   if (/^['`“”„‘’]/.test(word)) return 'names and texts are in straight double quotes ("), and this is another kind of quote'
   if (/^[\p{Z}\p{C}]/u.test(word)) return 'there is an invisible character here, such as a no-break space; type a plain space'
   if (/^\w+=|^export$/.test(word)) return 'this file takes JSON, like {"cluster": "shop"}, and no NAME=value lines'

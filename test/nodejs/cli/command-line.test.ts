@@ -192,6 +192,7 @@ describe('a configuration file', () => {
   const broken: readonly (readonly [what: string, text: string | Buffer, ...mentioned: readonly string[]])[] = [
     ['a missing comma', '{\r\n  "cluster": "shop"\r\n  "port": 1\r\n}', 'c.json:3:3', "expected ','"],
     ['a backslash in a path', String.raw`{"data": "C:\data"}`, 'c.json:1:10', 'backslash'],
+    ['the fence of a block of code', '```json\n{}\n```', 'c.json:1:1', 'Markdown'],
     ['a no-break space', '{\u00a0"port": 1}', 'c.json:1:2', 'no-break space'],
     ['the lines of an environment file', 'CLUSTER=shop', 'c.json:1:1', 'NAME=value'],
     ['a zone that ends in a space', '{"zone": "eu-west "}', 'c.json:1:10', 'a space or a line break', 'dynamesh-exact:'],

@@ -145,7 +145,8 @@ describe('a secret file', () => {
     for (const tried of [`dynamesh-exact:${comment}`, `dynamesh-exact:# ${oldSecret}`, oldSecret])
       await expect(enter(tried)).rejects.toMatchObject({ code: 'ERR_NOT_ADMITTED' })
     const client = ['--cluster', 'shop', '--secret-file', 'saved', '--join', ` ${addresses[0]}\r`]
-    expect(await runCommand(['top', '--timeout', '30d', ...client], { folder })).toMatchObject({ code: 0 })
+    for (const way of [client, ['--data', 'data']])
+      expect(await runCommand(['top', '--timeout', '30d', ...way], { folder })).toMatchObject({ code: 0 })
   })
 })
 
@@ -175,7 +176,7 @@ describe('a path', () => {
     ['data ', 'a space'],
     ['data\r', 'carriage return'],
     ['"data"', 'quotes'],
-    ['C:\temp', 'invisible character'],
+    ['C:\temp', 'a tab'],
     ['$HOME/data', 'variable'],
     ['%APPDATA%/data', 'variable'],
     ['-', 'dash'],
