@@ -102,7 +102,7 @@ describe('put and get', () => {
   test('an endless context file is read only up to the maximum context length', async () => {
     const { code, stderr } = await run(['put', 'a', '--value', 'b', '--context-file', '/dev/zero'])
     expect(code).toBe(64)
-    expect(stderr).toContain('The context in /dev/zero is not a context')
+    expect(stderr).toMatch(/zero has more than \d+ bytes.*ERR_CONTEXT_MALFORMED/)
   })
 
   test('a value on standard input that is too large is refused with both numbers', async () => {
