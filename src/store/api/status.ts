@@ -69,7 +69,7 @@ export interface PeerStatus {
   /** Name of the cluster. */
   readonly cluster: string
   /**
-   * `isolated` while no other member can be reached though some are known or `join` was given; `storage-lost` while the storage is gone:
+   * `isolated` while no other member can be reached though some are known or there is an address to join by; `storage-lost` while the storage is gone:
    * nothing is served then, until it can be opened again.
    */
   readonly state: 'joining' | 'up' | 'isolated' | 'leaving' | 'left' | 'storage-lost' | 'stopped'

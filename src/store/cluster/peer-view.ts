@@ -2,13 +2,13 @@
 import { toHex } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MemberRecord } from '../../core/members/member-record.ts'
-import { isGone } from '../../core/members/member-record.ts'
 import { partitionOf, position } from '../../core/ring/position.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import type { ConnectionInfo } from '../../ports/network.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { KeyPlacement, PeerStatus, RingInfo } from '../api/status.ts'
 import type { MemberInfo } from '../api/members.ts'
+import type { Connectivity } from '../engine/connectivity.ts'
 
 /** One member as this peer sees it. */
 export function memberInfo(peer: RingPeer, record: MemberRecord, connections: readonly ConnectionInfo[]): MemberInfo {
@@ -47,13 +47,10 @@ export function placement(ring: Ring, key: Uint8Array): KeyPlacement {
   return { key, position: toHex(at), partition, owners: ring.owners(partition), preferenceList: ring.preferenceList(partition) }
 }
 
-/** `isolated` while other members are expected and none is reachable. */
-export function peerState(peer: RingPeer, phase: 'running' | 'storage-lost' | 'stopped', expectsOthers: boolean): PeerStatus['state'] {
-  if (phase !== 'running') return phase
-  const { status } = peer
+/** The state of a running peer. */
+export function peerState({ status }: RingPeer, connectivity: Connectivity): PeerStatus['state'] {
   if (status === 'leaving' || status === 'left') return status
-  const others = peer.view.all().filter(record => record.peerId !== peer.self && !isGone(record.status))
-  if ((others.length > 0 || expectsOthers) && !others.some(({ peerId }) => peer.isReachable(peerId))) return 'isolated'
+  if (connectivity.isIsolated) return 'isolated'
   return status === 'joining' ? 'joining' : 'up'
 }
 

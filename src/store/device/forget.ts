@@ -52,13 +52,13 @@ export async function forgetDevice(parts: DeviceParts, peer: Forgetting, options
 }
 
 /** True if the peer began to leave. */
-async function handOver({ ringPeer, clock, isolation }: DeviceParts, peer: Forgetting, timeoutMs: number): Promise<boolean> {
+async function handOver({ ringPeer, clock, connectivity }: DeviceParts, peer: Forgetting, timeoutMs: number): Promise<boolean> {
   const untilMs = clock.monotonicMs() + timeoutMs
   const until = async (isSo: () => boolean): Promise<void> => {
     for (peer.mustRun(); !isSo() && clock.monotonicMs() < untilMs; peer.mustRun()) await pause(clock, lookEveryMs)
   }
-  const isOnline = (): boolean => !isolation.isThere && ringPeer.membership.knowsMembers
-  await until(() => isOnline() || (isolation.isLasting && unsentKeys(ringPeer) === 0))
+  const isOnline = (): boolean => connectivity.isOnline && ringPeer.membership.knowsMembers
+  await until(() => isOnline() || (connectivity.isOnItsOwn && unsentKeys(ringPeer) === 0))
   if (!isOnline()) return false
   let isOver = false
   const over = (): boolean => (isOver = true)

@@ -9,7 +9,7 @@ import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { TicketHolder } from '../access/ticket-holder.ts'
 import type { counters } from '../runtime/counters.ts'
 import type { Driver } from './driver.ts'
-import type { Entrance } from './entrance.ts'
+import type { Connectivity } from './connectivity.ts'
 import type { HelloSeal } from './hello-seal.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import type { PeerEventEmitter } from './peer-events.ts'
@@ -24,7 +24,7 @@ export interface HandlerParts {
   readonly events: PeerEventEmitter
   readonly metrics: ReturnType<typeof counters>
   readonly options: CheckedPeerOptions
-  readonly entrance: Entrance
+  readonly connectivity: Connectivity
   readonly seal: HelloSeal
   readonly tickets: TicketHolder | undefined
 }
@@ -39,7 +39,7 @@ export function handlers({
   events,
   metrics,
   options,
-  entrance,
+  connectivity,
   seal,
   tickets
 }: HandlerParts): NetworkHandlers {
@@ -64,13 +64,14 @@ export function handlers({
     frame: (peer, _lane, frame) => driver.frame(peer, frame),
     partMoved: peer => driver.step(() => ringPeer.gate.isMember(peer) && ringPeer.detector.partMoved(peer)),
     connected: peer => {
-      entrance.admitted()
+      connectivity.connected()
       const greeting = admitted.take(peer)
       driver.step(() => ringPeer.connected(peer, greeting))
       const connection = network.connections().find(candidate => candidate.peer === peer)
       if (connection !== undefined) events.emit('connection:opened', connection)
     },
     disconnected: peer => {
+      connectivity.disconnected()
       driver.step(() => ringPeer.disconnected(peer))
       events.emit('connection:closed', { peer })
     },
@@ -79,7 +80,7 @@ export function handlers({
       if (refusal.by === 'other' && refusal.code === 'ERR_NOT_ADMITTED') tickets?.doubt()
       // If this peer refuses members and has no other connection, the cluster has rotated its secret: this peer is the one locked out.
       const isMember = peer !== undefined && ringPeer.view.get(peer) !== undefined
-      if ((!refusal.isGuest || (isMember && !entrance.isOpen)) && entrance.refused(peer, refusal)) return
+      if ((!refusal.isGuest || (isMember && !connectivity.isOnline)) && connectivity.refused(peer, refusal)) return
       const { code, message } = refusal
       options.logger.warn('a peer was refused', { peer, code, message })
       events.emit('peer:refused', { peer, code, message })

@@ -104,7 +104,7 @@ export class SyncStates {
   }
 
   #state(scope: Scope): SyncState {
-    const { ringPeer, options } = this.#parts()
+    const { ringPeer, options, connectivity } = this.#parts()
     for (const name of this.#saving.keys()) if (scope(name)) return 'saving'
     if (options.durable) return 'on the server'
     const servers = ringPeer
@@ -113,7 +113,7 @@ export class SyncStates {
       .filter(peer => ringPeer.isDurable(peer))
     // A peer that has just met the cluster may not have made its hints yet.
     if (servers.length === 0 || ringPeer.status === 'joining' || holdsUnhinted(ringPeer))
-      return peerState(ringPeer, 'running', options.join.length > 0) === 'isolated' ? 'waiting for the network' : 'saved here'
+      return peerState(ringPeer, connectivity) === 'isolated' ? 'waiting for the network' : 'saved here'
     for (const server of servers) {
       for (const [name, { key }] of ringPeer.hints.targets.get(server)?.hints ?? []) {
         if (!scope(name)) continue

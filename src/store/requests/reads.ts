@@ -21,7 +21,7 @@ import type { TicketHolder } from '../access/ticket-holder.ts'
 import { aborted, type Calls } from '../engine/calls.ts'
 import { countedOwners } from '../engine/counted-peers.ts'
 import type { Driver } from '../engine/driver.ts'
-import type { Isolation } from '../engine/isolation.ts'
+import type { Connectivity } from '../engine/connectivity.ts'
 import type { KeptCopies } from '../local/kept-copies.ts'
 import { checkRequestOptions, mustBeMet, type CheckedPeerOptions, type CheckedRequestOptions } from '../input/options.ts'
 import { RecentWrites, type OwnWrite } from '../local/recent-writes.ts'
@@ -34,7 +34,7 @@ export interface ReadParts {
   readonly clock: Clock
   readonly storage: Storage
   readonly kept: KeptCopies
-  readonly isolation: Isolation
+  readonly connectivity: Connectivity
   /** Only in a cluster with an authority. */
   readonly tickets: TicketHolder | undefined
   readonly options: CheckedPeerOptions
@@ -118,11 +118,11 @@ export class Reads {
 
   /** False if no owner can be queried: this peer has met nobody, or has no connection and none is about to open. */
   async canAsk(key: Uint8Array, r: number, isFirm: boolean): Promise<boolean> {
-    const { isolation } = this.#parts
+    const { connectivity } = this.#parts
     if (this.#hasMetNobody) return false
     if (isFirm || this.#isOwnedAlone(key, r)) return true
-    if (isolation.isThere) await isolation.decided()
-    return !isolation.isLasting
+    if (!connectivity.isOnline) await connectivity.decided()
+    return !connectivity.isOnItsOwn
   }
 
   /** R for a read without an explicit `r`. */
@@ -132,7 +132,7 @@ export class Reads {
 
   /** The source to report. An owner that is cut off from the other owners may be stale. */
   sourceOf(key: Uint8Array): Reading['from'] {
-    return this.#parts.isolation.isThere && countedOwners(this.#parts.ringPeer, key).length > 1 ? 'kept' : 'owners'
+    return !this.#parts.connectivity.isOnline && countedOwners(this.#parts.ringPeer, key).length > 1 ? 'kept' : 'owners'
   }
 
   wrote(written: OwnWrite): void {

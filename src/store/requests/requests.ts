@@ -320,14 +320,14 @@ export class Requests {
 
   /** Does no work until the call leaves the queue, and is not async: under overload most calls are refused, which must be cheap. */
   #put(key: Uint8Array, seen: Seen, value: Uint8Array | undefined, options: CheckedRequestOptions, isUpdate = false): Promise<PutOutcome> {
-    const { calls, driver, ringPeer, metrics, isolation } = this.#parts
+    const { calls, driver, ringPeer, metrics, connectivity } = this.#parts
     const { timeoutMs, sloppy, signal } = options
     this.#parts.tickets?.mustGrant('write', key)
     let put: PutCall
     let counted: number
     const begin: BeginCall = (call, failed, leftMs) => {
       counted = mustBeMet(options, 'w') ? options.w : writeQuorum(ringPeer, key, options.w)
-      const w = this.#mayStandAlone(options) && isolation.isLasting ? 1 : counted
+      const w = this.#mayStandAlone(options) && connectivity.isOnItsOwn ? 1 : counted
       const request = storedRequest(options.requestId ?? this.#nextRequest(), value)
       put = { key, seen, value, request, w, sloppy, timeoutMs: leftMs, isUpdate, expiresAtMs: options.expiresAtMs ?? 0 }
       driver.begin(() => ringPeer.put(call, put), failed)

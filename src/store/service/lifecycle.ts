@@ -47,7 +47,6 @@ import { exportBackup } from '../device/export.ts'
 import { forgetDevice, type Forgetting } from '../device/forget.ts'
 import { importBackup } from '../device/import.ts'
 import { persistAtFirstWrite } from '../device/persistence.ts'
-import type { Entrance } from '../engine/entrance.ts'
 import { checkEviction } from '../cluster/eviction.ts'
 import { listedRows } from '../disk/listed-rows.ts'
 import { keyBytes, partBytes } from '../input/key-input.ts'
@@ -75,7 +74,6 @@ export interface LocalPeerParts extends Omit<RequestParts, 'mustRun' | 'sync' | 
   readonly platform: Platform
   readonly network: JoiningNetwork
   readonly events: PeerEventEmitter
-  readonly entrance: Entrance
   /** Callbacks of each key's watchers, called on every change. */
   readonly watchers: Map<string, Set<() => void>>
   /** Releases listeners and timers outside the driver. */
@@ -200,7 +198,7 @@ export class LocalPeer extends EventTarget implements Peer {
       ...subject,
       signal,
       clock: this.#parts.clock,
-      isCutOff: () => this.#parts.isolation.isThere,
+      isCutOff: () => !this.#parts.connectivity.isOnline,
       tombstoneGraceMs: this.#parts.ringPeer.time.graceMs,
       absences: () => this.#parts.ringPeer.absence.count,
       subscribe: changed => this.#subscribe(watched, changed),
@@ -262,18 +260,18 @@ export class LocalPeer extends EventTarget implements Peer {
   }
 
   status(): PeerStatus {
-    const { ringPeer, network, storage, options, entrance } = this.#parts
+    const { ringPeer, network, storage, options, connectivity } = this.#parts
     return {
       peerId: ringPeer.self,
       replicaId: this.replicaId,
       cluster: options.cluster,
-      state: peerState(ringPeer, this.#phase, options.join.length > 0),
-      refusal: entrance.refusal,
+      state: this.#phase === 'running' ? peerState(ringPeer, connectivity) : this.#phase,
+      refusal: connectivity.refusal,
       ticket: this.#parts.tickets?.info,
       addresses: network.addresses(),
       connections: network.connections(),
       links: links(ringPeer, network),
-      joinFailures: joinFailures(options.join, network),
+      joinFailures: joinFailures(connectivity.addresses, network),
       storage: storage.status(),
       keys: ringPeer.index.keys,
       hints: ringPeer.hints.waiting(),
@@ -297,10 +295,10 @@ export class LocalPeer extends EventTarget implements Peer {
 
   join(addresses: string | readonly string[]): void {
     this.#mustRun()
-    const { platform, network, options } = this.#parts
+    const { platform, connectivity, options } = this.#parts
     const { usable, problems } = checkJoin(platform, addresses, options)
     for (const problem of problems) options.logger.warn('an address to join by cannot be used', { problem })
-    network.join(usable)
+    connectivity.join(usable)
     if (remembersJoin(options)) void rememberedJoin(this.#parts.storage, [...sortAddresses(platform, options.join).usable, ...usable])
   }
 

@@ -23,9 +23,8 @@ import { counters } from '../runtime/counters.ts'
 import { Driver } from '../engine/driver.ts'
 import { Expiry } from '../engine/expiry.ts'
 import { expiryMark } from '../../protocol/replica/tombstone-index.ts'
-import { Isolation } from '../engine/isolation.ts'
-import { Entrance, notAdmitted } from '../engine/entrance.ts'
-import { firstMet, firstReadable } from '../engine/first-read.ts'
+import { Connectivity } from '../engine/connectivity.ts'
+import { notAdmitted } from '../engine/refusals.ts'
 import { helloSeal } from '../engine/hello-seal.ts'
 import { handlers, type HandlerParts } from '../engine/network-handlers.ts'
 import { KeptCopies } from '../local/kept-copies.ts'
@@ -59,7 +58,7 @@ export async function createPeerOn(platform: Platform, options: unknown, { waits
   const checked = { ...given, logger: sparingLogger(given.logger, platform.clock) }
   const storage = typeof checked.storage === 'string' ? platform.storage(checked.storage, checked.storageBytesMax) : checked.storage
   const issuers = Promise.all(checked.secrets.map(secret => platform.clusterKey(secret, checked.cluster)))
-  const lasting: LastingParts = { metrics: counters(), events: new PeerEventEmitter(), watchers: new Map(), issuers }
+  const lasting: LastingParts = { metrics: counters(), events: new PeerEventEmitter(), watchers: new Map(), issuers, added: [] }
   let run = await startRun(platform, checked, storage, lasting)
   const forgetGoodbye = platform.onGoodbye(() => {
     run.driver.step(() => run.ringPeer.spares.releaseAll())
@@ -67,25 +66,25 @@ export async function createPeerOn(platform: Platform, options: unknown, { waits
   })
   const peer = new LocalPeer(run, {
     restart: async remembered => {
-      run = await startRun(platform, checked, storage, lasting, remembered)
-      run.entrance.started()
+      run = await startRun(platform, checked, storage, { ...lasting, added: run.connectivity.added }, remembered)
+      run.connectivity.started()
       return run
     },
     ended: forgetGoodbye
   })
   if (!waitsForOthers) {
-    run.entrance.started()
+    run.connectivity.started()
     return peer
   }
   await run.indexed
   // A returning device can serve its local copies at once.
   const isNewcomer = !run.hasMetOthers && checked.join.length > 0 && run.tickets?.isAwaited !== true
-  if (isNewcomer) await firstReadable(run, lasting.events, platform.clock, checked)
+  if (isNewcomer) await run.connectivity.firstReadable()
   else if (checked.join.length > 0 && run.ringPeer.ring().members.every(({ peerId }) => peerId === run.ringPeer.self))
-    await firstMet(run, lasting.events, platform.clock)
-  const { refusal } = run.entrance
+    await run.connectivity.firstMet()
+  const { refusal } = run.connectivity
   if (!isNewcomer || refusal === undefined || (await someRows(storage, prefixes.row)) > 0) {
-    run.entrance.started()
+    run.connectivity.started()
     return peer
   }
   try {
@@ -120,6 +119,8 @@ async function startRun(
 interface LastingParts extends Pick<LocalPeerParts, 'metrics' | 'events' | 'watchers'> {
   /** The cluster's keys, the new one first; none without a secret. */
   readonly issuers: Promise<readonly Identity[]>
+  /** The addresses given to `join()`. */
+  readonly added: readonly string[]
 }
 
 /** A peer on an open storage, from its start to its end. */
@@ -137,7 +138,7 @@ async function startOn(
   lasting: LastingParts,
   remembered: RememberedPeer | undefined
 ): Promise<PeerRun> {
-  const { metrics, events, watchers } = lasting
+  const { metrics, events, watchers, added } = lasting
   const { cluster, partitions, replicas, logger, authorities } = given
   const hasAuthority = authorities.length > 0
   const issuers = await lasting.issuers
@@ -162,7 +163,7 @@ async function startOn(
   const ringPeer = createRingPeer(platform, options, configuration, state, issuers, tickets)
   ringPeer.inspector = platform.inspector?.(ringPeer)
   inspection?.starts(ringPeer)
-  const { usable: join, problems } = sortAddresses(platform, options.join)
+  const { usable: join, problems } = sortAddresses(platform, [...new Set([...options.join, ...added])])
   for (const problem of problems) logger.warn('an address to join by cannot be used', { problem })
   const network = platform.network({
     seed: state.seed,
@@ -205,11 +206,9 @@ async function startOn(
     settle: (call, outcome) => calls.settle(call, outcome),
     inspection
   })
-  const entrance = new Entrance(options, events, network)
-  const ended = new AbortController()
-  const isolation = new Isolation(platform.clock, network, events, ended.signal, options.durable)
   const { clock, random } = platform
-  const reads = new Reads({ ringPeer, driver, calls, metrics, clock, storage, kept, isolation, options, tickets })
+  const connectivity = new Connectivity({ ringPeer, network, events, clock, options }, added)
+  const reads = new Reads({ ringPeer, driver, calls, metrics, clock, storage, kept, connectivity, options, tickets })
   const expiry = new Expiry({ ringPeer, driver, calls, clock, storage, options, random })
   const tell = reporter({ ringPeer, network, events, metrics, watchers, options, reclaimer, reads, expiry })
   kept.onFailure = error => driver.checkGone(error)
@@ -227,7 +226,9 @@ async function startOn(
   })
   try {
     const seal = helloSeal(issuers, platform.random)
-    await network.start(handlers({ platform, configuration, ringPeer, network, driver, events, metrics, options, entrance, seal, tickets }))
+    await network.start(
+      handlers({ platform, configuration, ringPeer, network, driver, events, metrics, options, connectivity, seal, tickets })
+    )
   } catch (error) {
     index.done()
     expiry.stop()
@@ -236,7 +237,7 @@ async function startOn(
     await driver.stop()
     throw error
   }
-  isolation.begin()
+  connectivity.dialling()
   if (state.hasExpiries) expiry.resume()
   driver.step(() => ringPeer.membership.setAddresses(network.addresses()))
   return {
@@ -250,8 +251,7 @@ async function startOn(
     storage,
     kept,
     reads,
-    isolation,
-    entrance,
+    connectivity,
     calls,
     tickets,
     seal: hasAuthority ? contextSeal(cluster, tickets?.held?.contextKey) : sealOf(cluster, issuers),
@@ -261,7 +261,6 @@ async function startOn(
       reclaimer.stop()
       tickets?.stop()
       expiry.stop()
-      ended.abort()
     },
     storageGone: gone.promise,
     indexed: index.read,

@@ -1,0 +1,37 @@
+/** What a peer says when another one does not let it in. A wrong secret must not look like an empty network. */
+import { StoreError, type ErrorCode } from '../../core/errors.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import type { Refusal } from '../../ports/network.ts'
+import type { JoinRefusal } from '../api/status.ts'
+import type { CheckedPeerOptions } from '../input/options.ts'
+
+/** Transient refusals: overload and timeout. */
+const passing: ReadonlySet<string> = new Set(['ERR_OVERLOADED', 'ERR_WIRE_IDLE'])
+
+/** The refusal as users see it; `undefined` for one that will pass by itself. */
+export function joinRefusalOf(options: CheckedPeerOptions, peer: PeerId | undefined, refusal: Refusal): JoinRefusal | undefined {
+  return passing.has(refusal.code) ? undefined : { peer, code: codeOf(refusal), message: wordsOf(options, peer, refusal) }
+}
+
+function wordsOf({ cluster, secrets, authorities }: CheckedPeerOptions, peer: PeerId | undefined, { code, message, by }: Refusal): string {
+  const name = `The peer ${peer ?? 'at an address to join by'}`
+  if (code !== 'ERR_NOT_ADMITTED') return `${name} and this one cannot connect: ${message}`
+  if (authorities.length > 0 || /revoked|no ticket\.$/.test(message))
+    return `${name} ${by === 'self' ? 'was refused here' : 'refused this one'}. ${message}`
+  if (by === 'self')
+    return `${name} does not show that it knows the secret that was given here: it has none, or another one. Give both the same secret, or neither one.`
+  return secrets.length === 0
+    ? `${name} refused this one: its cluster has a secret, and none was given here. Give this peer the same secret.`
+    : `${name} does not know the secret that was given here: it has none, or another one, or its cluster is not called ${JSON.stringify(cluster)}. Give both the same secret and the same name.`
+}
+
+/** What `createPeer` rejects with. */
+export function notAdmitted({ code, message, peer }: JoinRefusal): StoreError {
+  return new StoreError(code, message, { details: { peer } })
+}
+
+/** A remote peer can send any code. Unexpected ones become `ERR_CLUSTER_CONFIG_MISMATCH`. */
+function codeOf({ code }: Refusal): ErrorCode {
+  if (code === 'ERR_NOT_ADMITTED' || code === 'ERR_DUPLICATE_IDENTITY' || code === 'ERR_WIRE_UNSUPPORTED') return code
+  return 'ERR_CLUSTER_CONFIG_MISMATCH'
+}

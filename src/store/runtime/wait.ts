@@ -1,0 +1,29 @@
+/** Waiting by a peer's clock. No timer outlives its wait, so none keeps a stopped peer's process alive. */
+import type { Clock } from '../../ports/clock.ts'
+
+type Timers = Pick<Clock, 'schedule'>
+
+export function pause(clock: Timers, ms: number): Promise<void> {
+  return new Promise(resolve => void clock.schedule(ms, resolve))
+}
+
+/**
+ * Waits until `begin` calls one of the two functions that it gets. Resolves with `undefined` if that has not happened after `timeoutMs`.
+ * `begin` runs at once, and may keep the functions for later.
+ */
+export function within<Value = void>(
+  clock: Timers,
+  timeoutMs: number,
+  begin: (done: (value: Value) => void, failed: (error: Error) => void) => unknown
+): Promise<Value | undefined> {
+  return new Promise((resolve, reject) => {
+    const cancel = clock.schedule(timeoutMs, () => resolve(undefined))
+    const ending =
+      <Result>(end: (result: Result) => void) =>
+      (result: Result): void => {
+        cancel()
+        end(result)
+      }
+    begin(ending<Value>(resolve), ending<Error>(reject))
+  })
+}
