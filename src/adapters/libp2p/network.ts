@@ -33,6 +33,7 @@ import { endpointOf, isPrivateText, parseAddress } from './addresses.ts'
 import { ConnectionSupervisor } from './connection-supervisor.ts'
 import { Dialler, isLasting } from './dialler.ts'
 import { DistantPeers } from './distant-peers.ts'
+import { foreignBytesError, hasForeignBytes } from './foreign-bytes.ts'
 import { laneProtocols } from './frame.ts'
 import { gossipTopic, joinGossip } from './gossip.ts'
 import { sessionBytes, type Hello } from './hello.ts'
@@ -149,7 +150,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#handlers = handlers
     const { seed, announce, relay, transports, logger } = this.#options
     const connectionsMax = this.#connectionsMax
-    const isCut = (): boolean => this.#isCut
+    const isCut = (): boolean => this.#isCut || hasForeignBytes()
     const isAdmitted = (peer: PeerId): boolean => this.#table.current(peer) !== undefined
     const admission = async ({ id }: Connection): Promise<void> => this.#sessions.get(id)?.ready ?? Promise.reject(notInUse())
     const isClient = (peer: PeerId): boolean => handlers.clients?.has(peer) === true
@@ -210,6 +211,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   join(addresses: readonly string[]): void {
+    if (addresses.length > 0 && hasForeignBytes()) throw foreignBytesError()
     this.#isLocal ||= addresses.some(isPrivateText)
     this.#dialler.entrances.add(addresses)
     this.#supervisor.join(addresses)

@@ -13,7 +13,8 @@ import { browserDefaults } from './browser-defaults.ts'
 import type * as Engine from './browser-engine.ts'
 
 export async function startInBrowser(given: PeerOptions, importEngine: () => Promise<typeof Engine>): Promise<Peer> {
-  if (!globalThis.isSecureContext) {
+  // Every browser says true or false. jsdom says nothing, and a peer in memory works there.
+  if ('isSecureContext' in globalThis && !globalThis.isSecureContext) {
     throw new StoreError(
       'ERR_INSECURE_CONTEXT',
       'dynamesh needs a secure context for WebRTC, locks and lasting storage: serve this page over https, or from localhost.'
@@ -25,6 +26,11 @@ export async function startInBrowser(given: PeerOptions, importEngine: () => Pro
   const engine = (): Promise<typeof Engine> => importEngine().catch(notLoaded)
   if (typeof checked.storage !== 'string' || checked.storage === 'memory' || options.tabs === 'each')
     return (await engine()).ownPeer(options)
+  if (globalThis.navigator?.locks === undefined)
+    throw new StoreError(
+      'ERR_IDB_UNAVAILABLE',
+      "Lasting storage needs Web Locks, which are missing here, as in jsdom. Use storage: 'memory'."
+    )
   const name = `dynamesh:${checked.storage}`
   const clock = workerClock()
   const load: TabPlatform['load'] = async () => (await engine()).prepareToLead(name, clock, options, checked)
