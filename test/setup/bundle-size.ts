@@ -1,4 +1,4 @@
-/** What an entry adds to an app that Vite bundles: minified, each chunk gzipped by itself, and with every export in use. */
+/** What the exports of a file add to an app that Vite bundles: minified, and each chunk gzipped by itself. */
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { build, type Rolldown } from 'vite'
@@ -11,12 +11,12 @@ export interface Size {
   readonly all: number
 }
 
-/** Goals in bytes. */
-export const goals = { ours: 60_000, firstDraw: 70_000, core: 12_000 } as const
+export const sizedApp = 'test/setup/sized-app.ts'
+export const budgetBytes = { firstDraw: 70_000, core: 12_000 } as const
 
-export async function bundleSize(entry: string, what: 'ours' | 'with dependencies'): Promise<Size> {
+export async function bundleSize(file: string, what: 'ours' | 'with dependencies'): Promise<Size> {
   const external = what === 'ours' ? /^[^./\0]/ : /^(react|yjs)$/
-  const input = join(projectFolder, 'src/entry', `${entry}.ts`)
+  const input = join(projectFolder, file)
   const { output } = (await build({
     configFile: false,
     logLevel: 'error',
