@@ -93,6 +93,8 @@ export class Session {
   #beatAtMs = 0
   #isDoubted = false
   #refusal: Refusal | undefined
+  /** Set once this end has refused the other's hello. */
+  #ownRefusal: StoreError | undefined
 
   constructor(peer: PeerId, info: ConnectionInfo, order: number, connection: SessionConnection, options: SessionOptions) {
     this.peer = peer
@@ -197,7 +199,8 @@ export class Session {
     this.#state = 'closed'
     this.#cancelTimeout()
     const reason = error ?? new StoreError('ERR_CLOSED', 'The connection was closed.')
-    this.#settle.reject(reason)
+    // When both ends refuse, the other may close first. The dialler must still hear of the refusal, and not of a lost connection.
+    this.#settle.reject(this.#ownRefusal ?? reason)
     for (const lane of Object.values(this.#lanes)) lane.abort(undefined)
     this.#connection.abort(reason)
     this.#options.events.closed(this)
@@ -284,8 +287,8 @@ export class Session {
     this.#lanes.request?.control(FrameKind.refuse, out => writeRefusal(out, admission))
     this.#report('self', admission)
     this.#cancelTimeout()
-    const end = (): void => this.abort(new StoreError('ERR_NOT_ADMITTED', admission.message))
-    this.#cancelTimeout = this.#options.clock.schedule(refusalTimeoutMs, end)
+    this.#ownRefusal = new StoreError('ERR_NOT_ADMITTED', admission.message)
+    this.#cancelTimeout = this.#options.clock.schedule(refusalTimeoutMs, () => this.abort(this.#ownRefusal))
   }
 
   #admitted(body: Uint8Array): void {

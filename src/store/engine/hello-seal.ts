@@ -3,10 +3,10 @@
  * cannot make a peer check signatures, which takes milliseconds each. While one secret replaces another, a hello is sealed for both.
  *
  * A sealed hello is the number of keys (1 byte), then for each key: nonce (24) | XChaCha20-Poly1305 of the hello, bound to the sender's
- * peer id. 0 stands for a plain hello.
+ * peer id. 0 stands for a plain hello. Release ab2b810 sent its hello without this wrapping, and is recognised by its first bytes.
  */
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
-import { concatBytes } from '../../core/bytes.ts'
+import { concatBytes, equalBytes } from '../../core/bytes.ts'
 import { encodeUtf8 } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { hmacSha256 } from '../../core/hash.ts'
@@ -17,6 +17,8 @@ import type { Random } from '../../ports/random.ts'
 
 const nonceBytes = 24
 const purpose = encodeUtf8('dynamesh hellos')
+/** How every hello of release ab2b810 begins: versions 1 to 1, then the cluster's name. A sealed hello cannot, for it never has 8 keys. */
+const firstReleaseStart = Uint8Array.of(0x08, 0x01, 0x10, 0x01, 0x1a)
 
 export interface HelloSeal {
   /** Encrypts the hello of `self`. */
@@ -24,7 +26,7 @@ export interface HelloSeal {
   /**
    * Decrypts the hello of `peer`.
    *
-   * @throws `ERR_NOT_ADMITTED` when it was sealed with no key of this cluster
+   * @throws `ERR_NOT_ADMITTED` when it was sealed with no key of this cluster; `ERR_WIRE_UNSUPPORTED` when it is of release ab2b810
    */
   open(peer: PeerId, sealed: Uint8Array): Uint8Array
 }
@@ -41,6 +43,7 @@ export function helloSeal(issuers: readonly Identity[], random: Random): HelloSe
       return concatBytes(Uint8Array.of(keys.length), ...(keys.length === 0 ? [hello] : parts))
     },
     open: (peer, sealed) => {
+      if (equalBytes(sealed.subarray(0, firstReleaseStart.length), firstReleaseStart)) throw firstRelease()
       const [count = 0] = sealed
       if (count === 0 && keys.length === 0) return sealed.subarray(1)
       if (count === 0) throw refused('the peer shows no ticket: this cluster has a secret, and that peer was given none')
@@ -69,4 +72,12 @@ function opened(key: Uint8Array, peer: PeerId, part: Uint8Array): Uint8Array | u
 
 function refused(why: string): StoreError {
   return new StoreError('ERR_NOT_ADMITTED', `Not admitted: ${why}.`)
+}
+
+/** Both peers log these words, so they do not say which of the two is "this" one. They tell a stranger nothing about the cluster. */
+function firstRelease(): StoreError {
+  return new StoreError(
+    'ERR_WIRE_UNSUPPORTED',
+    'One of the two peers runs release ab2b810 of dynamesh, which cannot talk to later releases. Stop that peer, upgrade it, and start it again on the same storage: its data is kept. See docs/upgrading.md.'
+  )
 }
