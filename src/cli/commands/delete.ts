@@ -8,7 +8,7 @@ import type { Command, Invocation } from '../invocation/command.ts'
 import { keyText, printableJson } from '../terminal/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { keyArgument, putOptions } from '../requests/request-options.ts'
+import { keyArgument, keyFlags, putOptions } from '../requests/request-options.ts'
 import { accessFlags, commonFlags, keyHelp, writeFlags } from '../invocation/shared-flags.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { writeContext } from '../requests/write-context.ts'
@@ -25,6 +25,7 @@ export const deleteCommand: Command = {
   arguments: [{ name: 'KEY', required: true }],
   flags: {
     resolve: { kind: 'switch', help: 'Delete all siblings that the key has now.' },
+    ...keyFlags,
     ...writeFlags,
     ...accessFlags,
     ...commonFlags

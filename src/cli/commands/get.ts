@@ -14,7 +14,7 @@ import type { Command, Invocation } from '../invocation/command.ts'
 import { keyText, printableJson } from '../terminal/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { getOptions, keyArgument } from '../requests/request-options.ts'
+import { getOptions, keyArgument, keyFlags } from '../requests/request-options.ts'
 import { reason } from '../terminal/named-file.ts'
 import { accessFlags, commonFlags, keyHelp, readFlags } from '../invocation/shared-flags.ts'
 import { getJson, siblingTable } from '../report/sibling-list.ts'
@@ -35,6 +35,7 @@ export const getCommand: Command = {
     all: { kind: 'switch', help: 'Write all siblings, each as <bytes>:<value>, and a line end.' },
     raw: { kind: 'switch', help: 'Write the bytes as they are, onto a terminal too.' },
     'context-file': { kind: 'text', value: 'FILE', help: 'Write the context to FILE, for put --context-file.' },
+    ...keyFlags,
     ...readFlags,
     ...accessFlags,
     ...commonFlags

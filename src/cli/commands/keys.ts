@@ -5,7 +5,7 @@ import type { Command, Invocation } from '../invocation/command.ts'
 import { keyText, printableJson } from '../terminal/escape.ts'
 import { exitCode, interruptedCode } from '../outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { typedKey } from '../requests/request-options.ts'
+import { givenKey, keyFlags } from '../requests/request-options.ts'
 import { commonFlags, localFlags } from '../invocation/shared-flags.ts'
 
 export const keysCommand: Command = {
@@ -22,6 +22,7 @@ export const keysCommand: Command = {
     limit: { kind: 'integer', value: 'COUNT', min: 1, help: 'At most so many keys. Default: all.' },
     long: { kind: 'switch', short: 'l', help: 'Also siblings, bytes, and whether the peer owns the key.' },
     deleted: { kind: 'switch', help: 'Include deleted keys whose tombstone is still stored.' },
+    ...keyFlags,
     ...localFlags,
     ...commonFlags
   },
@@ -63,7 +64,7 @@ function range(invocation: Invocation): KeyRange {
 function bytes(invocation: Invocation, name: string): Uint8Array | undefined {
   const text = invocation.text(name)
   if (text === undefined) return undefined
-  return typedKey(text, `--${name}`, name === 'prefix')
+  return givenKey(invocation, text, `--${name}`, name === 'prefix')
 }
 
 function longLine(info: KeyInfo): string {

@@ -9,7 +9,7 @@ import type { Command, Invocation } from '../invocation/command.ts'
 import { keyText, printableJson } from '../terminal/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { keyArgument, putOptions } from '../requests/request-options.ts'
+import { keyArgument, keyFlags, putOptions } from '../requests/request-options.ts'
 import { accessFlags, commonFlags, keyHelp, writeFlags } from '../invocation/shared-flags.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { readValue } from '../requests/value-input.ts'
@@ -20,7 +20,7 @@ export const putCommand: Command = {
   name: 'put',
   summary: 'Store a value under a key.',
   description: [
-    'The value is the bytes of FILE, of standard input (FILE is - or left out), or the text of --value. An empty value must be explicit: --value "", an empty FILE, or -.',
+    'The value is the bytes of FILE, of standard input (FILE is - or left out), or the text of --value. A value may be empty.',
     'Supersedes the value that the key has now. If the key has several concurrent values (siblings), nothing is written and the exit code is 2: look at them with `dynamesh get`, then write the merged value with --resolve. A value that somebody else writes at the same moment is not lost; it becomes a sibling.',
     'With --context, or --context-file, the write supersedes exactly what an earlier get had read. With --add-sibling it supersedes nothing. Neither reads first, so both work when too few peers answer a read.',
     keyHelp
@@ -33,6 +33,7 @@ export const putCommand: Command = {
     value: { kind: 'text', value: 'TEXT', help: 'The value as text (UTF-8), instead of a file.' },
     resolve: { kind: 'switch', help: 'Supersede all siblings that the key has now.' },
     'add-sibling': { kind: 'switch', help: 'Supersede nothing: the value stands beside those that the key has.' },
+    ...keyFlags,
     ...writeFlags,
     ...accessFlags,
     ...commonFlags

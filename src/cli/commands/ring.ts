@@ -5,7 +5,7 @@ import type { Command } from '../invocation/command.ts'
 import { keyText, printableJson } from '../terminal/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { keyArgument } from '../requests/request-options.ts'
+import { keyArgument, keyFlags } from '../requests/request-options.ts'
 import { accessFlags, commonFlags, keyHelp } from '../invocation/shared-flags.ts'
 import { shortPeer } from '../report/short-peer.ts'
 import { bar, pairs, table } from '../terminal/table.ts'
@@ -20,7 +20,7 @@ export const ringCommand: Command = {
     keyHelp
   ],
   arguments: [{ name: 'KEY', required: false }],
-  flags: { ...accessFlags, ...commonFlags },
+  flags: { ...keyFlags, ...accessFlags, ...commonFlags },
   examples: [
     ['dynamesh ring', 'partitions of each peer'],
     ['dynamesh ring cart:42', 'where a key lives'],

@@ -6,8 +6,7 @@ import { bareToken } from '../../core/pasted-text.ts'
 import type { GetOptions, PutOptions } from '../../store/api/requests.ts'
 import { itemKey } from '../../core/ring/two-part-key.ts'
 import { usageError } from '../invocation/arguments.ts'
-import { shellQuoted } from '../invocation/invocation-text.ts'
-import type { Invocation } from '../invocation/command.ts'
+import type { Flags, Invocation } from '../invocation/command.ts'
 import { readTextFile } from '../terminal/text-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
@@ -16,26 +15,38 @@ const contextTextBytesMax: number = 4 * contextTokenBytesMax
 
 const encoder = new TextEncoder()
 
+/** The flag of commands that take keys. */
+export const keyFlags: Flags = {
+  'key-hex': { kind: 'switch', help: 'Deprecated: write hex:00ff instead. Keys are given in hexadecimal digits.' }
+}
+
 /** The bytes of the argument KEY. */
 export function keyArgument(invocation: Invocation): Uint8Array {
-  return typedKey(invocation.argument('KEY') ?? '', 'KEY')
+  return givenKey(invocation, invocation.argument('KEY') ?? '', 'KEY')
+}
+
+/** The bytes of a key in an argument or a flag: see {@link typedKey}, unless --key-hex is given. */
+export function givenKey(invocation: Invocation, text: string, what: string, isPrefix = false): Uint8Array {
+  if (!invocation.has('key-hex') || !invocation.switch('key-hex')) return typedKey(text, what, isPrefix)
+  const bytes = fromHex(text)
+  if (bytes === undefined)
+    throw usageError(`${what} '${text}' is not hexadecimal: --key-hex takes an even number of the digits 0-9 and a-f.`)
+  return bytes
 }
 
 /**
- * The bytes of a key that was typed as `keyText` prints it. `["list",""]` stands for a list's key prefix, and is valid only as a prefix.
+ * The bytes of a key that was typed as `keyText` prints it. `["list",""]` stands for a list's key prefix, and only as a prefix. Text that
+ * merely begins like one of those forms, as `[draft]` does, is the key itself.
  */
 export function typedKey(text: string, what: string, isPrefix = false): Uint8Array {
   const typed = typedBytes(text, what, 'write it as hex: and hexadecimal digits')
-  if (text.startsWith('hex:')) return hexBytes(text.slice('hex:'.length), what)
+  if (text.startsWith('hex:')) return fromHex(text.slice('hex:'.length)) ?? typed
   if (!/^["[]/.test(text)) return typed
   const parsed = parseJson(text)
   if (typeof parsed === 'string' && parsed.isWellFormed()) return encoder.encode(parsed)
   const [list, item, ...rest] = Array.isArray(parsed) ? (parsed as readonly unknown[]) : []
-  if (typeof list === 'string' && typeof item === 'string' && rest.length === 0 && list !== '' && (item !== '' || isPrefix))
-    return itemKey(encoder.encode(list), encoder.encode(item))
-  throw usageError(
-    `${what} ${text} begins with ${text.slice(0, 1)} and is neither a JSON string nor the ["list","item"] of a list. Text that begins so is written as a JSON string: ${shellQuoted(JSON.stringify(text))}.`
-  )
+  const isItem = typeof list === 'string' && typeof item === 'string' && rest.length === 0 && list !== '' && (item !== '' || isPrefix)
+  return isItem ? itemKey(encoder.encode(list), encoder.encode(item)) : typed
 }
 
 function parseJson(text: string): unknown {
@@ -53,13 +64,6 @@ function parseJson(text: string): unknown {
 export function typedBytes(text: string, what: string, advice: string): Uint8Array {
   if (!/[\uFFFD\p{Cs}]/u.test(text)) return encoder.encode(text)
   throw usageError(`${what} has characters that cannot be told apart from bytes that are not UTF-8; ${advice}.`)
-}
-
-function hexBytes(text: string, what: string): Uint8Array {
-  const bytes = fromHex(text)
-  if (bytes === undefined)
-    throw usageError(`${what} 'hex:${text}' is not hexadecimal: after hex: come the digits 0-9 and a-f, an even number.`)
-  return bytes
 }
 
 export function getOptions(invocation: Invocation, terminal: Terminal): GetOptions {

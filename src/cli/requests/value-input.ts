@@ -22,11 +22,9 @@ export async function readValue(invocation: Invocation, terminal: Terminal): Pro
   if (file === undefined && terminal.stdinIsTerminal)
     throw usageError('put needs a value: --value TEXT, a FILE, or - to type it here and end with Ctrl-D.')
   const value = await interruptible(terminal, 'standard input', collect(terminal.stdin, 'Standard input'))
-  // Scripts and services often have an empty standard input. Treat that as a missing value.
+  // Scripts and services often have an empty standard input. Their authors may have forgotten the value.
   if (file === undefined && value.length === 0)
-    throw usageError(
-      "put needs a value, and standard input is empty: give --value TEXT, a FILE, or bytes on standard input. For an empty value: --value ''."
-    )
+    terminal.note('(standard input is empty, so the value is empty; another is given by --value TEXT or a FILE)')
   return value
 }
 

@@ -51,9 +51,10 @@ describe('put and get', () => {
     expect((await run(['get', 'c'])).stdout.equals(bytes)).toBe(true)
   })
 
-  test('put without a value is refused, and an explicit empty value is stored', async () => {
+  test('put stores an empty value, and says so if standard input may be empty by mistake', async () => {
     const nothing = { stdin: new Uint8Array(0) }
-    expect(await run(['put', 'a'], nothing)).toMatchObject({ code: 64, stderr: expect.stringContaining('give --value TEXT') as string })
+    expect(await run(['put', 'a'], nothing)).toMatchObject({ code: 0, stderr: expect.stringContaining('--value TEXT') as string })
+    expect(await run(['get', 'a'])).toMatchObject({ code: 0, text: '' })
     await writeFile(join(folder, 'empty'), '')
     for (const meant of [['-'], ['empty'], ['--value', '']]) {
       expect((await run(['put', 'b', ...meant], nothing)).code).toBe(0)
@@ -123,6 +124,22 @@ describe('put and get', () => {
     expect((await run(['keys', '--prefix', '["chat:7",""]'])).text).toBe('["chat:7","09:12"]\n')
     for (const key of typed) expect((await run(['delete', key])).code).toBe(0)
     expect((await run(['keys'])).text).toBe('')
+  })
+
+  test.each(['[draft]', '["list"]', '["list",""]', '[1,2]', '"open', 'hex:xyz'])('%s has no other meaning, so it is the key', async key => {
+    expect((await run(['put', key, '--value', 'v'])).code).toBe(0)
+    expect((await store.peer.get(key)).texts).toEqual(['v'])
+    expect((await run(['get', (await run(['keys'])).text.trimEnd()])).text).toBe('v')
+  })
+
+  test('--key-hex takes keys in hexadecimal digits, in every command that had it', async () => {
+    for (const key of ['00fe', '00ff', '41']) expect((await run(['put', key, '--key-hex', '--value', key])).code).toBe(0)
+    expect((await store.peer.get(Uint8Array.of(0, 255))).texts).toEqual(['00ff'])
+    expect((await run(['get', '--key-hex', '00FE'])).text).toBe('00fe')
+    expect((await run(['keys', '--key-hex', '--prefix', '00ff'])).text).toBe('hex:00ff\n')
+    expect((await run(['ring', '--key-hex', '41', '--json'])).text).toBe((await run(['ring', 'A', '--json'])).text)
+    expect((await run(['delete', '--key-hex', '41'])).code).toBe(0)
+    expect((await run(['get', 'A'])).code).toBe(1)
   })
 
   test.each(['__proto__', '../../x', 'constructor', '-', '--', 'ключ'])('%j is an ordinary key', async key => {
