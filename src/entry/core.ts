@@ -2,6 +2,8 @@
  * `dynamesh/core`: the values and algorithms under the store, as pure functions. No clock, no randomness, no I/O; the same answers in
  * every engine. Use it to compute who owns a key, to study the ring, or to merge records outside of a store.
  */
+import type * as records from '../core/versions/record.ts'
+
 export { isPartitionCount, type Position, partitionOf, position, positionBytes } from '../core/ring/position.ts'
 export { partsOf } from '../core/ring/two-part-key.ts'
 export { createRing, type Ring, type RingMember, type RingOptions } from '../core/ring/ring.ts'
@@ -19,17 +21,13 @@ export {
   withDot,
   withDots
 } from '../core/versions/causal-context.ts'
-export {
-  compareRecords,
-  emptyRecord,
-  isDeleted,
-  maximalSiblings,
-  mergeRecords,
-  putSibling,
-  recordHash,
-  type Sibling,
-  type StoredRecord
-} from '../core/versions/record.ts'
+export { compareRecords, emptyRecord, isDeleted, maximalSiblings, mergeRecords, putSibling, recordHash } from '../core/versions/record.ts'
+/** One of the concurrent values of a key. */
+export type Sibling<Value extends records.ValueSize = Uint8Array> = records.Sibling<Value>
+/** Everything known about a key. Never changed in place. */
+export type StoredRecord<Value extends records.ValueSize = Uint8Array> = records.StoredRecord<Value>
+// oxlint-disable-next-line typescript/no-deprecated -- earlier programs import it
+export { nextDot } from '../core/versions/next-dot.ts'
 
 export { type Actor, actorOf, epochOf, type PeerId, type ReplicaId, replicaOf, type RequestId } from '../core/identifiers.ts'
 export {
@@ -42,3 +40,5 @@ export {
   type WriteOutcome
 } from '../core/errors.ts'
 export { keyBytesMax, membersMax, partitionsMax, partitionsMin, replicasMax, siblingsMax, valueBytesMax } from '../core/limits.ts'
+/** @deprecated Import the bounds that are exported by name, like `keyBytesMax`. The others are internal. */
+export * as limits from '../core/published-limits.ts'

@@ -110,9 +110,9 @@ export function seenAfterPut({ context, writes }: Seen, { request, dot }: Supers
 export function putSibling<Value extends ValueSize>(
   record: StoredRecord<Value>,
   context: CausalContext,
-  write: NewWrite<Value>
+  write: Omit<NewWrite<Value>, 'clusterMs'> & { readonly clusterMs?: number }
 ): StoredRecord<Value> {
-  return mergeRecords(record, deltaOf(record, { context, writes: nothingSuperseded }, write))
+  return mergeRecords(record, deltaOf(record, { context, writes: nothingSuperseded }, { ...write, clusterMs: write.clusterMs ?? 0 }))
 }
 
 /**
