@@ -10,12 +10,12 @@
  */
 import { encodeUtf8 } from '../../core/codec.ts'
 import { assert } from '../../core/errors.ts'
-import { requestOf, type PeerId, type RequestId } from '../../core/identifiers.ts'
-import { numberedRequest, storedRequest } from '../../core/request-names.ts'
+import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import { tombstoneGraceMsDefault } from '../../core/limits.ts'
 import { prng, type Prng } from '../../core/prng.ts'
 import { isPassing } from '../../core/members/member-record.ts'
-import { nothingSeen, type Seen, type WholeRecord } from '../../core/versions/record.ts'
+import type { CausalContext } from '../../core/versions/causal-context.ts'
+import type { Seen, WholeRecord } from '../../core/versions/record.ts'
 import { contextSeal, type ContextSeal } from '../../core/versions/context-token.ts'
 import type { BatchOperation, Effect, ProtocolEvent } from '../../protocol/machine/effect.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
@@ -27,6 +27,8 @@ import { keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import {
   readKey,
   readList,
+  requestFor,
+  seenIn,
   valuesOf,
   writeKey,
   type AskedCall,
@@ -64,6 +66,8 @@ export interface ClusterOptions {
   readonly evictAfterMs?: number
   /** Age at which a tombstone that all owners hold is reaped. @default 86,400,000 */
   readonly tombstoneGraceMs?: number
+  /** Wait until the first peers are up. With false, {@link Cluster.comeUp} does that later. @default true */
+  readonly comesUp?: boolean
   /** Members that a peer keeps connections to. @default the protocol's default */
   readonly neighboursMax?: number
   /** Bytes of values in one part of a record: a low value makes small records travel in parts. @default the protocol's default */
@@ -86,13 +90,16 @@ export interface ClusterObserver {
   becameDurable?(peer: PeerId, batch: readonly BatchOperation[]): void
   got?(call: AskedCall, answer: GetAnswer, record: WholeRecord | undefined): void
   wrote?(call: AskedCall, answer: PutAnswer): void
+  /** Something inside a peer threw. Without this function, that fails the scenario. */
   threw?(peer: PeerId, error: unknown): void
+  /** @deprecated Its name is now `threw`. */
+  broke?(peer: PeerId, error: unknown): void
 }
 
 /** A cluster whose peers are all up. */
 export async function simulateCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const cluster = new Cluster(options)
-  await cluster.comeUp()
+  if (options.comesUp ?? true) await cluster.comeUp()
   return cluster
 }
 
@@ -325,7 +332,7 @@ export class Cluster {
     return outcome.answer
   }
 
-  delete(peer: PeerId, key: string, context: Seen, options: CallOptions = {}): Promise<PutAnswer> {
+  delete(peer: PeerId, key: string, context: Seen | CausalContext, options: CallOptions = {}): Promise<PutAnswer> {
     return this.put(peer, key, undefined, { ...options, context })
   }
 
@@ -333,25 +340,24 @@ export class Cluster {
   startGet(peer: PeerId, key: string, options: CallOptions, done: (answer: GetAnswer, record: WholeRecord | undefined) => void): void {
     const call = this.#call(options)
     const asked: AskedCall = { kind: 'get', peer, key, ...call, askedAtMs: this.time.nowMs }
-    void this.#whenRead(asked, readKey(this.peer(peer), this.#seal, key, call), done)
+    this.time.watch(this.#whenRead(asked, readKey(this.peer(peer), this.#seal, bytesOfKey(key), call), done))
   }
 
   /** Reads all of a list through a peer, page by page. */
   startList(peer: PeerId, list: string, options: ListCall, done: (answer: ListAnswer) => void): void {
     const { limit, reverse } = options
-    void this.#whenListed(readList(this.peer(peer), this.#seal, list, { ...this.#call(options), limit, reverse }), done)
+    this.time.watch(this.#whenListed(readList(this.peer(peer), this.#seal, list, { ...this.#call(options), limit, reverse }), done))
   }
 
   startPut(peer: PeerId, key: string, value: string | undefined, input: PutInput, done: (answer: PutAnswer) => void): void {
-    const { context = nothingSeen } = input
-    const id = input.request ?? this.nextRequest(peer)
+    const context = seenIn(input.context)
     const bytes = value === undefined ? undefined : encodeUtf8(value)
-    // The id of an earlier answer stays as it is, also that of a delete.
-    const request = requestOf(id, bytes) === id ? id : storedRequest(id, bytes)
+    const request = requestFor(input.request ?? this.nextRequest(peer), bytes)
     const call = this.#call(input)
     const asked: AskedCall = { kind: 'put', peer, key, ...call, askedAtMs: this.time.nowMs }
     if (!this.showsOwnPuts) this.#hidden.add(request)
-    void this.#whenWritten(asked, writeKey(this.peer(peer), this.#seal, { key, value, request, context }, call), done)
+    const write = { key: bytesOfKey(key), value: bytes, request, context }
+    this.time.watch(this.#whenWritten(asked, writeKey(this.peer(peer), this.#seal, write, call), done))
   }
 
   #call({ quorum = 2, sloppy = true, timeoutMs = 5000 }: CallOptions): Required<CallOptions> {
@@ -380,7 +386,7 @@ export class Cluster {
 
   nextRequest(peer: PeerId): RequestId {
     this.#requests += 1
-    return numberedRequest(this.peer(peer).ringPeer?.membership.record?.replica ?? '0'.repeat(16), this.#requests)
+    return this.peer(peer).nextRequest(this.#requests)
   }
 
   /** Owners of a key as `asked` (by default the first running peer) sees the ring, then all other members in walk order. */
@@ -482,8 +488,9 @@ export class Cluster {
       noted: note,
       threw: (peer, error) => {
         note(peer, `BROKE: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`)
-        assert(this.observer.threw !== undefined, `peer ${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
-        this.observer.threw(peer, error)
+        const name = this.observer.threw === undefined ? 'broke' : 'threw'
+        assert(this.observer[name] !== undefined, `peer ${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
+        this.observer[name](peer, error)
       }
     }
   }

@@ -3,10 +3,12 @@
  * at any effect or pause, and its timers may fire late.
  */
 import { isStoreError } from '../../core/errors.ts'
-import type { PeerId } from '../../core/identifiers.ts'
+import type { PeerId, RequestId } from '../../core/identifiers.ts'
+import { numberedRequest } from '../../core/request-names.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { getOutcome, putOutcome, type CallOutcome, type GetCall, type PutCall } from '../run/byte-calls.ts'
 import { PeerClock, throttled } from './peer-clock.ts'
 import { PeerRun, type RunHost } from './peer-run.ts'
 import type { SimulatedPeerParts } from './peer-parts.ts'
@@ -198,6 +200,21 @@ export class SimulatedPeer implements RunHost {
   /** Removes and returns the protocol's outcome of a write made through this peer. */
   outcomeOf(request: string): PutOutcome | undefined {
     return this.#run?.outcomeOf(request)
+  }
+
+  /** @deprecated Use `cluster.startGet`, or `call`. */
+  get(call: GetCall, answer: (outcome: CallOutcome) => void): void {
+    this.parts.time.watch(getOutcome(this, this.parts.configuration, call).then(answer))
+  }
+
+  /** @deprecated Use `cluster.startPut`, or `call`. */
+  put(call: PutCall, answer: (outcome: CallOutcome) => void): void {
+    this.parts.time.watch(putOutcome(this, this.parts.configuration, call).then(answer))
+  }
+
+  /** The request id of this peer's write with this number. `cluster.nextRequest` takes a number that was not used yet. */
+  nextRequest(counter: number): RequestId {
+    return numberedRequest(this.ringPeer?.membership.record?.replica ?? '0'.repeat(16), counter)
   }
 
   leave(): void {

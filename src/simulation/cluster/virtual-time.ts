@@ -41,6 +41,15 @@ export class VirtualTime {
     this.#scheduled += 1
   }
 
+  /** If `work` fails, its error is thrown at whoever lets time pass. Nobody else could catch it. */
+  watch(work: Promise<unknown>): void {
+    work.catch((error: unknown) =>
+      this.after(0, () => {
+        throw error
+      })
+    )
+  }
+
   /** Lets everything happen that is due within `forMs`. */
   async run(forMs: number): Promise<void> {
     const untilMs = this.#nowMs + forMs

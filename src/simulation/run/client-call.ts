@@ -1,9 +1,8 @@
 /** Calls of simulated clients: the public calls of a peer, and their outcomes. */
-import { asContext } from '../../store/input/key-input.ts'
 import { decodeUtf8 } from '../../core/codec.ts'
-import { assert, isStoreError, type ErrorCode } from '../../core/errors.ts'
-import type { PeerId, RequestId } from '../../core/identifiers.ts'
-import { retryIdOf } from '../../core/request-names.ts'
+import { assert, isStoreError, StoreError, type ErrorCode } from '../../core/errors.ts'
+import { requestOf, type PeerId, type RequestId } from '../../core/identifiers.ts'
+import { retryIdOf, storedRequest } from '../../core/request-names.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'
 import { openContext, sealContext, type ContextSeal } from '../../core/versions/context-token.ts'
 import { parseDot } from '../../core/versions/dot.ts'
@@ -18,9 +17,14 @@ import {
 import { toldWhole } from '../../core/versions/record-values.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
 import type { DeleteResult, GetResult, PutResult } from '../../store/api/requests.ts'
-import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
-import { bytesOfKey } from './client-keys.ts'
+import type { Peer } from '../../store/api/peer.ts'
 import { keyText } from './trace.ts'
+
+/** A simulated peer, as its clients need it. */
+export interface CalledPeer {
+  call<Answer>(ask: (peer: Peer) => Promise<Answer>): Promise<Answer | undefined>
+  outcomeOf(request: string): PutOutcome | undefined
+}
 
 export interface CallOptions {
   /** R or W. @default 2 */
@@ -32,8 +36,8 @@ export interface CallOptions {
 }
 
 export interface PutInput extends CallOptions {
-  /** What the caller has read. @default nothing */
-  readonly context?: Seen
+  /** What the caller has read: the context of an answer, or that of a record. @default nothing */
+  readonly context?: Seen | CausalContext
   /** @default a new one */
   readonly request?: RequestId
 }
@@ -95,7 +99,7 @@ export interface ListAnswer {
 
 /** Reads all of a list as a user of the peer does. */
 export async function readList(
-  peer: SimulatedPeer,
+  peer: CalledPeer,
   seal: ContextSeal,
   list: string,
   { quorum, sloppy, timeoutMs, limit, reverse }: Required<ListCall>
@@ -124,12 +128,11 @@ export async function readList(
 
 /** Reads a key as a user of the peer does. */
 export async function readKey(
-  peer: SimulatedPeer,
+  peer: CalledPeer,
   seal: ContextSeal,
-  key: string,
+  bytes: Uint8Array,
   { quorum, sloppy, timeoutMs }: Required<CallOptions>
 ): Promise<Shown> {
-  const bytes = bytesOfKey(key)
   try {
     const result = await peer.call(asked => asked.get(bytes, { r: quorum, sloppy, timeoutMs }))
     if (result === undefined) return { answer: nothing, record: undefined }
@@ -176,20 +179,32 @@ function recordOf({ siblings }: Pick<GetResult, 'siblings'>, context: CausalCont
 
 /** A write of a client; without a value it is a delete. */
 export interface AskedWrite {
-  readonly key: string
-  readonly value: string | undefined
+  readonly key: Uint8Array
+  readonly value: Uint8Array | undefined
   readonly request: RequestId
   readonly context: Seen
 }
 
+/** The stored id of a write. The id of an earlier answer stays as it is, also that of a delete. */
+export function requestFor(id: RequestId, value: Uint8Array | undefined): RequestId {
+  return requestOf(id, value) === id ? id : storedRequest(id, value)
+}
+
+/** What a caller with this context has seen. The context of a record has events, and names no writes. */
+export function seenIn(given: Seen | CausalContext | undefined | null): Seen {
+  if (given === undefined || given === null) return nothingSeen
+  const { context = given, writes = nothingSuperseded } = given as Partial<Seen>
+  if ('vector' in Object(context)) return { context: context as CausalContext, writes }
+  throw new StoreError('ERR_CONTEXT_MALFORMED', 'In a simulation, a context is the `context` of an answer or of a record.')
+}
+
 /** Writes or deletes a key as a user of the peer does. */
 export async function writeKey(
-  peer: SimulatedPeer,
+  peer: CalledPeer,
   seal: ContextSeal,
-  { key, value, request, context }: AskedWrite,
+  { key: bytes, value, request, context }: AskedWrite,
   { quorum, sloppy, timeoutMs }: Required<CallOptions>
 ): Promise<PutAnswer> {
-  const bytes = bytesOfKey(key)
   const token = sealContext(seal, bytes, context)
   const options = { w: quorum, sloppy, timeoutMs, requestId: retryIdOf(request) }
   const answerOf = (result: PutResult | DeleteResult): PutAnswer => {
@@ -200,7 +215,7 @@ export async function writeKey(
   }
   try {
     const result = await peer.call<PutResult | DeleteResult>(asked =>
-      value === undefined ? asked.delete(bytes, asContext(token), options) : asked.put(bytes, asContext(token), value, options)
+      value === undefined ? asked.delete(bytes, token, options) : asked.put(bytes, token, value, options)
     )
     return result === undefined ? unanswered(request, context) : answerOf(result)
   } catch (error) {

@@ -12,7 +12,7 @@ export interface ShrinkOptions {
   /** Runs to try at most. @default 400 */
   readonly runsMax?: number
   /** How a run is made. @default simulate */
-  run?(options: SimulationOptions): Promise<SimulationResult>
+  run?(options: SimulationOptions): Promise<SimulationResult> | SimulationResult
 }
 
 export interface ShrunkRun {
@@ -24,32 +24,41 @@ export interface ShrunkRun {
 }
 
 /** Reduces the failing run of `options`, which failed with `result`. */
-export function shrink(options: SimulationOptions, result: SimulationResult, how: ShrinkOptions = {}): Promise<ShrunkRun> {
+export async function shrink(options: SimulationOptions, result: SimulationResult, how: ShrinkOptions = {}): Promise<ShrunkRun> {
+  const runs = shrinking(options, result, how)
+  let next = runs.next()
+  while (next.done !== true) next = runs.next(await (how.run?.(next.value) ?? simulate(next.value)))
+  return next.value
+}
+
+/** Yields the options of each run to try, and is given its result. */
+type Trying<Outcome = void> = Generator<SimulationOptions, Outcome, SimulationResult>
+
+/** {@link shrink} for a caller who makes the runs. */
+export function shrinking(options: SimulationOptions, result: SimulationResult, how: ShrinkOptions): Trying<ShrunkRun> {
   return new Shrinker(options, result, how).shrink()
 }
 
 class Shrinker {
-  readonly #run: (options: SimulationOptions) => Promise<SimulationResult>
   readonly #runsMax: number
   #options: SimulationOptions
   #result: SimulationResult
   #runs = 0
 
-  constructor(options: SimulationOptions, result: SimulationResult, { runsMax = 400, run = simulate }: ShrinkOptions) {
+  constructor(options: SimulationOptions, result: SimulationResult, { runsMax = 400 }: ShrinkOptions) {
     this.#options = options
     this.#result = result
     this.#runsMax = runsMax
-    this.#run = run
   }
 
-  async shrink(): Promise<ShrunkRun> {
-    await this.#try({ only: this.#result.selection })
+  *shrink(): Trying<ShrunkRun> {
+    yield* this.#try({ only: this.#result.selection })
     for (let size = Number.POSITIVE_INFINITY; this.#size() < size && this.#runs < this.#runsMax;) {
       size = this.#size()
-      await this.#fewerOperations()
-      await this.#fewerPeers()
-      await this.#fewerKinds()
-      await this.#fewerFaults()
+      yield* this.#fewerOperations()
+      yield* this.#fewerPeers()
+      yield* this.#fewerKinds()
+      yield* this.#fewerFaults()
     }
     return { options: this.#options, result: this.#result, runs: this.#runs }
   }
@@ -67,40 +76,40 @@ class Shrinker {
     return this.#options.only ?? this.#result.selection
   }
 
-  async #fewerOperations(): Promise<void> {
+  *#fewerOperations(): Trying {
     for (let step = Math.ceil(this.#operations() / 2); step >= 1;) {
       const operations = this.#operations() - step
-      const isLess = operations >= 0 && (await this.#try({ operations, only: this.#selection() }))
+      const isLess = operations >= 0 && (yield* this.#try({ operations, only: this.#selection() }))
       if (!isLess) step = step === 1 ? 0 : Math.ceil(step / 2)
     }
   }
 
-  async #fewerPeers(): Promise<void> {
-    for (let peers = 1; peers < this.#result.peers; peers++) if (await this.#try({ peers, only: this.#selection() })) return
+  *#fewerPeers(): Trying {
+    for (let peers = 1; peers < this.#result.peers; peers++) if (yield* this.#try({ peers, only: this.#selection() })) return
   }
 
   /** A whole kind at a time. */
-  async #fewerKinds(): Promise<void> {
+  *#fewerKinds(): Trying {
     const kindOf = new Map<FaultSelection[number], string>(this.#result.schedule.map(({ number, kind }) => [number, kind]))
     for (const kind of new Set(this.#selection().map(entry => kindOf.get(entry) ?? entry)))
-      await this.#try({ only: this.#selection().filter(entry => (kindOf.get(entry) ?? entry) !== kind) })
+      yield* this.#try({ only: this.#selection().filter(entry => (kindOf.get(entry) ?? entry) !== kind) })
   }
 
-  async #fewerFaults(): Promise<void> {
+  *#fewerFaults(): Trying {
     for (let size = Math.ceil(this.#selection().length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
       for (let from = 0; from < this.#selection().length;) {
         const without = this.#selection().toSpliced(from, size)
-        if (!(await this.#try({ only: without }))) from += size
+        if (!(yield* this.#try({ only: without }))) from += size
       }
     }
   }
 
   /** Keeps the change if the run still fails with it. */
-  async #try(change: Partial<SimulationOptions>): Promise<boolean> {
+  *#try(change: Partial<SimulationOptions>): Trying<boolean> {
     if (this.#runs >= this.#runsMax) return false
     this.#runs += 1
     const options = { ...this.#options, ...change }
-    const result = await this.#run(options)
+    const result = yield options
     if (result.ok) return false
     // Leave out faults that never fired.
     const only = this.#selectionOf(options, result)

@@ -2,6 +2,7 @@
  * The cluster that scripts of Node.js call without `await`: the same cluster as the awaited one, with everything that can be reached from
  * it.
  */
+import { spawnSync } from 'node:child_process'
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import { StoreError } from '../../../src/core/errors.ts'
@@ -217,3 +218,43 @@ test('blocking costs little beside what the cluster does', long, async () => {
   console.log(`a blocking put takes ${median.toFixed(2)} times as long as an awaited one`)
   expect(median).toBeLessThan(5)
 })
+
+describe('an error in the thread of the clusters is thrown in the script, and the cluster goes on', () => {
+  const failing: Readonly<Record<string, (cluster: Cluster) => unknown>> = {
+    'a context that is none': cluster => cluster.put(ada, 'k', 'v', { context: 'text' as never }),
+    'a context that breaks in the middle of the call': cluster => cluster.put(ada, 'k', 'v', { context: { vector: 7 } as never }),
+    'a call that was only started': cluster => {
+      cluster.startGet(ada, 'k', {}, undefined as never)
+      cluster.run(100)
+    },
+    'a timer that is no function': cluster => {
+      cluster.time.after(1, undefined as never)
+      cluster.run(100)
+    },
+    'a rejection that nobody handles': cluster => {
+      // `leave` does not wait for its work, which tells this observer when it fails.
+      const peer = cluster.peer(cyd)
+      peer.leave()
+      Reflect.set(peer, 'parts', { ...peer.parts, network: undefined, observer: undefined })
+      cluster.run(60_000)
+    }
+  }
+
+  test.each(Object.keys(failing))('%s', name => {
+    const cluster = new Cluster()
+    expect(() => failing[name]?.(cluster)).toThrow(Error)
+    expect(cluster.put(ben, 'other', 'v').status).toBe('ok')
+  })
+})
+
+test('a script is told when the thread of its clusters ends, and why', () => {
+  const entry = new URL('../../../src/entry/nodejs-simulation.ts', import.meta.url).href
+  // Threads inherit the limit, so these large clusters soon use up the memory of theirs.
+  const script = `const { Cluster } = await import('${entry}'); const all = []; for (;;) all.push(new Cluster({ peers: 8, partitions: 65536 }))`
+  const { status, stderr } = spawnSync(process.execPath, ['--max-old-space-size=48', '--input-type=module', '-e', script], {
+    encoding: 'utf8',
+    timeout: 60_000
+  })
+  expect(stderr).toMatch(/ERR_WORKER_OUT_OF_MEMORY[^]*thread of the simulated clusters has ended/)
+  expect(status).toBe(1)
+}, 70_000)

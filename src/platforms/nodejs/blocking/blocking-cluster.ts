@@ -1,5 +1,5 @@
 /**
- * The simulated cluster for scripts and the REPL of Node.js: a scenario reads channel by channel, without `await`.
+ * The simulated cluster for scripts and the REPL of Node.js: a scenario reads line by line, without `await`.
  *
  *     import { Cluster } from 'dynamesh/simulation'
  *
@@ -69,7 +69,7 @@ class LocalMembers {
     const channel: Channel<FromScript, FromClusters> = openChannel()
     const objects = new RemoteObjects(channel)
     unreachable.register(objects, channel)
-    objects.ask('create', 0, options)
+    objects.ask('create', 0, 'cluster', options)
     Object.defineProperty(this, 'close', { configurable: true, value: () => objects.close() })
     return objects.standIn(this, { kind: 'object', id: 0 }) as this
   }
@@ -95,7 +95,8 @@ const unreachable = new FinalizationRegistry<Channel<FromScript, FromClusters>>(
 /** The thread of all clusters, and the way to hand it a port. */
 let thread: { readonly door: MessagePort; readonly signals: Signals } | undefined
 
-function openChannel(): Channel<FromScript, FromClusters> {
+/** A new channel to the thread of all clusters. */
+export function openChannel(): Channel<FromScript, FromClusters> {
   if (thread === undefined || isEnded(thread.signals)) thread = startThread()
   const { port1, port2 } = new MessageChannel()
   thread.door.postMessage(port2, [port2])
@@ -107,6 +108,8 @@ function startThread(): NonNullable<typeof thread> {
   const signals = newSignals()
   const workerData: ThreadData = { door: port2, signals }
   const watch = new Worker(siblingFile('thread-watch'), { workerData, transferList: [port2], execArgv: [] })
+  // A script that waits hears of a failed thread through the signals. The event must not end its process later.
+  watch.on('error', () => undefined)
   // The process ends with its script.
   watch.unref()
   return { door: port1, signals }

@@ -7,21 +7,30 @@ import { receiveMessageOnPort, type MessagePort } from 'node:worker_threads'
 import { StoreError } from '../../../core/errors.ts'
 
 /**
- * Shared by both threads: how many messages were sent to the script, how many to the clusters, and whether the clusters' thread has ended.
+ * Shared by both threads: how many messages were sent to the script, how many to the clusters, whether the clusters' thread has ended,
+ * and whether the watcher has started.
  */
 export type Signals = Int32Array<SharedArrayBuffer>
 
 export const toScript = 0
 export const toClusters = 1
 const hasEnded = 2
+const isWatched = 3
 
-export const newSignals = (): Signals => new Int32Array(new SharedArrayBuffer(3 * Int32Array.BYTES_PER_ELEMENT))
+/** Time for the watcher to start. If it cannot, as when a bundler has left its file out, nobody would ever wake the script. */
+const watcherStartMsMax = 30_000
+
+export const newSignals = (): Signals => new Int32Array(new SharedArrayBuffer(4 * Int32Array.BYTES_PER_ELEMENT))
 
 /** Wakes the script, which will never get an answer. */
 export function tellEnd(signals: Signals): void {
   Atomics.store(signals, hasEnded, 1)
   Atomics.add(signals, toScript, 1)
   Atomics.notify(signals, toScript)
+}
+
+export function tellWatched(signals: Signals): void {
+  Atomics.store(signals, isWatched, 1)
 }
 
 export const isEnded = (signals: Signals): boolean => Atomics.load(signals, hasEnded) === 1
@@ -71,7 +80,9 @@ export class Channel<Sent, Received> {
           'ERR_INTERNAL',
           'The thread of the simulated clusters has ended; the reason was printed. If it had no memory left, use fewer clusters at a time: `cluster.close()` frees one.'
         )
-      Atomics.wait(this.#signals, this.#own, seen)
+      const isQuiet = Atomics.wait(this.#signals, this.#own, seen, watcherStartMsMax) === 'timed-out'
+      if (isQuiet && Atomics.load(this.#signals, isWatched) === 0)
+        throw new StoreError('ERR_INTERNAL', 'The thread of the simulated clusters did not start. In a bundle, use `simulateCluster`.')
     }
   }
 }

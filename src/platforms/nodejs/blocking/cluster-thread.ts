@@ -1,9 +1,10 @@
 /** The thread in which the clusters of a script run: see `blocking-cluster.ts`. Every cluster has its own channel. */
 import { workerData, type MessagePort } from 'node:worker_threads'
 import { assert } from '../../../core/errors.ts'
-import { Cluster, type ClusterOptions } from '../../../simulation/cluster/cluster.ts'
+import { simulateCluster, type Cluster, type ClusterOptions } from '../../../simulation/cluster/cluster.ts'
 import { promisesSettled } from '../../../simulation/cluster/promises-settled.ts'
 import type { SimulatedPeer } from '../../../simulation/cluster/simulated-peer.ts'
+import { simulate } from '../../../simulation/run/simulate.ts'
 import { Channel, toClusters, type Signals } from './channel.ts'
 import { ServedObjects } from './served-objects.ts'
 
@@ -20,17 +21,23 @@ export interface ThreadData {
   readonly signals: Signals
 }
 
+const simulator = { simulate }
+
+/** Errors that nobody caught. The script makes one call at a time, so they belong to the call that it waits for. */
+const uncaught: unknown[] = []
+process.on('uncaughtException', error => void uncaught.push(error))
+
 function serve(port: MessagePort, signals: Signals): void {
   let cluster: Cluster | undefined
   const objects = new ServedObjects(new Channel(port, signals, toClusters), {
-    create: async options => {
-      cluster = new Cluster(options as ClusterOptions)
-      await cluster.comeUp()
+    create: async (kind, options) => {
+      if (kind === 'simulator') return simulator
+      cluster = await simulateCluster(options as ClusterOptions)
       return cluster
     },
     wait: async (target, promise) => {
       // These advance virtual time themselves. For other targets it is advanced here.
-      if (target === cluster || target === cluster?.time) return await promise
+      if (target === simulator || target === cluster || target === cluster?.time) return await promise
       let isSettled = false
       const settle = (): void => void (isSettled = true)
       promise.then(settle, settle)
@@ -41,6 +48,7 @@ function serve(port: MessagePort, signals: Signals): void {
     settled: async () => {
       await promisesSettled()
       if (cluster !== undefined) await started(cluster)
+      for (const error of uncaught.splice(0)) throw error
     }
   })
   objects.serve()

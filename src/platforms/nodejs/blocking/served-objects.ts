@@ -1,5 +1,6 @@
 /** The other side of `remote-objects.ts`: objects that a script in another thread reads, calls and changes, one request at a time. */
 import { inspect, types, type InspectOptions } from 'node:util'
+import { StoreError } from '../../../core/errors.ts'
 import { isPlain, pack, unpack, type Reference } from './carried-values.ts'
 import type { Channel } from './channel.ts'
 import { methodMark, type Answer, type Failure, type FromClusters, type FromScript, type Request } from './requests.ts'
@@ -45,10 +46,36 @@ export class ServedObjects {
   }
 
   async #answer(request: Request): Promise<void> {
-    const answer = await this.#answerTo(request)
-    while (this.#abandoned.length > 0) await this.#abandoned.shift()?.()
-    if (!reads.has(request.act)) await this.#host.settled()
-    this.#channel.send(answer)
+    let answer = await this.#answerTo(request)
+    try {
+      while (this.#abandoned.length > 0) await this.#abandoned.shift()?.()
+      if (!reads.has(request.act)) await this.#host.settled()
+    } catch (error) {
+      if (answer.type !== 'failure') answer = this.#failure(error)
+    }
+    this.#send(answer)
+  }
+
+  /** The script waits until it gets something, so an answer that cannot be copied becomes a failure. */
+  #send(answer: Answer | Failure): void {
+    try {
+      this.#channel.send(answer)
+    } catch (error) {
+      this.#channel.send(this.#plainFailure(answer.type === 'failure' ? answer.error : error))
+    }
+  }
+
+  #failure(error: unknown): Failure {
+    try {
+      return { type: 'failure', error: this.#pack(error) }
+    } catch {
+      return this.#plainFailure(error)
+    }
+  }
+
+  #plainFailure(error: unknown): Failure {
+    const message = `The outcome of this call cannot be copied from the thread of the simulated clusters: ${inspect(error)}`
+    return { type: 'failure', error: this.#pack(new StoreError('ERR_USAGE', message)) }
   }
 
   async #answerTo(request: Request): Promise<Answer | Failure> {
@@ -60,7 +87,7 @@ export class ServedObjects {
       const value = await this.#finished(this.#served[request.target]?.value, this.#perform(request))
       return { type: 'answer', value: this.#packAnswer(request, value) }
     } catch (error) {
-      return { type: 'failure', error: this.#pack(error) }
+      return this.#failure(error)
     }
   }
 
@@ -74,7 +101,7 @@ export class ServedObjects {
       }
       return { type: 'answer', value: this.#packAnswer(request, value) }
     } catch (error) {
-      return { type: 'failure', error: this.#pack(error) }
+      return this.#failure(error)
     }
   }
 
@@ -155,7 +182,7 @@ export class ServedObjects {
       this.#channel.send({ type: 'callback', id, args: args.map(value => this.#pack(value)) })
       for (;;) {
         const message = this.#channel.receive()
-        if (message.type === 'request') this.#channel.send(this.#answerAtOnce(message))
+        if (message.type === 'request') this.#send(this.#answerAtOnce(message))
         if (message.type === 'answer') return this.#unpack(message.value)
       }
     }
@@ -174,12 +201,10 @@ function isAsyncIterable(value: unknown): value is AsyncIterable<unknown> {
   return typeof value === 'object' && value !== null && Symbol.asyncIterator in value
 }
 
-/** True for what is copied: everything but functions, objects of classes, and object literals that have functions. */
+/** True for what is copied: everything but functions, objects of classes, and object literals that have functions or getters. */
 function isData(value: object): boolean {
   if (Array.isArray(value) || types.isMap(value) || types.isSet(value) || ArrayBuffer.isView(value)) return true
   if (types.isAnyArrayBuffer(value) || value instanceof Error) return true
   if (typeof value === 'function' || !isPlain(value)) return false
-  return Object.values(Object.getOwnPropertyDescriptors(value)).every(
-    ({ value: member }) => member !== undefined && typeof member !== 'function'
-  )
+  return Object.values(Object.getOwnPropertyDescriptors(value)).every(member => 'value' in member && typeof member.value !== 'function')
 }
