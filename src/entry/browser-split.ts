@@ -6,6 +6,9 @@
 import type { Peer } from '../store/api/peer.ts'
 import type { PeerOptions } from '../store/api/options.ts'
 import { startInBrowser } from '../platforms/browser/browser-start.ts'
+import type * as Engine from '../platforms/browser/browser-engine.ts'
+import { platformBefore } from '../platforms/browser/page-platform.ts'
+import type { Platform } from '../store/runtime/platform.ts'
 
 export * from './public.ts'
 export { indexedDbStorage } from '../adapters/indexeddb/indexeddb-storage.ts'
@@ -26,5 +29,24 @@ export { tabStorage } from '../adapters/indexeddb/tab-storage.ts'
  * @example const peer = await createPeer({ cluster: 'shop', storage: 'shop-data' })
  */
 export function createPeer(options: PeerOptions): Promise<Peer> {
-  return startInBrowser(options, () => import('../platforms/browser/browser-engine.ts'))
+  return startInBrowser(options, importEngine)
+}
+
+/**
+ * What a peer in a browser runs on. Its signatures, network and address checks throw `ERR_USAGE` until libp2p has loaded, which this call
+ * begins. Importing libp2p here would make some bundlers load it before the first draw of every app.
+ *
+ * @deprecated `createPeer` makes its own. For a storage, use `tabStorage` or `memoryStorage`.
+ */
+export function browserPlatform(): Platform {
+  // If the engine does not load, the parts that need it say so when they are called.
+  importEngine().catch(() => undefined)
+  return platformBefore(() => loaded)
+}
+
+let loaded: typeof Engine | undefined
+
+async function importEngine(): Promise<typeof Engine> {
+  loaded = await import('../platforms/browser/browser-engine.ts')
+  return loaded
 }

@@ -4,11 +4,9 @@ import { ed25519Identity, ed25519Verifier } from '../../adapters/identity/ed2551
 import { checkAddress, isLocal, parseAddress } from '../../adapters/libp2p/addresses.ts'
 import { libp2pNetwork } from '../../adapters/libp2p/network.ts'
 import { browserTransports } from '../../adapters/libp2p/transports.browser.ts'
-import { memoryStorage } from '../../adapters/memory/memory-storage.ts'
-import { systemRandom } from '../../adapters/system/system-random.ts'
-import { storagesOfTabs, tabStorage } from '../../adapters/indexeddb/tab-storage.ts'
+import { storagesOfTabs } from '../../adapters/indexeddb/tab-storage.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
-import { workerClock } from '../../adapters/system/worker-clock.ts'
+import type { workerClock } from '../../adapters/system/worker-clock.ts'
 import { leasedStorage } from '../../adapters/indexeddb/indexeddb-storage.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -18,33 +16,23 @@ import { createPeerOn } from '../../store/service/start.ts'
 import type { CheckedPeerOptions } from '../../store/input/options.ts'
 import type { Platform } from '../../store/runtime/platform.ts'
 import { lead, type Leader, type Term } from '../../store/tabs/leader.ts'
-import { browserDefaults } from './browser-defaults.ts'
+import { pageParts, type EngineParts, type PageParts } from './page-platform.ts'
 
 /** The platform of a browser tab. */
-function browserPlatform(clock = workerClock()): Platform {
-  const random = systemRandom()
+export function browserPlatform(clock?: ReturnType<typeof workerClock>): Platform {
+  const page = pageParts(clock)
+  return { ...page, ...engineParts(page) }
+}
+
+export function engineParts({ clock, random }: PageParts): EngineParts {
   return {
-    defaults: browserDefaults,
-    clock,
-    random,
     verifier: ed25519Verifier,
     identity: ed25519Identity,
-    storage: (name, bytesMax) => {
-      const limits = bytesMax === undefined ? {} : { bytesMax }
-      return name === 'memory' ? memoryStorage(limits) : tabStorage(name, limits)
-    },
     network: settings => libp2pNetwork({ ...settings, transports: browserTransports, clock, random }),
     clusterKey,
     isLocal,
     checkAddress: address =>
-      checkAddress(address) ?? (isTcp(address) ? 'a page cannot dial TCP; take the address that has /ws in it' : undefined),
-    onGoodbye: goodbye => {
-      globalThis.addEventListener('pagehide', goodbye)
-      return () => {
-        globalThis.removeEventListener('pagehide', goodbye)
-        clock.close()
-      }
-    }
+      checkAddress(address) ?? (isTcp(address) ? 'a page cannot dial TCP; take the address that has /ws in it' : undefined)
   }
 }
 

@@ -1,0 +1,52 @@
+/** The parts of a browser's platform that need neither libp2p nor signatures, so that a page has them before the engine is loaded. */
+import { tabStorage } from '../../adapters/indexeddb/tab-storage.ts'
+import { memoryStorage } from '../../adapters/memory/memory-storage.ts'
+import { systemRandom } from '../../adapters/system/system-random.ts'
+import { workerClock } from '../../adapters/system/worker-clock.ts'
+import { StoreError } from '../../core/errors.ts'
+import type { Platform } from '../../store/runtime/platform.ts'
+import { browserDefaults } from './browser-defaults.ts'
+
+export type PageParts = Pick<Platform, 'defaults' | 'clock' | 'random' | 'storage' | 'onGoodbye'>
+export type EngineParts = Omit<Platform, keyof PageParts>
+
+export function pageParts(clock: ReturnType<typeof workerClock> = workerClock()): PageParts {
+  return {
+    defaults: browserDefaults,
+    clock,
+    random: systemRandom(),
+    storage: (name, bytesMax) => {
+      const limits = bytesMax === undefined ? {} : { bytesMax }
+      return name === 'memory' ? memoryStorage(limits) : tabStorage(name, limits)
+    },
+    onGoodbye: goodbye => {
+      globalThis.addEventListener('pagehide', goodbye)
+      return () => {
+        globalThis.removeEventListener('pagehide', goodbye)
+        clock.close()
+      }
+    }
+  }
+}
+
+/** A whole platform, whose other parts come from an engine that may still be loading. `engine` answers it once it is there. */
+export function platformBefore(engine: () => { engineParts(page: PageParts): EngineParts } | undefined): Platform {
+  const page = pageParts()
+  const parts = (): EngineParts => engine()?.engineParts(page) ?? notLoadedYet()
+  return {
+    ...page,
+    verifier: { verify: (...signed) => parts().verifier.verify(...signed) },
+    identity: seed => parts().identity(seed),
+    network: settings => parts().network(settings),
+    clusterKey: (secret, cluster) => parts().clusterKey(secret, cluster),
+    isLocal: address => parts().isLocal(address),
+    checkAddress: address => parts().checkAddress(address)
+  }
+}
+
+function notLoadedYet(): never {
+  throw new StoreError(
+    'ERR_USAGE',
+    "This part of browserPlatform() needs libp2p, which is not loaded yet. Import browserPlatform from 'dynamesh/unsplit' to have it at once."
+  )
+}
