@@ -7,6 +7,8 @@ export type {
   Collection,
   CollectionOptions,
   CollectionReads,
+  DataTypeCollection,
+  DataTypeCollectionOptions,
   Entries,
   EntriesOptions,
   Entry,

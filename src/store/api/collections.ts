@@ -34,7 +34,7 @@ export interface Encrypted<Inner> {
 }
 
 /** A collection whose values merge by themselves. */
-export interface CollectionOptions<Value> {
+export interface DataTypeCollectionOptions<Value> {
   /** The data type, e.g. `record({ title: text(), done: flag() })`. */
   readonly of: DataType<Value> | Encrypted<DataType<Value>>
   /** A synchronous Standard Schema (zod, valibot, arktype). It checks what is written and read, and changes nothing. @default none */
@@ -46,7 +46,7 @@ export interface CollectionOptions<Value> {
 }
 
 /** A collection with your own encoding and merge. */
-export interface CodecCollectionOptions<Value> extends Pick<CollectionOptions<Value>, 'schema'> {
+export interface CodecCollectionOptions<Value> extends Pick<DataTypeCollectionOptions<Value>, 'schema'> {
   /** Turns your values into bytes and back, e.g. `json()`. */
   readonly codec: Codec<Value> | Encrypted<Codec<Value>>
   /**
@@ -58,6 +58,9 @@ export interface CodecCollectionOptions<Value> extends Pick<CollectionOptions<Va
   /** Merges siblings in several orders, and reports `ERR_OPTIONS` if the results differ. @default true if NODE_ENV is 'development' */
   readonly checkMerge?: boolean | undefined
 }
+
+/** The options of either kind of collection: `of`, or else `codec` and `merge`. `collection` checks that when it is called. */
+export interface CollectionOptions<Value> extends Partial<DataTypeCollectionOptions<Value>>, Partial<CodecCollectionOptions<Value>> {}
 
 /** The result of reading one entry. */
 export interface Item<Value> {
@@ -99,7 +102,7 @@ export type LiveEntry<Value> = Pick<Item<Value>, 'value' | 'from'> & Known
 /** The reading calls of a collection. They fail like {@link Peer.get}. */
 export interface CollectionReads<Value> {
   readonly peer: { readonly peerId: string }
-  /** An entry's key is `[list, id]`. */
+  /** An entry's key is `[list, id]`. An id that is empty, or just too long for that, has the plain key `list:id` and is not listed. */
   readonly list: string
   /**
    * One entry. Fails with `ERR_VALUE_MALFORMED` or `ERR_DECRYPTION` if none of its values can be read.
@@ -151,27 +154,64 @@ export interface CollectionReads<Value> {
   sync(id?: string): Live<SyncState>
 }
 
-/** Entries that merge by themselves. Writes fail like {@link Peer.put}, and with `ERR_VALUE_TYPE` for a value that does not fit. */
+/**
+ * Either kind of collection. Its type lets `put` and `delete` be called in both ways, and only the way of its own kind works. The compiler
+ * checks that too if you name the kind: {@link DataTypeCollection} or {@link CodecCollection}.
+ */
 export interface Collection<Value> extends CollectionReads<Value> {
+  /**
+   * See {@link DataTypeCollection.in}.
+   *
+   * @example const groceries = items.in('groceries')
+   */
+  in(group: string): Collection<Value>
+  /**
+   * See {@link DataTypeCollection.put} and {@link CodecCollection.put}.
+   *
+   * @example await items.put('milk', { title: 'Milk', done: false })
+   */
+  put(
+    id: string,
+    ...write: [value: Value, options?: UpdateOptions | undefined] | [context: ContextInput, value: Value, options?: PutOptions | undefined]
+  ): Promise<PutResult>
+  /**
+   * Calls `change` once and writes its result.
+   * Fails with `ERR_NOT_KNOWN_YET` offline if the entry was never read, and with `ERR_VALUE_MALFORMED` if it cannot be read.
+   *
+   * @example await likes.update('post', (count = 0) => count + 1)
+   */
+  update(id: string, change: (value: Value | undefined) => Value, options?: UpdateOptions): Promise<PutResult>
+  /**
+   * The same, where `change` may answer `undefined`. That leaves the entry as it is, and is then the result of the call.
+   *
+   * @example await items.update('milk', item => item && { ...item, done: true })
+   */
+  update(id: string, change: (value: Value | undefined) => Value | undefined, options?: UpdateOptions): Promise<PutResult | undefined>
+  /**
+   * See {@link DataTypeCollection.delete} and {@link CodecCollection.delete}.
+   *
+   * @example await items.delete('milk')
+   */
+  delete(
+    id: string,
+    ...write: [options?: WriteOptions | undefined] | [context: ContextInput, options?: DeleteOptions | undefined]
+  ): Promise<DeleteResult>
+}
+
+/** Entries that merge by themselves. Writes fail like {@link Peer.put}, and with `ERR_VALUE_TYPE` for a value that does not fit. */
+export interface DataTypeCollection<Value> extends Omit<Collection<Value>, 'in' | 'put' | 'delete'> {
   /**
    * A separate list of the same type. Each list has its own N owners, so groups spread a large collection over the cluster.
    *
    * @example const groceries = items.in('groceries')
    */
-  in(group: string): Collection<Value>
+  in(group: string): DataTypeCollection<Value>
   /**
    * Creates the entry, or edits the fields that differ. Offline, it is merged later with an entry that this device has never read.
    *
    * @example await items.put('milk', { title: 'Milk', done: false })
    */
   put(id: string, value: Value, options?: UpdateOptions): Promise<PutResult>
-  /**
-   * Calls `change` once and writes its result. `undefined` leaves the entry as it is, and is then the result of the call.
-   * Fails with `ERR_NOT_KNOWN_YET` offline if the entry was never read, and with `ERR_VALUE_MALFORMED` if it cannot be read.
-   *
-   * @example await items.update('milk', item => item && { ...item, done: true })
-   */
-  update(id: string, change: (value: Value | undefined) => Value | undefined, options?: UpdateOptions): Promise<PutResult | undefined>
   /**
    * Deletes the entry as this peer sees it. A concurrent edit wins, and keeps the whole entry.
    *
@@ -183,7 +223,7 @@ export interface Collection<Value> extends CollectionReads<Value> {
 /** Entries with your own codec and merge. `put` and `delete` take the context of a read. */
 export interface CodecCollection<Value> extends Omit<Collection<Value>, 'in' | 'put' | 'delete'> {
   /**
-   * See {@link Collection.in}.
+   * See {@link DataTypeCollection.in}.
    *
    * @example const open = carts.in('open')
    */

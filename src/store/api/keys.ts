@@ -9,8 +9,7 @@ export type KeyPart = string | Uint8Array
 export type KeyInput = KeyPart | readonly [list: KeyPart, item: KeyPart]
 /** See {@link KeyPart}. */
 export type ValueInput = string | Uint8Array
-declare const contextBrand: unique symbol
-/** The opaque token of what a caller has read. It has its own type, so that a value in its place does not compile. */
-export type Context = Uint8Array & { readonly [contextBrand]: true }
-/** A context from a result or from `asContext`. `undefined` and `null` mean "I have read nothing". */
-export type ContextInput = Context | (string & { readonly [contextBrand]: true }) | undefined | null
+/** The opaque token of what a caller has read. */
+export type Context = Uint8Array
+/** A context, as bytes or as their base64url text. `undefined` and `null` mean "I have read nothing". */
+export type ContextInput = Context | string | undefined | null

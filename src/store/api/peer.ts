@@ -22,7 +22,14 @@ import type {
 } from './requests.ts'
 import type { RingInfo, KeyPlacement, KeyInfo, PeerStatus } from './status.ts'
 import type { PeerEvents } from './events.ts'
-import type { CollectionOptions, CodecCollectionOptions, Collection, CodecCollection } from './collections.ts'
+import type {
+  CollectionOptions,
+  DataTypeCollection,
+  DataTypeCollectionOptions,
+  CodecCollectionOptions,
+  Collection,
+  CodecCollection
+} from './collections.ts'
 import type { SyncState, SyncScope } from './sync.ts'
 import type { Presence } from './presence.ts'
 
@@ -93,6 +100,12 @@ export interface Peer extends EventTarget, DeviceCalls {
    * Typed entries that merge by themselves. Throws `ERR_OPTIONS` for a name that is empty or has a colon.
    *
    * @example const items = peer.collection('items', { of: record({ title: text(), done: flag() }) })
+   */
+  collection<Value>(name: string, options: DataTypeCollectionOptions<Value>): DataTypeCollection<Value>
+  /**
+   * Either kind, for options that have the type `CollectionOptions`.
+   *
+   * @example const entries = peer.collection('entries', options)
    */
   collection<Value>(name: string, options: CollectionOptions<Value>): Collection<Value>
   /**

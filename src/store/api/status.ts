@@ -69,10 +69,10 @@ export interface PeerStatus {
   /** Name of the cluster. */
   readonly cluster: string
   /**
-   * `isolated` while no other member can be reached though some are known or there is an address to join by; `storage-lost` while the storage is gone:
-   * nothing is served then, until it can be opened again.
+   * `isolated` while no other member can be reached though some are known or there is an address to join by; `storage-lost` while the
+   * storage is gone: nothing is served then, until it can be opened again. A peer that `createPeer` has returned is past `starting`.
    */
-  readonly state: 'joining' | 'up' | 'isolated' | 'leaving' | 'left' | 'storage-lost' | 'stopped'
+  readonly state: 'starting' | 'joining' | 'up' | 'isolated' | 'leaving' | 'left' | 'storage-lost' | 'stopped'
   /** Why other peers refuse this one, for example because the secret was rotated while it was away. `undefined` once a peer admits it. */
   readonly refusal: JoinRefusal | undefined
   /** Where tabs share a peer: whether this one runs it. A follower's status may be a second old. */

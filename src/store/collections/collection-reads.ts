@@ -1,22 +1,32 @@
 /** Reads and watches a collection: one entry, or all in order. An entry that cannot be read stops no other. */
 import { StoreError } from '../../core/errors.ts'
-import { rangeLimitMax } from '../../core/limits.ts'
+import { keyBytesMax, rangeLimitMax } from '../../core/limits.ts'
 import type { CollectionReads, Entries, EntriesOptions, Entry, Item, Known } from '../api/collections.ts'
 import type { Context, ContextInput } from '../api/keys.ts'
 import type { GetResult, RangeChange, WatchOptions, WatchRangeOptions } from '../api/requests.ts'
 import { live, type Live } from '../runtime/live.ts'
-import { kindOf } from '../runtime/text.ts'
+import { kindOf, utf8Bytes } from '../runtime/text.ts'
 import type { Decoded, Formats } from './formats.ts'
 import type { Host } from './host.ts'
 import { unknownEntries, unknownEntry } from './unknown.ts'
 
-export function entryKey(list: string, id: unknown): readonly [list: string, id: string] {
-  if (typeof id === 'string') return [list, id]
+/**
+ * The key of an entry. An item of a list cannot be empty, and takes two bytes more than `list:id`, which was once the key of every entry.
+ * So the few ids that fit only into that plain key still have it.
+ */
+export function entryKey(list: string, given: unknown): string | readonly [list: string, id: string] {
+  const id = checkedId(given)
+  const plainBytes = utf8Bytes(list) + 1 + utf8Bytes(id)
+  return id === '' || (plainBytes <= keyBytesMax && plainBytes + 2 > keyBytesMax) ? `${list}:${id}` : [list, id]
+}
+
+export function checkedId(id: unknown): string {
+  if (typeof id === 'string') return id
   throw new StoreError('ERR_KEY_TYPE', `the id in a collection must be a string, got ${kindOf(id)}.`)
 }
 
 /** Stands for a context that covers a value which did not open. It is no valid token, so every write refuses a copy of it too. */
-export const withheldContext = Uint8Array.of(0) as Context
+export const withheldContext: Context = Uint8Array.of(0)
 
 export function usableContext(context: ContextInput): ContextInput {
   if (context !== withheldContext) return context

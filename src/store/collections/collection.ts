@@ -5,16 +5,24 @@ import { requestOf, withoutValue, type RequestId } from '../../core/identifiers.
 import { indeterminateEditsMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { folded, retryIdOf } from '../../core/request-names.ts'
-import type { CodecCollection, CodecCollectionOptions, Collection, CollectionOptions } from '../api/collections.ts'
+import type {
+  CodecCollection,
+  CodecCollectionOptions,
+  Collection,
+  CollectionOptions,
+  DataTypeCollection,
+  DataTypeCollectionOptions
+} from '../api/collections.ts'
 import type { DeleteResult, PutResult, SiblingInfo, UpdateOptions, WriteOptions } from '../api/requests.ts'
 import { validated } from './data-types/schema.ts'
 import { OptionReader } from '../input/option-reader.ts'
 import { kindOf, utf8 } from '../runtime/text.ts'
-import { collectionReads, entryKey, usableContext, withheldContext } from './collection-reads.ts'
+import { checkedId, collectionReads, entryKey, usableContext, withheldContext } from './collection-reads.ts'
 import { codecFormat, dataTypeFormat, isEncrypted, jsonCopy, plain, type Format, type Formats } from './formats.ts'
 import type { Host } from './host.ts'
 
 type Key = ReturnType<typeof entryKey>
+type Change<Value> = (value: Value | undefined) => Value | undefined
 
 /** Ends an update whose change leaves the entry as it is. */
 class Unchanged extends Error {}
@@ -29,16 +37,16 @@ export class Collections {
     this.#host = host
   }
 
-  open<Value>(name: string, options: CollectionOptions<Value> | CodecCollectionOptions<Value>): Collection<Value> | CodecCollection<Value> {
-    const checked = checkOptions(name, options)
+  open<Value>(name: string, options: CollectionOptions<Value>): Collection<Value> {
+    const checked = checkOptions(name, options) as DataTypeCollectionOptions<Value> | CodecCollectionOptions<Value>
     return 'of' in checked ? this.#ofDataType(name, checked) : this.#ofCodec(name, checked)
   }
 
   #formats<Value>(list: string, codec: unknown, format: Format<Value>): Formats<Value> {
-    return id => (isEncrypted(codec) ? codec.wrap(format, this.#host, entryKey(list, id)) : format)
+    return id => (isEncrypted(codec) ? codec.wrap(format, this.#host, [list, checkedId(id)]) : format)
   }
 
-  #ofDataType<Value>(list: string, given: CollectionOptions<Value>): Collection<Value> {
+  #ofDataType<Value>(list: string, given: DataTypeCollectionOptions<Value>): DataTypeCollection<Value> {
     const formats = this.#formats(list, given.of, dataTypeFormat(given))
     return {
       ...collectionReads(this.#host, list, formats),
@@ -47,7 +55,7 @@ export class Collections {
         const copy = jsonCopy(value)
         return this.#write(entryKey(list, id), formats(id), () => copy, { ...options, expiresAt: options?.expiresAt ?? Infinity }, true)
       },
-      update: async (id, change, options) => this.#update(entryKey(list, id), formats(id), change, options),
+      update: this.#updateOf(list, formats),
       delete: async (id, options) =>
         isEncrypted(given.of)
           ? this.#deleteOpened(entryKey(list, id), formats(id), options)
@@ -68,7 +76,7 @@ export class Collections {
         const requestId = (options?.requestId ?? retryIdOf((peer.replicaId + toHex(random.bytes(4))) as RequestId)) as RequestId
         return peer.put(entryKey(list, id), usableContext(context), sealedFor(requestId, bytes, format.sealed), { ...options, requestId })
       },
-      update: async (id, change, options) => this.#update(entryKey(list, id), formats(id), change, options),
+      update: this.#updateOf(list, formats),
       delete: async (id, context, options) => peer.delete(entryKey(list, id), usableContext(context), options)
     }
   }
@@ -93,10 +101,17 @@ export class Collections {
     }
   }
 
+  #updateOf<Value>(list: string, formats: Formats<Value>): Collection<Value>['update'] {
+    const update = async (id: string, change: Change<Value>, options?: UpdateOptions): Promise<PutResult | undefined> =>
+      this.#update(entryKey(list, id), formats(id), change, options)
+    // It answers `undefined` only if the change does.
+    return update as Collection<Value>['update']
+  }
+
   async #update<Value>(
     key: Key,
     format: Format<Value>,
-    change: (value: Value | undefined) => Value | undefined,
+    change: Change<Value>,
     options: UpdateOptions | undefined
   ): Promise<PutResult | undefined> {
     if (typeof change !== 'function')
@@ -160,7 +175,7 @@ function sealedFor(requestId: unknown, bytes: Uint8Array, seal: NonNullable<Form
 
 /** Colons are escaped, so that `in('a:b')` and `in('a').in('b')` are different lists. */
 function groupOf(list: string, group: string): string {
-  return `${list}:${entryKey(list, group)[1].replaceAll(/[\\:]/g, '\\$&')}`
+  return `${list}:${checkedId(group).replaceAll(/[\\:]/g, '\\$&')}`
 }
 
 function checkOptions<Options extends object>(name: unknown, options: Options): Options {

@@ -2,7 +2,7 @@
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { sha256 } from '../../core/hash.ts'
-import type { CodecCollectionOptions, CollectionOptions, Encrypted, Item } from '../api/collections.ts'
+import type { CodecCollectionOptions, DataTypeCollectionOptions, Encrypted, Item } from '../api/collections.ts'
 import type { SiblingInfo } from '../api/requests.ts'
 import type { DataType } from '../api/data-types.ts'
 import { decodeStore, emptyNode, encodeStore, mergeStores, sortedJson, type DotStore } from './data-types/dot-store.ts'
@@ -50,7 +50,7 @@ export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
   return isEncrypted(given) ? given.inner : (given as Inner)
 }
 
-export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }: CollectionOptions<Value>): Format<Value> {
+export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }: DataTypeCollectionOptions<Value>): Format<Value> {
   const of = plain(type)
   const merged = (stores: readonly DotStore[]): DotStore | undefined => (stores.length === 0 ? undefined : stores.reduce(mergeStores))
   const storesOf = (siblings: readonly SiblingInfo[]): readonly DotStore[] =>

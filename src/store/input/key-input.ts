@@ -95,12 +95,12 @@ export function contextInput(context: unknown): Uint8Array | string | undefined 
 }
 
 /**
- * Gives a context its type back after you have stored or sent it, as bytes or as their base64url text. The call that takes it checks it.
+ * Returns `token`. It can show a reader that stored bytes, or their base64url text, are a context. The call that takes it checks it.
  *
  * @example await peer.put('cart:42', asContext(form.context), form.value)
  */
 export function asContext(token: Uint8Array | string | undefined | null): ContextInput {
-  return token as ContextInput
+  return token
 }
 
 function valueHint(value: unknown): string {

@@ -193,7 +193,7 @@ export class SmallStore {
 }
 
 function contextOf(dots: string): Context {
-  return new TextEncoder().encode(dots) as Context
+  return new TextEncoder().encode(dots)
 }
 
 function dotsOf(context: ContextInput): readonly string[] {

@@ -6,13 +6,13 @@ import type { ContextInput, GetResult, Json, json, Peer, UpdateOptions, WatchOpt
 import { readText } from '../../setup/project.ts'
 import { startPeer } from '../../setup/peers.ts'
 
-test('a value is no context, a Date is no JSON, and a signal may be undefined', () => {
+test('stored bytes and text are contexts, a Date is no JSON, and a signal may be undefined', () => {
   interface Tree {
     readonly name?: string
     readonly children: readonly Tree[]
   }
-  expectTypeOf<string>().not.toExtend<ContextInput>()
-  expectTypeOf<Uint8Array>().not.toExtend<ContextInput>()
+  expectTypeOf<string>().toExtend<ContextInput>()
+  expectTypeOf<Uint8Array>().toExtend<ContextInput>()
   expectTypeOf<GetResult['context']>().toExtend<ContextInput>()
   expectTypeOf<Parameters<typeof json<Tree>>>().toEqualTypeOf<[]>()
   expectTypeOf<Parameters<typeof json<Date>>['length']>().toEqualTypeOf<1>()

@@ -1,7 +1,6 @@
 /** Results and options of a peer as plain JSON data on the control socket, and back: bytes as base64url, absent as `null` or left out. */
 import { fromBase64Url, toBase64Url } from '../../../core/bytes.ts'
 import { StoreError } from '../../../core/errors.ts'
-import type { Context } from '../../../store/api/keys.ts'
 import type { DeleteOptions, GetResult, PutResult, SiblingInfo } from '../../../store/api/requests.ts'
 import type { KeyInfo, KeyPlacement } from '../../../store/api/status.ts'
 import { decodeUtf8 } from '../../terminal/escape.ts'
@@ -75,7 +74,7 @@ export function decodeGetResult(frame: Uint8Array): GetResult {
   })
   const values = siblings.flatMap(sibling => (sibling.value === undefined ? [] : [sibling.value]))
   const { from, replied, r, n } = plain
-  return { values, texts: values.map(decodeUtf8), siblings, context: contextOf(head) as Context, from, replied, r, n }
+  return { values, texts: values.map(decodeUtf8), siblings, context: contextOf(head), from, replied, r, n }
 }
 
 type PlainSibling = Omit<SiblingInfo, 'value' | 'text'> & { readonly bytes: number | null }

@@ -1,0 +1,122 @@
+/** Calls and types of a peer as programs of commit ab2b810 used them, beside those of 817c4ac. `npm run typecheck` checks the types. */
+/* oxlint-disable typescript/no-deprecated -- what is deprecated must still work */
+import { describe, expect, expectTypeOf, test } from 'vitest'
+import { toBase64Url } from '../../../src/core/bytes.ts'
+import type { PeerId } from '../../../src/core/identifiers.ts'
+import { keyBytesMax } from '../../../src/core/limits.ts'
+import {
+  counter,
+  encrypted,
+  json,
+  type CodecCollection,
+  type Collection,
+  type CollectionOptions,
+  type ContextInput,
+  type DataTypeCollection,
+  type PeerStatus,
+  type PutResult
+} from '../../../src/entry/public.ts'
+import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { ada, ben, clusterOf } from '../../setup/cast.ts'
+
+type Cart = readonly string[]
+const merge = (carts: readonly Cart[]): Cart => [...new Set(carts.flat())].toSorted()
+const cartOptions: CollectionOptions<Cart> = { codec: json<Cart>(), merge }
+
+describe('the type Collection', () => {
+  test('takes a collection with a codec, whose writes have a context', async () => {
+    const cluster = await clusterOf(1)
+    await cluster.ask(ada, async peer => {
+      const all: Collection<Cart>[] = [peer.collection('a', cartOptions), peer.collection('b', { codec: json<Cart>(), merge })]
+      for (const carts of all) {
+        const first = await carts.put('42', null, ['milk'], { w: 1 })
+        let context: Uint8Array = Uint8Array.from(first.context)
+        ;({ context } = await carts.put('42', context, ['eggs']))
+        const updated: PutResult = await carts.update('42', (cart = []) => [...cart, 'tea'])
+        expect((await carts.get('42')).values).toEqual([['eggs', 'tea']])
+        const stored: ContextInput = toBase64Url(updated.context)
+        expect(context).not.toEqual(updated.context)
+        expect(await carts.delete('42', stored, { w: 1 })).toMatchObject({ existed: true })
+      }
+    })
+  })
+
+  test('takes a collection of a data type, whose writes have none', async () => {
+    const cluster = await clusterOf(1)
+    await cluster.ask(ada, async peer => {
+      const options: CollectionOptions<number> = { of: counter() }
+      const all: Collection<number>[] = [peer.collection('a', options), peer.collection('b', { of: counter() }).in('group')]
+      for (const likes of all) {
+        await likes.put('post', 2, { w: 1 })
+        expectTypeOf(await likes.update('post', count => count && count + 1)).toEqualTypeOf<PutResult | undefined>()
+        expect((await likes.get('post')).value).toBe(3)
+        expect(await likes.delete('post')).toMatchObject({ existed: true })
+      }
+      expectTypeOf(peer.collection('c', { of: counter() })).toEqualTypeOf<DataTypeCollection<number>>()
+      expectTypeOf(peer.collection('d', { codec: json<Cart>(), merge })).toEqualTypeOf<CodecCollection<Cart>>()
+    })
+  })
+})
+
+test.each([
+  ['is empty', ''],
+  ['just fits into a plain key', 'x'.repeat(keyBytesMax - 'cart:'.length)],
+  ['is one byte too long for the item of a list', 'x'.repeat(keyBytesMax - 'cart:'.length - 1)]
+])('an id that %s has the plain key that it always had', async (_, id) => {
+  const cluster = await clusterOf(1)
+  await cluster.ask(ada, async peer => {
+    const carts = peer.collection('cart', cartOptions)
+    await peer.put(`cart:${id}`, null, '["milk"]')
+    await carts.update(id, (cart = []) => [...cart, 'tea'])
+    for await (const { value, context } of carts.watch(id)) {
+      expect(value).toEqual(['milk', 'tea'])
+      await carts.delete(id, context)
+      break
+    }
+    expect((await peer.get(`cart:${id}`)).texts).toEqual([])
+    const likes = peer.collection('like', { of: encrypted(counter(), [{ id: 'a', key: new Uint8Array(32).fill(7) }]) })
+    await likes.put(id, 1)
+    expect((await likes.get(id)).value).toBe(1)
+  })
+})
+
+test('an id that fits into no key is refused', async () => {
+  const cluster = await clusterOf(1)
+  const read = cluster.ask(ada, peer => peer.collection('cart', cartOptions).get('x'.repeat(keyBytesMax - 'cart'.length)))
+  await expect(read).rejects.toMatchObject({ code: 'ERR_KEY_TOO_LARGE' })
+})
+
+test('a repair in the background is told by the former events and counters too', async () => {
+  const cluster = await clusterOf(2)
+  await cluster.put(ada, 'k', 'old')
+  const stale = cluster.peer(ben).storage.snapshot()
+  await cluster.put(ada, 'k', 'new', { context: (await cluster.get(ada, 'k')).context })
+  await cluster.stop(ben)
+  for (const [, { key, value }] of stale)
+    if (key[0] === prefixes.row[0] || key[0] === prefixes.index[0]) cluster.peer(ben).storage.tamper({ type: 'put', key, value })
+  cluster.start(ben)
+  // Either of the two may find the difference first.
+  const heard: unknown[] = []
+  let finder: PeerId | undefined
+  for (const name of ['exchange:started', 'difference:found', 'exchange:finished'] as const)
+    for (const at of [ada, ben])
+      await cluster.ask(at, async peer =>
+        peer.addEventListener(name, ({ detail }) => {
+          finder = at
+          heard.push([name, detail])
+        })
+      )
+  await cluster.runUntil(() => finder !== undefined)
+  const found = { peer: finder === ada ? ben : ada, partition: await cluster.ask(ada, async peer => peer.place('k').partition) }
+  expect(heard).toEqual([
+    ['exchange:started', found],
+    ['difference:found', { ...found, copies: 1 }],
+    ['exchange:finished', { ...found, repaired: 1 }]
+  ])
+  const metrics = await cluster.ask(finder ?? ada, async peer => peer.metrics())
+  expect(metrics).toMatchObject({ 'exchange.repaired': 1, 'comparison.repaired': 1, 'exchange.opened': metrics['comparison.opened'] })
+})
+
+test('a state can be compared with starting', () => {
+  expectTypeOf<'starting'>().toExtend<PeerStatus['state']>()
+})
