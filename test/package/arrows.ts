@@ -100,12 +100,7 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
 }
 
 /** Imports against the order of the folders, which go when there is one `Peer` and one type for its parts. */
-const tolerated: readonly string[] = [
-  'src/store/cluster/revoking.ts src/store/requests/reads.ts',
-  'src/store/engine/expiry.ts src/store/requests/reads.ts',
-  'src/store/local/sync-state.ts src/store/requests/reads.ts',
-  'src/store/service/service.ts src/store/tabs/link.ts'
-]
+const tolerated: readonly string[] = ['src/store/service/service.ts src/store/tabs/link.ts']
 
 /** What the page may import besides its own files. */
 const pagePackages = /^(dynamesh(\/(core|simulation))?|preact(\/.*)?)$/

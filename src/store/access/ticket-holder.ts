@@ -13,6 +13,7 @@ import type { Platform } from '../runtime/platform.ts'
 import { reasonOf, textOf, utf8 } from '../runtime/text.ts'
 import type { TicketInfo } from '../api/access.ts'
 import { parseTicketText, ticketText, type TicketParts } from './ticket-text.ts'
+import { atMost } from '../runtime/wait.ts'
 
 const ticketKey = metaKey('ticket')
 /** How long a start with a stored ticket waits for a fresh one, the longest fetch, the pauses before a retry, and the longest sleep. */
@@ -69,10 +70,8 @@ export class TicketHolder {
     } catch {
       // There is none, or it is of another authority.
     }
-    const late = Promise.withResolvers<undefined>()
-    const cancel = this.#platform.clock.schedule(this.held === undefined ? timeoutMs : ticketMs.start, () => late.resolve(undefined))
-    const failure = await Promise.race([this.#fetch(), late.promise])
-    cancel()
+    const waitMs = this.held === undefined ? timeoutMs : ticketMs.start
+    const failure = await atMost(this.#platform.clock, waitMs, this.#fetch())
     if (typeof ticket === 'string' ? failure !== undefined : this.held === undefined && durable) {
       this.stop()
       throw failure ?? this.#failure('the ticket function did not answer in time')

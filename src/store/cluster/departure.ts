@@ -1,6 +1,7 @@
 /** The departure shared by all callers of `leave`. It runs once, and a caller can stop waiting without cancelling it. */
 import { StoreError } from '../../core/errors.ts'
-import type { PeerEventEmitter } from '../engine/peer-events.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import type { Run } from '../engine/run.ts'
 
 export interface Departure {
   /** Resolves when the peer has left. Rejects with `ERR_ABORTED` when the signal ends the wait, `ERR_CLOSED` when the peer stops before. */
@@ -10,14 +11,19 @@ export interface Departure {
 }
 
 /** Begins to leave. */
-export function departureOf(events: PeerEventEmitter, begin: (failed: (error: StoreError) => void) => void): Departure {
+export function depart({ driver, events, options, ringPeer }: Run): Departure {
+  const isWaitedFor = (peer: PeerId): boolean => peer !== ringPeer.self && ringPeer.isDurable(peer) && !ringPeer.isReachable(peer)
+  const peers = ringPeer.ring().members.flatMap(({ peerId }) => (isWaitedFor(peerId) ? [peerId] : []))
+  // A client has nothing to hand over.
+  if (peers.length > 0 && options.weight > 0)
+    options.logger.warn('leaving waits for members that do not answer: start them, or evict those that are gone for good', { peers })
   const { promise, resolve, reject } = Promise.withResolvers<void>()
   // Avoids an unhandled rejection when no caller is waiting.
   promise.catch(() => undefined)
   const over = new AbortController()
   void promise.finally(() => over.abort()).catch(() => undefined)
   events.addEventListener('member:left', event => (event.detail.self ? resolve() : undefined), { signal: over.signal })
-  begin(reject)
+  driver.begin(() => ringPeer.departure.begin(), reject)
   return {
     left: signal => (signal === undefined ? promise : unlessAborted(promise, signal)),
     close: () => reject(new StoreError('ERR_CLOSED', 'The peer was stopped before it had left; started again, it is a member as before.'))

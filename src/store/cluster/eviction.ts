@@ -1,4 +1,4 @@
-/** Refuses evictions that are clear mistakes: an unknown or ambiguous name, the peer itself, or a reachable member. */
+/** The call `evict`. It refuses evictions that are clear mistakes: an unknown or ambiguous name, the peer itself, or a reachable member. */
 import { StoreError } from '../../core/errors.ts'
 import type { MemberRecord } from '../../core/members/member-record.ts'
 import { memberNamed } from '../../core/members/member-name.ts'
@@ -6,8 +6,25 @@ import { isGone } from '../../core/members/member-record.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import { OptionReader } from '../input/option-reader.ts'
 import { kindOf } from '../runtime/text.ts'
+import type { Run } from '../engine/run.ts'
+import type { EvictResult } from '../api/members.ts'
+import { mustBeOperator } from './revoking.ts'
 
-export interface CheckedEviction {
+export async function evict({ calls, driver, ringPeer }: Run, peer: unknown, options: unknown): Promise<EvictResult> {
+  mustBeOperator(ringPeer, 'evict')
+  const { member, signal } = checkEviction(ringPeer, peer, options)
+  const { peerId } = member
+  if (isGone(member.status)) return { peerId, changed: false }
+  await calls.run({ kind: 'other', signal, bytes: 0, timeoutMs: Number.POSITIVE_INFINITY }, (call, failed) =>
+    driver.begin(
+      () => ringPeer.membership.evict(peerId, () => ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'evict' } })),
+      failed
+    )
+  )
+  return { peerId, changed: true }
+}
+
+interface CheckedEviction {
   readonly member: MemberRecord
   readonly signal: AbortSignal | undefined
 }
@@ -17,7 +34,7 @@ export interface CheckedEviction {
  *
  * @throws `ERR_OPTIONS`, `ERR_MEMBER_UNKNOWN`, `ERR_MEMBER_AMBIGUOUS`, `ERR_MEMBER_SELF`, `ERR_MEMBER_REACHABLE`
  */
-export function checkEviction(ringPeer: RingPeer, name: unknown, options: unknown): CheckedEviction {
+function checkEviction(ringPeer: RingPeer, name: unknown, options: unknown): CheckedEviction {
   const reader = new OptionReader('evict options', options, ['force', 'signal'])
   const checked = { force: reader.boolean('force', false), signal: reader.signal('signal') }
   reader.finish()

@@ -5,7 +5,7 @@ import { revocationsMax } from '../../core/limits.ts'
 import { memberNamed } from '../../core/members/member-name.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import { OptionReader } from '../input/option-reader.ts'
-import type { ReadParts } from '../requests/reads.ts'
+import type { Run } from '../engine/run.ts'
 import { kindOf } from '../runtime/text.ts'
 import type { RevokeResult } from '../api/access.ts'
 
@@ -16,11 +16,11 @@ export function mustBeOperator({ gate, membership }: RingPeer, call: string): vo
   if (!gate.isOperator(membership.record?.ticket)) throw new StoreError('ERR_FORBIDDEN', `${call} needs a ticket with the role operator.`)
 }
 
-export async function revoke(parts: ReadParts, name: unknown, given: unknown): Promise<RevokeResult> {
+export async function revoke(run: Run, name: unknown, given: unknown): Promise<RevokeResult> {
   const reader = new OptionReader('revoke options', given, ['signal', 'onlyClient'])
   const [signal, onlyClient] = [reader.signal('signal'), reader.boolean('onlyClient', false)]
   reader.finish()
-  const { ringPeer, calls, driver, options, clock } = parts
+  const { ringPeer, calls, driver, options, clock } = run
   const { revocations, io } = ringPeer
   if (typeof name !== 'string') throw new StoreError('ERR_OPTIONS', `revoke needs a peer id, got ${kindOf(name)}.`)
   if (ringPeer.gate.isOpen)

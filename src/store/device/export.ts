@@ -6,24 +6,26 @@ import { missingParts } from '../../core/versions/record-parts.ts'
 import { recordBytesGuess } from '../../core/versions/record-codec.ts'
 import { emptyRecord, type StoredRecord } from '../../core/versions/record.ts'
 import { decodeRow, keyOfRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
-import { isInCharge, otherMembers } from '../../protocol/partition/routing.ts'
 import { valueRowsOf, withStoredValues } from '../../protocol/replica/value-rows.ts'
 import { intactRows } from '../disk/intact-rows.ts'
 import { decodeKept } from '../local/kept-rows.ts'
 import { BackupWriter, copiesIn, type BackupEntry } from './backup-format.ts'
-import { pause, type DeviceParts } from './device-parts.ts'
+import type { Run } from '../engine/run.ts'
+import { pause } from '../runtime/wait.ts'
+import type { KeptCopies } from '../local/kept-copies.ts'
+import { mayBeUnsent } from '../local/unsent.ts'
 
-export async function* exportBackup(parts: DeviceParts): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
-  const { ringPeer, options, clock, events, kept } = parts
+export async function* exportBackup(run: Run, kept: KeptCopies): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  const { protocol, options, clock, events } = run
   const writer = new BackupWriter()
   await kept.load()
-  const copies = ringPeer.index.keys + kept.size
+  const copies = protocol.keys + kept.size
   // A closed peer has missed deletes already, so its backup is stale from the start.
-  const clusterMs = ringPeer.isClosed() ? 0 : ringPeer.time.latestMs
+  const clusterMs = protocol.isClosed ? 0 : protocol.clusterMs
   yield writer.head({ cluster: options.cluster, wallMs: Math.max(Math.floor(clock.wallMs()), 0), clusterMs, copies })
   let [copiesDone, bytes] = [0, 0]
   const block: BackupEntry[] = []
-  for await (const entry of entriesOf(parts)) {
+  for await (const entry of entriesOf(run, kept)) {
     copiesDone += copiesIn([entry])
     bytes += recordBytesGuess(entry.record)
     if (block.push(entry) < backupBlockCopiesMax && bytes < backupBlockBytes) continue
@@ -39,41 +41,38 @@ export async function* exportBackup(parts: DeviceParts): AsyncGenerator<Uint8Arr
 }
 
 /** A damaged replica fails the export: a backup must not lack a key in silence. */
-async function* entriesOf(parts: DeviceParts): AsyncGenerator<BackupEntry> {
-  const { storage, driver, ringPeer, kept } = parts
+async function* entriesOf(run: Run, kept: KeptCopies): AsyncGenerator<BackupEntry> {
+  const { storage, protocol } = run
   const damaged = (key: Uint8Array): never => {
-    driver.step(() => ringPeer.damaged.found([key]))
+    protocol.damaged(key)
     throw damagedCopy()
   }
   for await (const { key, value } of intactRows(storage, { prefix: prefixes.row }, damaged))
-    yield* replicaEntries(parts, keyOfRow(key), value)
+    yield* replicaEntries(run, keyOfRow(key), value)
   await kept.written()
   for await (const { key, value } of intactRows(storage, { prefix: prefixes.kept }, () => undefined)) {
     const record = decodeKept(value)?.record ?? emptyRecord
-    if (record.siblings.length > 0) yield* partsOf(parts, keyOfRow(key), record, 'kept')
+    if (record.siblings.length > 0) yield* partsOf(run, keyOfRow(key), record, 'kept')
   }
 }
 
 /** A large value may be superseded before it is read. Then the newer copy follows. */
-async function* replicaEntries(parts: DeviceParts, key: Uint8Array, row: Uint8Array): AsyncGenerator<BackupEntry> {
-  const { ringPeer, storage, options } = parts
-  const isLoneDevice = !options.durable && otherMembers(ringPeer).length === 0
-  const isUnsent = ringPeer.hints.holds(key) || !isInCharge(ringPeer, key) || isLoneDevice
-  if (yield* partsOf(parts, key, decodeRow(row).record, isUnsent ? 'unsent' : 'replica')) return
-  const [newer] = await storage.read([rowKey(key)])
+async function* replicaEntries(run: Run, key: Uint8Array, row: Uint8Array): AsyncGenerator<BackupEntry> {
+  if (yield* partsOf(run, key, decodeRow(row).record, mayBeUnsent(run, key) ? 'unsent' : 'replica')) return
+  const [newer] = await run.storage.read([rowKey(key)])
   if (newer === undefined) return
   if (equalBytes(newer, row)) throw damagedCopy()
-  yield* replicaEntries(parts, key, newer)
+  yield* replicaEntries(run, key, newer)
 }
 
 /** Returns false if a value is no longer stored. */
 async function* partsOf(
-  { ringPeer, storage }: DeviceParts,
+  { protocol, storage }: Run,
   key: Uint8Array,
   copy: StoredRecord,
   kind: BackupEntry['kind']
 ): AsyncGenerator<BackupEntry, boolean> {
-  for (const [index, { record, hasValues }] of missingParts(copy, emptyRecord, ringPeer.replica.partBytesMax, Infinity).entries()) {
+  for (const [index, { record, hasValues }] of missingParts(copy, emptyRecord, protocol.partBytesMax, Infinity).entries()) {
     const rows = hasValues ? valueRowsOf(key, record) : []
     const values = rows.length === 0 ? [] : await storage.read(rows)
     if (values.includes(undefined)) return false

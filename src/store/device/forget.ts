@@ -5,17 +5,15 @@
  * the count of unsent keys, taken when the run has ended and no write can follow.
  */
 import { StoreError } from '../../core/errors.ts'
-import type { PeerId } from '../../core/identifiers.ts'
 import { scanPageRows, timeoutMsMax } from '../../core/limits.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { prefixes, spareKey } from '../../protocol/machine/storage-layout.ts'
-import { partitionOfKey } from '../../protocol/partition/routing.ts'
-import type { RingPeer } from '../../protocol/ring-peer.ts'
-import { presencePrefix } from '../input/key-input.ts'
 import { intactRows } from '../disk/intact-rows.ts'
 import { OptionReader } from '../input/option-reader.ts'
 import type { ForgetOptions, ForgetResult } from '../api/device.ts'
-import { pause, type DeviceParts } from './device-parts.ts'
+import type { Run } from '../engine/run.ts'
+import { pause } from '../runtime/wait.ts'
+import { unsentKeys } from '../local/unsent.ts'
 
 const lookEveryMs = 50
 
@@ -28,21 +26,21 @@ export interface Forgetting {
   end(decide: () => Promise<void>): Promise<void>
 }
 
-export async function forgetDevice(parts: DeviceParts, peer: Forgetting, options: ForgetOptions | undefined): Promise<ForgetResult> {
-  const { ringPeer, storage } = parts
+export async function forgetDevice(run: Run, peer: Forgetting, options: ForgetOptions | undefined): Promise<ForgetResult> {
+  const { storage } = run
   const reader = new OptionReader('forget options', options, ['timeoutMs', 'force'])
-  const timeoutMs = reader.integer('timeoutMs', parts.options.timeoutMs, 0, timeoutMsMax, 'ERR_TIMEOUT_RANGE')
+  const timeoutMs = reader.integer('timeoutMs', run.options.timeoutMs, 0, timeoutMsMax, 'ERR_TIMEOUT_RANGE')
   const isForced = reader.boolean('force', false)
   reader.finish()
   let givenUp = 0
   const check = (): void => {
-    givenUp = unsentKeys(ringPeer)
+    givenUp = unsentKeys(run)
     if (givenUp === 0 || isForced) return
     const message = `Nothing was deleted: this device may have the only copy of some keys (${givenUp}). Try again when it is online, save them with export(), or give them up with force: true.`
     throw new StoreError('ERR_UNSENT_WRITES', message, { details: { keys: givenUp } })
   }
   // A peer that has not begun to leave can go on without a restart.
-  if (!(await handOver(parts, peer, timeoutMs))) check()
+  if (!(await handOver(run, peer, timeoutMs))) check()
   peer.mustRun()
   await peer.end(async () => {
     check()
@@ -52,51 +50,20 @@ export async function forgetDevice(parts: DeviceParts, peer: Forgetting, options
 }
 
 /** True if the peer began to leave. */
-async function handOver({ ringPeer, clock, connectivity }: DeviceParts, peer: Forgetting, timeoutMs: number): Promise<boolean> {
+async function handOver(run: Run, peer: Forgetting, timeoutMs: number): Promise<boolean> {
+  const { protocol, clock, connectivity } = run
   const untilMs = clock.monotonicMs() + timeoutMs
   const until = async (isSo: () => boolean): Promise<void> => {
     for (peer.mustRun(); !isSo() && clock.monotonicMs() < untilMs; peer.mustRun()) await pause(clock, lookEveryMs)
   }
-  const isOnline = (): boolean => connectivity.isOnline && ringPeer.membership.knowsMembers
-  await until(() => isOnline() || (connectivity.isOnItsOwn && unsentKeys(ringPeer) === 0))
+  const isOnline = (): boolean => connectivity.isOnline && protocol.knowsMembers
+  await until(() => isOnline() || (connectivity.isOnItsOwn && unsentKeys(run) === 0))
   if (!isOnline()) return false
   let isOver = false
   const over = (): boolean => (isOver = true)
   void peer.leave().then(over, over)
   await until(() => isOver)
   return true
-}
-
-/** Keys with writes that no other owner is known to have. In doubt a key counts. */
-function unsentKeys(ringPeer: RingPeer): number {
-  const { index, hints, coordinator } = ringPeer
-  const ring = ringPeer.ring()
-  const holders = Array.from({ length: ring.partitions }, (_, partition) => holdersOf(ringPeer, partition))
-  const isOnlyHere = (key: Uint8Array): boolean => {
-    const partition = partitionOfKey(ring, key)
-    const others = holders[partition] ?? []
-    const isOwed = (peer: PeerId): boolean => hints.find(peer, key) !== undefined
-    // A hint for a former owner has not been readdressed yet, and says nothing about the current ones.
-    return others.length > 0 && (others.every(isOwed) || !ring.owners(partition).some(isOwed))
-  }
-  const hinted = new Map([...hints.targets.values()].flatMap(target => [...target.hints]))
-  let count = coordinator.open.size + [...hinted].filter(([name, { key }]) => !name.startsWith(presencePrefix) && isOnlyHere(key)).length
-  for (const [partition, others] of holders.entries())
-    if (others.length === 0 && !index.isSurelyEmpty(partition)) count += Math.max(index.sizeOf(partition), 1)
-  return count
-}
-
-/** Other owners that have all of this peer's copies of a partition, except those with a hint. Beside a durable owner no tab counts. */
-function holdersOf(ringPeer: RingPeer, partition: number): readonly PeerId[] {
-  const { self, transfer, absence } = ringPeer
-  const owners = ringPeer.ring().owners(partition)
-  const others = owners.filter(owner => owner !== self)
-  const durable = others.filter(owner => ringPeer.isDurable(owner))
-  const isGivenAway = !owners.includes(self) && (!transfer.isRunning || transfer.pass.isPlanned || ringPeer.status === 'left')
-  const hasConfirmed = (owner: PeerId): boolean => isGivenAway && transfer.pass.owed.get(partition)?.waiting.has(owner) !== true
-  return (durable.length > 0 ? durable : others).filter(
-    owner => hasConfirmed(owner) || absence.vouchers.all.get(owner)?.has(partition) === true
-  )
 }
 
 /** The identity goes first: after a crash the remaining rows must not pass for the whole replica. */

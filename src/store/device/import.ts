@@ -10,7 +10,8 @@ import { ownersOf } from '../../protocol/partition/routing.ts'
 import { OptionReader } from '../input/option-reader.ts'
 import { copiesIn, readBackup, type BackupEntry, type BackupHead } from './backup-format.ts'
 import type { BackupSource, ImportOptions, ImportResult } from '../api/device.ts'
-import { pause, type DeviceParts } from './device-parts.ts'
+import type { Run } from '../engine/run.ts'
+import { pause } from '../runtime/wait.ts'
 
 const lookEveryMs = 20
 
@@ -23,7 +24,7 @@ const refusals = {
   ERR_IO: 'The storage failed. Check the disk'
 } as const
 
-export async function importBackup(parts: DeviceParts, source: BackupSource, options: ImportOptions | undefined): Promise<ImportResult> {
+export async function importBackup(parts: Run, source: BackupSource, options: ImportOptions | undefined): Promise<ImportResult> {
   const { stale, signal } = checked(options)
   if (parts.ringPeer.gate.isClient)
     throw new StoreError('ERR_FORBIDDEN', 'Owners take only its own writes from a client. Import the backup through a server.')
@@ -60,12 +61,12 @@ function checked(options: unknown): ImportOptions {
 }
 
 /** The same margin as for a peer that was away; see `absence.ts`. */
-function isStale({ ringPeer }: DeviceParts, ageMs: number): boolean {
+function isStale({ ringPeer }: Run, ageMs: number): boolean {
   return ageMs > (ringPeer.time.graceMs * 7) / 8
 }
 
 /** True for an old backup. The wall clock counts too: cluster time stops on a peer that is offline, and restarts in a rebuilt cluster. */
-function checkHead(parts: DeviceParts, { cluster, wallMs, clusterMs }: BackupHead, stale: ImportOptions['stale']): boolean {
+function checkHead(parts: Run, { cluster, wallMs, clusterMs }: BackupHead, stale: ImportOptions['stale']): boolean {
   if (cluster !== parts.options.cluster)
     throw new StoreError('ERR_STORE_CLUSTER', `The backup is of cluster ${JSON.stringify(cluster)}. Import it into a cluster of that name.`)
   const ageMs = Math.max(parts.clock.wallMs() - wallMs, parts.ringPeer.time.latestMs - clusterMs)
@@ -76,12 +77,12 @@ function checkHead(parts: DeviceParts, { cluster, wallMs, clusterMs }: BackupHea
 }
 
 /** A kept copy may be of any age. But if its values are young, any delete of them is younger, and has not been reaped. */
-function withoutStale(parts: DeviceParts, entries: readonly BackupEntry[], isOld: boolean): readonly BackupEntry[] {
+function withoutStale(parts: Run, entries: readonly BackupEntry[], isOld: boolean): readonly BackupEntry[] {
   const isYoung = ({ wallTime }: { readonly wallTime: number }): boolean => !isStale(parts, parts.clock.wallMs() - wallTimeMs(wallTime))
   return entries.filter(({ kind, record }) => kind === 'unsent' || (!isOld && (kind === 'replica' || record.siblings.every(isYoung))))
 }
 
-async function mergeAll(parts: DeviceParts, entries: readonly BackupEntry[], signal: AbortSignal | undefined): Promise<void> {
+async function mergeAll(parts: Run, entries: readonly BackupEntry[], signal: AbortSignal | undefined): Promise<void> {
   const { calls, driver, ringPeer } = parts
   let code: keyof typeof refusals | undefined
   function* run(call: number): Task {
@@ -92,7 +93,7 @@ async function mergeAll(parts: DeviceParts, entries: readonly BackupEntry[], sig
   if (code !== undefined) throw new StoreError(code, `${refusals[code]}, and try again.`)
 }
 
-function* merge({ ringPeer }: DeviceParts, { key, record }: BackupEntry): Task<keyof typeof refusals | undefined> {
+function* merge({ ringPeer }: Run, { key, record }: BackupEntry): Task<keyof typeof refusals | undefined> {
   const { self, hints, operations } = ringPeer
   const owners = ownersOf(ringPeer, key)
   const targets = owners.filter(owner => owner !== self && (hints.targets.get(owner)?.bytes ?? 0) < hints.bytesMax)
@@ -110,7 +111,7 @@ function* merge({ ringPeer }: DeviceParts, { key, record }: BackupEntry): Task<k
 }
 
 /** Keeps the import from running ahead of the reachable owners, as long as they make progress. */
-async function delivered({ ringPeer, clock, options }: DeviceParts, hintsMax: number, signal: AbortSignal | undefined): Promise<void> {
+async function delivered({ ringPeer, clock, options }: Run, hintsMax: number, signal: AbortSignal | undefined): Promise<void> {
   const { hints } = ringPeer
   await pause(clock, 0)
   for (let [least, stalledMs] = [Infinity, 0]; stalledMs < options.timeoutMs; stalledMs += lookEveryMs) {

@@ -1,10 +1,10 @@
 /** Asks the browser to keep the data. Firefox asks its user, so the moment is the first write: then there is something to lose. */
 import { toMapKey } from '../../core/bytes.ts'
 import { presencePrefix } from '../input/key-input.ts'
-import type { DeviceParts } from './device-parts.ts'
+import type { Run } from '../engine/run.ts'
 
 /** Returns the function to call after each write. */
-export function persistAtFirstWrite({ storage, events }: DeviceParts): (key: Uint8Array) => void {
+export function persistAtFirstWrite({ storage, events }: Run): (key: Uint8Array) => void {
   let isAsked = false
   const tell = (persistent: boolean): void => events.emit('storage:persistence', { persistent })
   return key => {

@@ -8,17 +8,16 @@ import { toHex } from '../../core/bytes.ts'
 import { requestOf, type RequestId } from '../../core/identifiers.ts'
 import { expiryBatchMax } from '../../core/limits.ts'
 import { recordExpiryMs, seenOf, type StoredRecord } from '../../core/versions/record.ts'
-import type { Random } from '../../ports/random.ts'
 import { decodeRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { ownersOf } from '../../protocol/partition/routing.ts'
 import { parseTombstoneKey } from '../../protocol/replica/tombstone-index.ts'
 import { intactRows } from '../disk/intact-rows.ts'
-import type { ReadParts } from '../requests/reads.ts'
+import type { Run } from './run.ts'
 
 /** The pause before a due value is looked at again; the least and the longest sleep; a jump of the clock, and how long it is distrusted. */
 const expiryMs = { retry: 2000, sleepMin: 50, sleepMax: 30_000, jump: 60_000, distrust: 600_000 } as const
 
-type ExpiryParts = Pick<ReadParts, 'ringPeer' | 'driver' | 'calls' | 'clock' | 'storage' | 'options'> & { readonly random: Random }
+type ExpiryParts = Pick<Run, 'ringPeer' | 'protocol' | 'driver' | 'calls' | 'clock' | 'storage' | 'options' | 'random'>
 
 export class Expiry {
   readonly #parts: ExpiryParts
@@ -80,11 +79,10 @@ export class Expiry {
 
   /** Returns when to look again. A due row stays until its delete has arrived here, so failures are retried. */
   async #sweep(): Promise<number> {
-    const { storage, driver, ringPeer } = this.#parts
-    const damaged = (key: Uint8Array): void => driver.step(() => ringPeer.damaged.found([key]))
+    const { storage, protocol } = this.#parts
     const batch: Promise<void>[] = []
     let nextMs = Infinity
-    for await (const row of intactRows(storage, { prefix: prefixes.expiry }, damaged)) {
+    for await (const row of intactRows(storage, { prefix: prefixes.expiry }, key => protocol.damaged(key))) {
       const rowName = row.key.slice()
       const due = parseTombstoneKey(rowName)
       if (due === undefined) continue
@@ -110,7 +108,7 @@ export class Expiry {
   }
 
   async #expire(key: Uint8Array, atMs: number, rowName: Uint8Array): Promise<void> {
-    const { storage, calls, driver, ringPeer, random, options } = this.#parts
+    const { storage, calls, protocol, random, options } = this.#parts
     const [row] = await storage.read([rowKey(key)])
     const record = row && decodeRow(row).record
     if (record === undefined || recordExpiryMs(record) !== atMs) return this.#dropIfStale(key, atMs, rowName)
@@ -118,7 +116,7 @@ export class Expiry {
     const request = requestOf(toHex(random.bytes(16)) as RequestId, undefined)
     const put = { key, seen, value: undefined, request, w: 1, sloppy: true, isUpdate: false, expiresAtMs: atMs }
     await calls.run({ kind: 'write', signal: undefined, bytes: key.length, timeoutMs: options.timeoutMs }, (call, failed, timeoutMs) =>
-      driver.begin(() => ringPeer.put(call, { ...put, timeoutMs }), failed)
+      protocol.put(call, { ...put, timeoutMs }, failed)
     )
   }
 

@@ -5,44 +5,12 @@ import { greetedPeersMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import type { Admission, NetworkHandlers } from '../../ports/network.ts'
 import { encodeHello, judgeHello, type ClusterConfiguration, type Greeting } from '../../protocol/membership/hello.ts'
-import type { RingPeer } from '../../protocol/ring-peer.ts'
-import type { TicketHolder } from '../access/ticket-holder.ts'
-import type { counters } from '../runtime/counters.ts'
-import type { Driver } from './driver.ts'
-import type { Connectivity } from './connectivity.ts'
 import type { HelloSeal } from './hello-seal.ts'
-import type { CheckedPeerOptions } from '../input/options.ts'
-import type { PeerEventEmitter } from './peer-events.ts'
-import type { JoiningNetwork, Platform } from '../runtime/platform.ts'
-
-export interface HandlerParts {
-  readonly platform: Platform
-  readonly configuration: ClusterConfiguration
-  readonly ringPeer: RingPeer
-  readonly network: JoiningNetwork
-  readonly driver: Driver
-  readonly events: PeerEventEmitter
-  readonly metrics: ReturnType<typeof counters>
-  readonly options: CheckedPeerOptions
-  readonly connectivity: Connectivity
-  readonly seal: HelloSeal
-  readonly tickets: TicketHolder | undefined
-}
+import type { Run } from './run.ts'
 
 /** The handlers of one run of a peer. */
-export function handlers({
-  platform,
-  configuration,
-  ringPeer,
-  network,
-  driver,
-  events,
-  metrics,
-  options,
-  connectivity,
-  seal,
-  tickets
-}: HandlerParts): NetworkHandlers {
+export function handlers(run: Omit<Run, 'seal'>, configuration: ClusterConfiguration, seal: HelloSeal): NetworkHandlers {
+  const { platform, ringPeer, protocol, network, driver, events, metrics, options, connectivity, tickets } = run
   // Bounded, because a peer that disconnects during the handshake leaves its greeting here.
   const admitted = new RecentMap<PeerId, Greeting>(greetedPeersMax)
   return {
@@ -90,8 +58,6 @@ export function handlers({
     unreachable: peer => driver.step(() => ringPeer.detector.unreachable(peer)),
     gossip: (peer, bytes) =>
       driver.step(() => (ringPeer.gate.isMember(peer) ? ringPeer.membership.gossip(peer, bytes) : 'ignore')) ?? 'ignore',
-    addresses: addresses => {
-      driver.step(() => ringPeer.membership.setAddresses(addresses))
-    }
+    addresses: addresses => protocol.announce(addresses)
   }
 }

@@ -1,16 +1,12 @@
-/**
- * Whether this device's writes have reached a server. A key has not while the device holds a hint for each of its durable owners.
- * Hints are on disk, so the answer is also right after a reload.
- */
+/** The live values of `peer.sync()`: `saving` while a write is under way, and otherwise what `unsent.ts` says. */
 import { toMapKey } from '../../core/bytes.ts'
 import { Counts } from '../../core/counts.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
-import { ownersOf } from '../../protocol/partition/routing.ts'
 import type { SyncState } from '../api/sync.ts'
 import { presencePrefix } from '../input/key-input.ts'
 import { live, type Live } from '../runtime/live.ts'
-import { peerState } from '../cluster/peer-view.ts'
-import type { ReadParts } from '../requests/reads.ts'
+import type { Run } from '../engine/run.ts'
+import { takeOnHandoff, whereWritesAre } from './unsent.ts'
 
 /** How often subscribed states are computed. Too many events bear on them to follow each. */
 const checkEveryMs = 250
@@ -18,22 +14,17 @@ const checkEveryMs = 250
 /** Selects keys, given by {@link toMapKey}. */
 type Scope = (name: string) => boolean
 
-/** True while a settling device may hold writes from before it met the cluster, which have no hints. */
-function holdsUnhinted({ settling, transfer }: ReadParts['ringPeer']): boolean {
-  return settling.isUnderWay && [...transfer.pass.owed.values()].some(({ sums }) => sums.length === 0)
-}
-
 export class SyncStates {
   /** False until the application uses a collection or a sync state. Other peers do not pay for the tracking. */
   isOn = false
-  readonly #parts: () => ReadParts
+  readonly #run: () => Run
   readonly #saving = new Counts<string>()
   readonly #checks = new Set<() => void>()
   #cancel: (() => void) | undefined
   #isStopped = false
 
-  constructor(parts: () => ReadParts) {
-    this.#parts = parts
+  constructor(run: () => Run) {
+    this.#run = run
   }
 
   live(scope: Scope): Live<SyncState> {
@@ -65,28 +56,7 @@ export class SyncStates {
    */
   owe(key: Uint8Array, written: StoredRecord): Promise<void> | undefined {
     if (!this.isOn || toMapKey(key).startsWith(presencePrefix)) return undefined
-    const { ringPeer, driver, clock, options } = this.#parts()
-    const { self, hints, operations } = ringPeer
-    const owners = ownersOf(ringPeer, key)
-    const servers = owners.filter(owner => owner !== self && ringPeer.isDurable(owner))
-    // Owners take from a client only what it has minted, and that has its hints.
-    if (servers.length === 0 || ringPeer.gate.isClient) return undefined
-    const targets = owners.includes(self) ? servers : owners
-    return new Promise<void>(resolve => {
-      // The write is acknowledged, even if the disk here fails or hangs.
-      const cancel = clock.schedule(options.timeoutMs, resolve)
-      const done = (): void => resolve(cancel())
-      driver.begin(
-        () =>
-          operations.merge({ peer: self, as: 'relayed' }, key, written, {
-            hints: record => hints.store(targets, key, record),
-            refused: done,
-            settled: done,
-            fail: done
-          }),
-        done
-      )
-    })
+    return takeOnHandoff(this.#run(), key, written)
   }
 
   stop(): void {
@@ -96,7 +66,7 @@ export class SyncStates {
 
   #schedule(): void {
     if (this.#isStopped || this.#checks.size === 0) return
-    this.#cancel ??= this.#parts().clock.schedule(checkEveryMs, () => {
+    this.#cancel ??= this.#run().clock.schedule(checkEveryMs, () => {
       this.#cancel = undefined
       this.#schedule()
       for (const check of this.#checks) check()
@@ -104,24 +74,7 @@ export class SyncStates {
   }
 
   #state(scope: Scope): SyncState {
-    const { ringPeer, options, connectivity } = this.#parts()
     for (const name of this.#saving.keys()) if (scope(name)) return 'saving'
-    if (options.durable) return 'on the server'
-    const servers = ringPeer
-      .rings()
-      .serving.members.map(({ peerId }) => peerId)
-      .filter(peer => ringPeer.isDurable(peer))
-    // A peer that has just met the cluster may not have made its hints yet.
-    if (servers.length === 0 || ringPeer.status === 'joining' || holdsUnhinted(ringPeer))
-      return peerState(ringPeer, connectivity) === 'isolated' ? 'waiting for the network' : 'saved here'
-    for (const server of servers) {
-      for (const [name, { key }] of ringPeer.hints.targets.get(server)?.hints ?? []) {
-        if (!scope(name)) continue
-        const owners = ownersOf(ringPeer, key).filter(owner => ringPeer.isDurable(owner))
-        if (owners.every(owner => ringPeer.hints.find(owner, key) !== undefined))
-          return owners.some(owner => ringPeer.isReachable(owner)) ? 'saved here' : 'waiting for the network'
-      }
-    }
-    return 'on the server'
+    return whereWritesAre(this.#run(), scope)
   }
 }

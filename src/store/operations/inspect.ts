@@ -5,7 +5,9 @@ import { spawn } from '../../protocol/machine/task.ts'
 import type { MessageOf } from '../../protocol/wire/messages.ts'
 import type { Peer } from '../api/peer.ts'
 import { aborted } from '../engine/calls.ts'
-import { LocalPeer, type LocalPeerParts } from '../service/lifecycle.ts'
+import { LocalPeer } from '../service/lifecycle.ts'
+import type { Run } from '../engine/run.ts'
+import { within } from '../runtime/wait.ts'
 
 /** Time for one request, beside the round trip. */
 const workMs = 15_000
@@ -15,13 +17,13 @@ const attemptsMax = 3
 type Question = Pick<MessageOf<'inspect'>, 'task'> & Partial<Pick<MessageOf<'inspect'>, 'after' | 'owners' | 'partitions'>>
 
 /** `peer` must run in this process. */
-export function partsOf(peer: Peer): LocalPeerParts {
+export function partsOf(peer: Peer): Run {
   return LocalPeer.inside(peer as LocalPeer).parts
 }
 
 /** The reply of a member, or `undefined` if it does not serve the request. Throws `ERR_ABORTED` and `ERR_FORBIDDEN`. */
 export async function inspect(
-  parts: LocalPeerParts,
+  parts: Run,
   to: PeerId,
   question: Question,
   signal: AbortSignal
@@ -39,7 +41,7 @@ export async function inspect(
   })
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     // The outer limit is for a peer that stops meanwhile: it takes no further step.
-    const reply = await within<MessageOf<'inspected'> | string>(parts, 4 * workMs, signal, done =>
+    const reply = await unlessAborted<MessageOf<'inspected'> | string>(parts, 4 * workMs, signal, done =>
       driver.step(() => spawn(ringPeer.rpc.call(to, request, 'inspected', workMs), done))
     )
     if (typeof reply === 'object' && reply.status === 'ok') return reply
@@ -49,26 +51,24 @@ export async function inspect(
   return undefined
 }
 
-export async function pause(parts: LocalPeerParts, signal: AbortSignal): Promise<void> {
-  await within(parts, pauseMs, signal, () => undefined)
+export async function pause(parts: Run, signal: AbortSignal): Promise<void> {
+  await unlessAborted(parts, pauseMs, signal, () => undefined)
 }
 
-async function within<Result>(
-  { clock }: LocalPeerParts,
+async function unlessAborted<Result>(
+  { clock }: Run,
   ms: number,
   signal: AbortSignal,
   start: (done: (result: Result) => void) => void
 ): Promise<Result | undefined> {
   if (signal.aborted) throw aborted(undefined, signal)
-  const { promise, resolve, reject } = Promise.withResolvers<Result | undefined>()
-  const cancel = clock.schedule(ms, () => resolve(undefined))
-  const abort = (): void => reject(aborted(undefined, signal))
-  signal.addEventListener('abort', abort)
+  const over = new AbortController()
   try {
-    start(resolve)
-    return await promise
+    return await within<Result>(clock, ms, (done, failed) => {
+      signal.addEventListener('abort', () => failed(aborted(undefined, signal)), { signal: over.signal })
+      start(done)
+    })
   } finally {
-    cancel()
-    signal.removeEventListener('abort', abort)
+    over.abort()
   }
 }

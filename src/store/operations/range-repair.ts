@@ -2,7 +2,7 @@
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Peer } from '../api/peer.ts'
-import type { LocalPeerParts } from '../service/lifecycle.ts'
+import type { Run } from '../engine/run.ts'
 import { inspect, partsOf, pause } from './inspect.ts'
 
 const batchPartitions = 32
@@ -40,13 +40,13 @@ export async function* repairRange(peer: Peer, { first, last }: PartitionRange, 
 }
 
 class RangeRepair {
-  readonly #parts: LocalPeerParts
+  readonly #parts: Run
   readonly #signal: AbortSignal
   readonly #counts: Record<'partitions' | 'compared' | 'copies' | 'incomplete', number>
   /** They are not tried again, so each costs one wait. */
   readonly #unfinished = new Set<PeerId>()
 
-  constructor(parts: LocalPeerParts, partitions: number, signal: AbortSignal) {
+  constructor(parts: Run, partitions: number, signal: AbortSignal) {
     this.#parts = parts
     this.#signal = signal
     this.#counts = { partitions, compared: 0, copies: 0, incomplete: 0 }

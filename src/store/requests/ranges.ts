@@ -5,13 +5,14 @@ import { rangeRowsMax } from '../../core/limits.ts'
 import { emptyRecord, isDeleted, mergeRecords, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
 import { isWhole, toldWhole, withValues } from '../../core/versions/record-values.ts'
 import type { RangeOutcome } from '../../protocol/machine/effect.ts'
-import { ownersOf } from '../../protocol/partition/routing.ts'
 import { keyOfRow, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import type { RangeCall } from '../../protocol/requests/range-coordinator.ts'
 import { markOf } from '../local/kept-rows.ts'
 import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from '../input/options.ts'
-import type { OwnItem, Reading, ReadParts, Reads } from './reads.ts'
+import type { OwnItem, Reading, Reads } from './reads.ts'
+import type { Run } from '../engine/run.ts'
+import type { KeptCopies } from '../local/kept-copies.ts'
 
 /** Items that were found, and where the next ones begin. */
 export interface RangeReading {
@@ -38,18 +39,22 @@ interface Page<Entry> {
   readonly isEnd: boolean
 }
 
+type RangeParts = Pick<Run, 'protocol' | 'calls' | 'clock' | 'storage' | 'tickets'>
+
 export class Ranges {
-  readonly #parts: ReadParts
+  readonly #parts: RangeParts
+  readonly #copies: KeptCopies
   readonly #reads: Reads
 
-  constructor(parts: ReadParts, reads: Reads) {
+  constructor(parts: RangeParts, copies: KeptCopies, reads: Reads) {
+    this.#copies = copies
     this.#parts = parts
     this.#reads = reads
   }
 
   /** What this device knows of a range; `undefined` if that is nothing. */
   async kept(range: CheckedRange): Promise<RangeReading | undefined> {
-    await this.#parts.kept.load()
+    await this.#copies.load()
     const unknown: RangeReading = { status: 'quorum', from: 'kept', items: [], next: undefined, replied: [], r: 0, n: 0 }
     const reading = await this.#kept(range, unknown, this.#parts.clock.monotonicMs() + keptMs)
     return reading === unknown ? undefined : reading
@@ -57,7 +62,7 @@ export class Ranges {
 
   async read(range: CheckedRange, asked: CheckedRequestOptions, shown?: RangeReading): Promise<RangeReading> {
     this.#parts.tickets?.mustGrant('list', listPrefix(range.list))
-    const { kept } = this.#parts
+    const kept = this.#copies
     const { itemsLost } = kept
     const reading = await this.#read(range, asked, shown)
     // A large item is read by itself, and may have come from this device.
@@ -105,8 +110,7 @@ export class Ranges {
       const outcome = canAsk
         ? await this.#page(range, { ...bounds, limit, isDigest: shown.size > 0 }, { ...request, timeoutMs: leftMs() })
         : undefined
-      if (outcome?.status !== 'ok')
-        return unmet(outcome ?? { replied: [], r: request.r, n: ownersOf(this.#parts.ringPeer, anyItem).length })
+      if (outcome?.status !== 'ok') return unmet(outcome ?? { replied: [], r: request.r, n: this.#parts.protocol.owners(anyItem).length })
       const { r, n } = outcome
       const { entries, isEnd } = joined(range, outcome, { entries: ownItems, isEnd: ownLeft.length <= limit })
       replied = inBoth(replied, outcome.replied)
@@ -145,10 +149,10 @@ export class Ranges {
     page: Bounds & Pick<RangeCall, 'limit' | 'isDigest'>,
     { r, sloppy, timeoutMs, signal }: CheckedRequestOptions
   ): Promise<RangeOutcome> {
-    const { calls, driver, ringPeer } = this.#parts
+    const { calls, protocol } = this.#parts
     const call: RangeCall = { list: listPrefix(range.list), ...page, isBackwards: range.reverse, r, sloppy, timeoutMs }
     const outcome = await calls.run({ kind: 'range', signal, bytes: 0, timeoutMs }, (id, failed, leftMs) =>
-      driver.begin(() => ringPeer.reads.start(id, { ...call, timeoutMs: leftMs }), failed)
+      protocol.read(id, { ...call, timeoutMs: leftMs }, failed)
     )
     return outcome as RangeOutcome
   }
@@ -173,7 +177,7 @@ export class Ranges {
    */
   async #kept(range: CheckedRange, unknown: RangeReading, untilMs: number, shown?: MetItems): Promise<RangeReading> {
     const isLate = (): boolean => this.#parts.clock.monotonicMs() > untilMs
-    const { kept } = this.#parts
+    const kept = this.#copies
     const prefix = listPrefix(range.list)
     const keys = new Map([...kept.items(range.list)].map(key => [toMapKey(key), key]))
     const met = new Map(shown)

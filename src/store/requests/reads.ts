@@ -6,39 +6,19 @@
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { keptReadsMax, readBytesMax } from '../../core/limits.ts'
-import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
+import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { emptyRecord, mergeRecords, valueBytes, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
 import { isWhole, siblingsAlone, siblingsFrom } from '../../core/versions/record-values.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Metrics } from '../../ports/metrics.ts'
-import type { Storage } from '../../ports/storage.ts'
 import type { GetOutcome } from '../../protocol/machine/effect.ts'
 import { valueRowsOf, withStoredValues } from '../../protocol/replica/value-rows.ts'
-import { ownersOf, partitionOfKey } from '../../protocol/partition/routing.ts'
-import type { RingPeer } from '../../protocol/ring-peer.ts'
 import { decodeRow, rowKey } from '../../protocol/machine/storage-layout.ts'
-import type { TicketHolder } from '../access/ticket-holder.ts'
-import { aborted, type Calls } from '../engine/calls.ts'
-import { countedOwners } from '../engine/counted-peers.ts'
-import type { Driver } from '../engine/driver.ts'
-import type { Connectivity } from '../engine/connectivity.ts'
+import { aborted } from '../engine/calls.ts'
 import type { KeptCopies } from '../local/kept-copies.ts'
-import { checkRequestOptions, mustBeMet, type CheckedPeerOptions, type CheckedRequestOptions } from '../input/options.ts'
+import { checkRequestOptions, mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import { RecentWrites, type OwnWrite } from '../local/recent-writes.ts'
+import type { Run } from '../engine/run.ts'
 
-export interface ReadParts {
-  readonly ringPeer: RingPeer
-  readonly driver: Driver
-  readonly calls: Calls
-  readonly metrics: Metrics
-  readonly clock: Clock
-  readonly storage: Storage
-  readonly kept: KeptCopies
-  readonly connectivity: Connectivity
-  /** Only in a cluster with an authority. */
-  readonly tickets: TicketHolder | undefined
-  readonly options: CheckedPeerOptions
-}
+type ReadParts = Pick<Run, 'protocol' | 'calls' | 'metrics' | 'clock' | 'storage' | 'connectivity' | 'tickets' | 'options'>
 
 /** The result of a read, with its source. Any status but `ok` means that the key's state is unknown. */
 export interface Reading extends GetOutcome {
@@ -52,13 +32,15 @@ export interface OwnItem {
 
 export class Reads {
   readonly #parts: ReadParts
+  readonly #kept: KeptCopies
   #recent = new RecentWrites()
   /** Keys of large copies that the replica gave up, by {@link toMapKey}. */
   readonly #toReadAgain = new Map<string, Uint8Array>()
   /** This peer's absence count when the first of the recent writes was recorded. */
   #absences = 0
 
-  constructor(parts: ReadParts) {
+  constructor(parts: ReadParts, kept: KeptCopies) {
+    this.#kept = kept
     this.#parts = parts
   }
 
@@ -72,10 +54,10 @@ export class Reads {
     if (!(await this.canAsk(key, request.r, isFirm))) {
       const unasked = this.#unasked(key, request.r)
       const kept = isFirm ? undefined : await this.kept(key, unasked)
-      if (kept !== undefined || this.#hasMetNobody) return kept ?? { ...unasked, from: 'kept' }
+      if (kept !== undefined || this.#parts.protocol.hasMetNobody) return kept ?? { ...unasked, from: 'kept' }
     }
     // Read the hinted copy first: it may be handed off and dropped here during the read, after the owner has replied without it.
-    const owed = this.#parts.ringPeer.hints.holds(key) ? await this.#ownCopy(key) : undefined
+    const owed = this.#parts.protocol.hasHint(key) ? await this.#ownCopy(key) : undefined
     const outcome = await this.#ask(key, request, known)
     const record = this.withOwn(key, outcome.record, owed)
     const from = this.sourceOf(key)
@@ -88,7 +70,7 @@ export class Reads {
 
   /** The local copy merged with `outcome`; `undefined` if the key is unknown. */
   async kept(key: Uint8Array, outcome: GetOutcome = this.#unasked(key, 0)): Promise<Reading | undefined> {
-    const found = await Promise.all([this.#parts.kept.find(key), this.#ownCopy(key)])
+    const found = await Promise.all([this.#kept.find(key), this.#ownCopy(key)])
     const records = found.filter(record => record !== undefined)
     if (outcome.record.siblings.length > 0) records.push(outcome.record)
     if (records.length === 0) return undefined
@@ -99,14 +81,14 @@ export class Reads {
 
   /** Keys of the items of a list that this device has shown or written, by {@link toMapKey}. */
   async ownItems(list: Uint8Array): Promise<ReadonlyMap<string, Uint8Array>> {
-    const { kept } = this.#parts
+    const kept = this.#kept
     await kept.load()
     return new Map([...kept.items(list), ...this.#ownWrites().keys(listPrefix(list))].map(key => [toMapKey(key), key]))
   }
 
   /** A key with the copy that is still owed to an owner, if any. To be read before the owners are asked. */
   async withOwed(key: Uint8Array): Promise<OwnItem> {
-    return { key, owed: this.#parts.ringPeer.hints.holds(key) ? await this.#ownCopy(key) : undefined }
+    return { key, owed: this.#parts.protocol.hasHint(key) ? await this.#ownCopy(key) : undefined }
   }
 
   /** Merges the owners' record of a list item with this device's own writes, then keeps and returns the result. */
@@ -119,7 +101,7 @@ export class Reads {
   /** False if no owner can be queried: this peer has met nobody, or has no connection and none is about to open. */
   async canAsk(key: Uint8Array, r: number, isFirm: boolean): Promise<boolean> {
     const { connectivity } = this.#parts
-    if (this.#hasMetNobody) return false
+    if (this.#parts.protocol.hasMetNobody) return false
     if (isFirm || this.#isOwnedAlone(key, r)) return true
     if (!connectivity.isOnline) await connectivity.decided()
     return !connectivity.isOnItsOwn
@@ -127,31 +109,32 @@ export class Reads {
 
   /** R for a read without an explicit `r`. */
   quorum(key: Uint8Array, r: number): number {
-    return Math.max(Math.min(r, countedOwners(this.#parts.ringPeer, key).length), 1)
+    return Math.max(Math.min(r, this.#parts.protocol.countedOwners(key).length), 1)
   }
 
   /** The source to report. An owner that is cut off from the other owners may be stale. */
   sourceOf(key: Uint8Array): Reading['from'] {
-    return !this.#parts.connectivity.isOnline && countedOwners(this.#parts.ringPeer, key).length > 1 ? 'kept' : 'owners'
+    return !this.#parts.connectivity.isOnline && this.#parts.protocol.countedOwners(key).length > 1 ? 'kept' : 'owners'
   }
 
   wrote(written: OwnWrite): void {
-    const { clock, kept } = this.#parts
+    const { clock } = this.#parts
+    const kept = this.#kept
     const { key } = written
     this.#ownWrites().note(clock.monotonicMs(), written)
-    if (this.#isHeld(key)) kept.forget(key)
+    if (this.#parts.protocol.holds(key)) kept.forget(key)
     else void kept.add(key, this.withOwn(key, written.record))
   }
 
   /** Called when the local replica stores a change of the key. */
   stored(key: Uint8Array): void {
-    const { kept } = this.#parts
-    if (kept.mayHave(key) && this.#isHeld(key)) kept.forget(key)
+    const kept = this.#kept
+    if (kept.mayHave(key) && this.#parts.protocol.holds(key)) kept.forget(key)
   }
 
   /** Turns a copy that the replica dropped into a kept copy. A large copy loses its values when dropped, so they are read again. */
   dropped(key: Uint8Array, record: StoredRecord): void {
-    const { kept } = this.#parts
+    const kept = this.#kept
     if (isWhole(record)) return kept.dropped(key, record)
     if (this.#toReadAgain.size >= keptReadsMax || !kept.hasRoom(valueBytes(record))) return
     this.#toReadAgain.set(toMapKey(key), key)
@@ -168,10 +151,10 @@ export class Reads {
   }
 
   #ask(key: Uint8Array, { r, timeoutMs, sloppy, signal }: CheckedRequestOptions, known: WholeRecord | undefined): Promise<GetOutcome> {
-    const { calls, driver, ringPeer, metrics } = this.#parts
+    const { calls, protocol, metrics } = this.#parts
     metrics.count('get.started')
     const outcome = calls.run({ kind: 'read', signal, bytes: 0, timeoutMs }, (call, failed, leftMs) =>
-      driver.begin(() => ringPeer.reads.start(call, { key, r, timeoutMs: leftMs, sloppy, known }), failed)
+      protocol.read(call, { key, r, timeoutMs: leftMs, sloppy, known }, failed)
     )
     return outcome as Promise<GetOutcome>
   }
@@ -187,7 +170,7 @@ export class Reads {
    * This peer's recent writes. They do not age while a device sleeps, so a long absence discards them: they may have been deleted since.
    */
   #ownWrites(): RecentWrites {
-    const absences = this.#parts.ringPeer.absence.count
+    const absences = this.#parts.protocol.absences
     if (absences !== this.#absences) this.#recent = new RecentWrites()
     this.#absences = absences
     return this.#recent
@@ -195,19 +178,8 @@ export class Reads {
 
   /** Keeps the owners' answer unless the local replica holds it. The replica has no row for an absent key. */
   #keep(key: Uint8Array, record: WholeRecord, isHere = false): void {
-    if (isHere && record.siblings.length > 0 && this.#isHeld(key)) this.#parts.kept.forget(key)
-    else this.#parts.kept.keep(key, record)
-  }
-
-  /** True for a key whose copy is in this peer's replica, or is about to be. */
-  #isHeld(key: Uint8Array): boolean {
-    const { ringPeer } = this.#parts
-    const { serving, next } = ringPeer.rings()
-    const partition = partitionOfKey(next, key)
-    const isOwner = next.isOwner(ringPeer.self, partition) && serving.isOwner(ringPeer.self, partition)
-    // Also keep a list item that other owners lack, so that a range read finds it.
-    if (partsOf(key) !== undefined && ringPeer.hints.holds(key)) return false
-    return isOwner && ringPeer.status === 'up' && !ringPeer.gaps.isIn(partition)
+    if (isHere && record.siblings.length > 0 && this.#parts.protocol.holds(key)) this.#kept.forget(key)
+    else this.#kept.keep(key, record)
   }
 
   /** The local replica's copy; `undefined` if the storage fails. */
@@ -226,21 +198,15 @@ export class Reads {
     }
   }
 
-  /** True for a joining peer that has met no member yet. It sees itself as the whole cluster, so it must not report keys as absent. */
-  get #hasMetNobody(): boolean {
-    const { ringPeer } = this.#parts
-    return ringPeer.status === 'joining' && ringPeer.view.size <= 1
-  }
-
   /** True when this peer alone meets the read quorum. */
   #isOwnedAlone(key: Uint8Array, r: number): boolean {
-    const owners = countedOwners(this.#parts.ringPeer, key)
-    return Math.min(r, owners.length) <= 1 && owners.includes(this.#parts.ringPeer.self)
+    const owners = this.#parts.protocol.countedOwners(key)
+    return Math.min(r, owners.length) <= 1 && owners.includes(this.#parts.protocol.peerId)
   }
 
   /** The outcome of a read that was sent to no peer. */
   #unasked(key: Uint8Array, r: number): GetOutcome {
-    const n = ownersOf(this.#parts.ringPeer, key).length
+    const n = this.#parts.protocol.owners(key).length
     return { kind: 'get', status: 'quorum', record: emptyRecord, replied: [], r: Math.min(r, Math.max(n, 1)), n }
   }
 }

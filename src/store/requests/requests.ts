@@ -1,5 +1,5 @@
 /** Handles callers' requests: validates the input, runs the protocol, and returns a result or a typed error. */
-import { openContext, sealContext, type ContextSeal } from '../../core/versions/context-token.ts'
+import { openContext, sealContext } from '../../core/versions/context-token.ts'
 import { afterPut, descends } from '../../core/versions/causal-context.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { toHex, toMapKey } from '../../core/bytes.ts'
@@ -18,7 +18,6 @@ import {
   type Seen,
   type WholeRecord
 } from '../../core/versions/record.ts'
-import type { Random } from '../../ports/random.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import { waits } from '../../protocol/partition/routing.ts'
 import type { PutCall } from '../../protocol/wire/messages.ts'
@@ -42,16 +41,16 @@ import type {
 import type { BeginCall } from '../engine/calls.ts'
 import { contextInput, keyBytes, valueBytes } from '../input/key-input.ts'
 import { checkRange, checkRequestOptions, mustBeMet, type CheckedRange, type CheckedRequestOptions } from '../input/options.ts'
-import type { Platform } from '../runtime/platform.ts'
 import { Ranges, type RangeReading } from './ranges.ts'
-import type { Reading, ReadParts, Reads } from './reads.ts'
+import type { Reading, Reads } from './reads.ts'
 import { OwnWrite } from '../local/recent-writes.ts'
-import { writeQuorum } from '../engine/counted-peers.ts'
 import { getError, getResult, putError, putResult, rangeError, watchChange } from './results.ts'
 import { kindOf, textOf } from '../runtime/text.ts'
 import type { SyncStates } from '../local/sync-state.ts'
 import { deleteRequest, earlierUpdate, withRetryId } from './retries.ts'
 import { Turns } from './turns.ts'
+import type { Run } from '../engine/run.ts'
+import type { KeptCopies } from '../local/kept-copies.ts'
 
 /** Times that `update` reads and merges again while other writers keep adding siblings. */
 const updateRoundsMax = 8
@@ -76,14 +75,12 @@ type AsyncChange = { readonly mayBeBlind: boolean } & (
   | { decide(siblings: readonly SiblingInfo[], plan: WritePlan): Promise<PlannedWrite> }
 )
 
-export interface RequestParts extends ReadParts {
+interface RequestParts extends Run {
+  readonly kept: KeptCopies
   readonly sync: SyncStates
   /** A write was acknowledged. */
   wrote(key: Uint8Array): void
   readonly reads: Reads
-  readonly seal: ContextSeal
-  readonly random: Random
-  readonly platform: Pick<Platform, 'inspection'>
   /** Throws once the peer is stopped. */
   mustRun(): void
 }
@@ -103,7 +100,7 @@ export class Requests {
     this.#count = Number.parseInt(toHex(parts.random.bytes(4)), 16)
     this.#turns = new Turns(parts.clock)
     this.#reads = parts.reads
-    this.#ranges = new Ranges(parts, this.#reads)
+    this.#ranges = new Ranges(parts, parts.kept, this.#reads)
     this.#warnOfGap(parts.options)
   }
 
@@ -191,16 +188,16 @@ export class Requests {
 
   /** Converts a reading into a change for watchers. */
   change(key: Uint8Array, reading: Reading): WatchChange {
-    return watchChange(key, reading, this.#parts.ringPeer.view, () => this.#seal(key, seenOf(reading.record)))
+    return watchChange(key, reading, this.#parts.protocol.members, () => this.#seal(key, seenOf(reading.record)))
   }
 
   /** Reads a range and merges what was `shown` into it; `undefined` if it is unknown, or was read only in part. */
   async peekRange(range: CheckedRange, shown: RangeReading | undefined, options: GetOptions): Promise<RangeReading | undefined> {
-    const { absence } = this.#parts.ringPeer
-    const absences = absence.count
+    const { protocol } = this.#parts
+    const { absences } = protocol
     const reading = await this.#ranges.read(range, this.#check('range', options), shown)
     const isCutShort = reading.next !== undefined && reading.items.length < range.limit
-    return reading.status === 'ok' && !isCutShort && absences === absence.count ? reading : undefined
+    return reading.status === 'ok' && !isCutShort && absences === protocol.absences ? reading : undefined
   }
 
   keptRange(range: CheckedRange): Promise<RangeReading | undefined> {
@@ -225,7 +222,7 @@ export class Requests {
     const { record, status, from } = current
     // The values that the caller read existed. They are gone only if the replies cover its whole context and have no value.
     const isUnmet = seen !== nothingSeen && (status !== 'ok' || from !== 'owners' || !descends(record.context, seen.context))
-    const requestId = request.requestId && deleteRequest(record, request.requestId, this.#parts.ringPeer.view)
+    const requestId = request.requestId && deleteRequest(record, request.requestId, this.#parts.protocol.members)
     const isRepeated = requestId !== undefined && writeOf(record, storedRequest(requestId, undefined)) !== undefined
     const existed = found.values.length > 0 || isUnmet || isRepeated
     if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
@@ -262,7 +259,7 @@ export class Requests {
   async #repeated(key: Uint8Array, request: CheckedRequestOptions): Promise<PutResult | undefined> {
     if (request.requestId === undefined) return undefined
     const outcome = await this.#reads.read(key, request)
-    const earlier = earlierUpdate(outcome.record, request.requestId, this.#parts.ringPeer.view)
+    const earlier = earlierUpdate(outcome.record, request.requestId, this.#parts.protocol.members)
     if (earlier?.current === undefined) return undefined
     const { current, dot } = earlier
     // At a coordinator that lacks this write, it must supersede only what its original writer had seen.
@@ -320,17 +317,17 @@ export class Requests {
 
   /** Does no work until the call leaves the queue, and is not async: under overload most calls are refused, which must be cheap. */
   #put(key: Uint8Array, seen: Seen, value: Uint8Array | undefined, options: CheckedRequestOptions, isUpdate = false): Promise<PutOutcome> {
-    const { calls, driver, ringPeer, metrics, connectivity } = this.#parts
+    const { calls, protocol, metrics, connectivity } = this.#parts
     const { timeoutMs, sloppy, signal } = options
     this.#parts.tickets?.mustGrant('write', key)
     let put: PutCall
     let counted: number
     const begin: BeginCall = (call, failed, leftMs) => {
-      counted = mustBeMet(options, 'w') ? options.w : writeQuorum(ringPeer, key, options.w)
+      counted = mustBeMet(options, 'w') ? options.w : protocol.writeQuorum(key, options.w)
       const w = this.#mayStandAlone(options) && connectivity.isOnItsOwn ? 1 : counted
       const request = storedRequest(options.requestId ?? this.#nextRequest(), value)
       put = { key, seen, value, request, w, sloppy, timeoutMs: leftMs, isUpdate, expiresAtMs: options.expiresAtMs ?? 0 }
-      driver.begin(() => ringPeer.put(call, put), failed)
+      protocol.put(call, put, failed)
     }
     metrics.count('put.started')
     const subject = { kind: 'write', request: () => put.request, signal, bytes: key.length + (value?.length ?? 0), timeoutMs } as const
@@ -405,7 +402,7 @@ export class Requests {
   }
 
   #result(key: Uint8Array, outcome: Reading): GetResult {
-    return getResult(outcome, this.#parts.ringPeer.view, () => this.#seal(key, seenOf(outcome.record)))
+    return getResult(outcome, this.#parts.protocol.members, () => this.#seal(key, seenOf(outcome.record)))
   }
 
   #written(key: Uint8Array, seen: Seen, outcome: PutOutcome): PutResult {
@@ -425,7 +422,7 @@ export class Requests {
   /** A request id: the writer's storage incarnation and a counter that starts at random in each run. */
   #nextRequest(): RequestId {
     this.#count = (this.#count + 1) >>> 0
-    return numberedRequest(this.#parts.ringPeer.membership.record?.replica ?? '0'.repeat(16), this.#count)
+    return numberedRequest(this.#parts.protocol.replicaId, this.#count)
   }
 }
 

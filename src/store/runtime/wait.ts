@@ -27,3 +27,8 @@ export function within<Value = void>(
     begin(ending<Value>(resolve), ending<Error>(reject))
   })
 }
+
+/** The result of `work`, or `undefined` if it has none after `timeoutMs`. The work goes on then. */
+export function atMost<Value>(clock: Timers, timeoutMs: number, work: Promise<Value>): Promise<Value | undefined> {
+  return within<Value>(clock, timeoutMs, (resolve, reject) => work.then(resolve, reject))
+}

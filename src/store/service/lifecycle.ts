@@ -1,16 +1,11 @@
 /** The public peer object: a facade over requests, membership, events and the lifecycle of its parts. */
 import { toMapKey } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { isGone } from '../../core/members/member-record.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
-import { isDeleted, maximalSiblings, recordHash, valueBytes } from '../../core/versions/record.ts'
-import { leaveMintingId } from '../../protocol/membership/minting-id.ts'
-import { partitionOfKey } from '../../protocol/partition/routing.ts'
-import { decodeRow, keyOfRow, rowKey } from '../../protocol/machine/storage-layout.ts'
-import type { PeerId } from '../../core/identifiers.ts'
+import { keyOfRow, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { watchName, type Watched } from '../../protocol/requests/watch-server.ts'
 import type { RevokeOptions, RevokeResult } from '../api/access.ts'
-import { mustBeOperator, revoke } from '../cluster/revoking.ts'
+import { revoke } from '../cluster/revoking.ts'
 import type { CodecCollection, CodecCollectionOptions, Collection, CollectionOptions } from '../api/collections.ts'
 import type { ContextInput, KeyInput, KeyPart, ValueInput } from '../api/keys.ts'
 import type {
@@ -41,45 +36,50 @@ import { presenceOf } from '../collections/presence.ts'
 import { nextEditDot } from '../local/edit-dots.ts'
 import type { Live } from '../runtime/live.ts'
 import { SyncStates } from '../local/sync-state.ts'
-import { departureOf, type Departure } from '../cluster/departure.ts'
+import { depart, type Departure } from '../cluster/departure.ts'
 import type { BackupSource, ForgetOptions, ForgetResult, ImportOptions, ImportResult } from '../api/device.ts'
 import { exportBackup } from '../device/export.ts'
 import { forgetDevice, type Forgetting } from '../device/forget.ts'
 import { importBackup } from '../device/import.ts'
 import { persistAtFirstWrite } from '../device/persistence.ts'
-import { checkEviction } from '../cluster/eviction.ts'
+import { evict } from '../cluster/eviction.ts'
 import { listedRows } from '../disk/listed-rows.ts'
 import { keyBytes, partBytes } from '../input/key-input.ts'
 import { OptionReader } from '../input/option-reader.ts'
 import { checkJoin, sortAddresses, checkRange } from '../input/options.ts'
-import type { PeerEventEmitter } from '../engine/peer-events.ts'
-import { memberInfo, peerState, placement, ringInfo } from '../cluster/peer-view.ts'
-import type { JoiningNetwork, Platform } from '../runtime/platform.ts'
-import { joinFailures, links } from '../cluster/links.ts'
+import { placement, ringInfo } from '../cluster/peer-view.ts'
 import { rememberedJoin, remembersJoin } from '../disk/remembered-join.ts'
 import type { RangeReading } from '../requests/ranges.ts'
-import type { Reading } from '../requests/reads.ts'
-import { Requests, type RequestParts } from '../requests/requests.ts'
+import type { Reading, Reads } from '../requests/reads.ts'
+import { Requests } from '../requests/requests.ts'
 import type { RememberedPeer } from '../disk/storage-state.ts'
-import { kindOf, reasonOf, textOf } from '../runtime/text.ts'
+import { kindOf, reasonOf } from '../runtime/text.ts'
 import { mergedReading, versionOfReading, watchChanges, type WatchSubject } from '../watch/watch.ts'
-import { misconductOf } from '../cluster/misconduct.ts'
+import type { Run } from '../engine/run.ts'
+import type { KeptCopies } from '../local/kept-copies.ts'
+import type { Watchers } from '../engine/reporter.ts'
+import { atMost, within } from '../runtime/wait.ts'
+import { keyInfo, membersOf, metricsOf, plannerOf, ringOf, statusOf } from '../cluster/status.ts'
 
 /** Grace period for requests in flight when the peer stops or loses its storage. */
 const drainTimeoutMs = 2000
 /** Bounds of the exponential backoff for reopening a lost storage. */
 const [reopenMsMin, reopenMsMax] = [250, 10_000]
 
-export interface LocalPeerParts extends Omit<RequestParts, 'mustRun' | 'sync' | 'wrote'> {
-  readonly platform: Platform
-  readonly network: JoiningNetwork
-  readonly events: PeerEventEmitter
-  /** Callbacks of each key's watchers, called on every change. */
-  readonly watchers: Map<string, Set<() => void>>
+/** A run that has just started, with what only its owner needs. */
+export interface Started {
+  readonly run: Run
+  readonly kept: KeptCopies
+  readonly reads: Reads
+  readonly watchers: Watchers
   /** Releases listeners and timers outside the driver. */
   readonly release: () => void
   readonly seed: Uint8Array
   readonly startedEmpty: PeerStatus['startedEmpty']
+  /** True for a storage that knows of other members. */
+  readonly hasMetOthers: boolean
+  /** Resolves when all keys in storage are known; a large store is not waited for. */
+  readonly indexed: Promise<void>
   /** Resolves when the storage becomes unusable and must be reopened. */
   readonly storageGone: Promise<StoreError>
 }
@@ -87,17 +87,17 @@ export interface LocalPeerParts extends Omit<RequestParts, 'mustRun' | 'sync' | 
 /** Lifecycle hooks supplied by the peer's creator. */
 export interface LocalPeerOrigin {
   /** Reopens the storage and restarts the peer on it. Uses `remembered` if the storage is empty. */
-  restart(remembered: RememberedPeer): Promise<LocalPeerParts>
+  restart(remembered: RememberedPeer): Promise<Started>
   /** The peer was stopped. */
   ended(): void
 }
 
 export class LocalPeer extends EventTarget implements Peer {
-  readonly #sync = new SyncStates(() => this.#parts)
+  readonly #sync = new SyncStates(() => this.#run)
   readonly #host: Host
   readonly #collections: Collections
   readonly #origin: LocalPeerOrigin
-  #parts: LocalPeerParts
+  #started: Started
   #requests: Requests
   #phase: 'running' | 'storage-lost' | 'stopped' = 'running'
   /** The restart after a storage loss; resolves to true if the peer is running. */
@@ -108,37 +108,41 @@ export class LocalPeer extends EventTarget implements Peer {
   #isCut = false
   #forgetting: Promise<ForgetResult> | undefined
 
-  constructor(parts: LocalPeerParts, origin: LocalPeerOrigin) {
+  constructor(started: Started, origin: LocalPeerOrigin) {
     super()
-    parts.events.target = this
+    started.run.events.target = this
     this.#host = {
       peer: this,
-      clock: parts.clock,
-      random: parts.random,
+      clock: started.run.clock,
+      random: started.run.random,
       update: (key, change, options, mayBeBlind) => this.#requests.update(key, { change, mayBeBlind }, options, true),
-      nextDot: (key, seen) => nextEditDot(this.#parts, this.replicaId, keyBytes(key), seen)
+      nextDot: (key, seen) => nextEditDot(this.#run, this.replicaId, keyBytes(key), seen)
     }
     this.#collections = new Collections(this.#host)
     this.#origin = origin
-    this.#parts = parts
-    this.#requests = this.#begin(parts)
+    this.#started = started
+    this.#requests = this.#begin(started)
+  }
+
+  get #run(): Run {
+    return this.#started.run
   }
 
   /** For `tabs/` and `operations/`, which need more than the public calls. */
-  static inside(peer: LocalPeer): { readonly parts: LocalPeerParts; readonly requests: Requests } {
-    return { parts: peer.#parts, requests: peer.#requests }
+  static inside(peer: LocalPeer): { readonly parts: Run; readonly requests: Requests } {
+    return { parts: peer.#run, requests: peer.#requests }
   }
 
   get peerId(): string {
-    return this.#parts.ringPeer.self
+    return this.#run.protocol.peerId
   }
 
   get replicaId(): string {
-    return this.#parts.ringPeer.membership.record?.replica ?? '0'.repeat(16)
+    return this.#run.protocol.replicaId
   }
 
   get cluster(): string {
-    return this.#parts.options.cluster
+    return this.#run.options.cluster
   }
 
   range(list: KeyPart, options?: RangeOptions): Promise<RangeResult> {
@@ -197,13 +201,13 @@ export class LocalPeer extends EventTarget implements Peer {
     return watchChanges({
       ...subject,
       signal,
-      clock: this.#parts.clock,
-      isCutOff: () => !this.#parts.connectivity.isOnline,
-      tombstoneGraceMs: this.#parts.ringPeer.time.graceMs,
-      absences: () => this.#parts.ringPeer.absence.count,
+      clock: this.#run.clock,
+      isCutOff: () => !this.#run.connectivity.isOnline,
+      tombstoneGraceMs: this.#run.protocol.tombstoneGraceMs,
+      absences: () => this.#run.protocol.absences,
       subscribe: changed => this.#subscribe(watched, changed),
-      follow: () => this.#parts.driver.step(() => this.#parts.ringPeer.watches.follow(watched)),
-      isFollowed: () => this.#parts.ringPeer.watches.isFollowed(watched),
+      follow: () => this.#run.protocol.follow(watched),
+      isFollowed: () => this.#run.protocol.isFollowed(watched),
       isStopped: () => this.#phase === 'stopped'
     })
   }
@@ -240,66 +244,38 @@ export class LocalPeer extends EventTarget implements Peer {
     const after = isEmpty(reader.get('after')) ? undefined : rowKey(keyBytes(reader.get('after')))
     reader.finish()
     const range = { prefix: rowKey(prefix), ...(after === undefined ? {} : { after }), ...(limit === undefined ? {} : { limit }) }
-    const { storage, driver, ringPeer } = this.#parts
-    const damaged = (key: Uint8Array): void => driver.step(() => ringPeer.damaged.found([key]))
-    for await (const { key, value } of listedRows(storage, range, damaged)) yield this.#keyInfo(keyOfRow(key), value)
+    const { storage, protocol } = this.#run
+    const damaged = (key: Uint8Array): void => protocol.damaged(key)
+    for await (const { key, value } of listedRows(storage, range, damaged)) yield keyInfo(this.#run, keyOfRow(key), value)
   }
 
   members(): readonly MemberInfo[] {
-    const { ringPeer, network } = this.#parts
-    const connections = network.connections()
-    return ringPeer.view.all().map(record => memberInfo(ringPeer, record, connections))
+    return membersOf(this.#run)
   }
 
   ring(): RingInfo {
-    return ringInfo(this.#parts.ringPeer.ring())
+    return ringInfo(ringOf(this.#run))
   }
 
   place(key: KeyInput): KeyPlacement {
-    return placement(this.#parts.ringPeer.ring(), keyBytes(key))
+    return placement(ringOf(this.#run), keyBytes(key))
   }
 
   status(): PeerStatus {
-    const { ringPeer, network, storage, options, connectivity } = this.#parts
-    return {
-      peerId: ringPeer.self,
-      replicaId: this.replicaId,
-      cluster: options.cluster,
-      state: this.#phase === 'running' ? peerState(ringPeer, connectivity) : this.#phase,
-      refusal: connectivity.refusal,
-      ticket: this.#parts.tickets?.info,
-      addresses: network.addresses(),
-      connections: network.connections(),
-      links: links(ringPeer, network),
-      joinFailures: joinFailures(connectivity.addresses, network),
-      storage: storage.status(),
-      keys: ringPeer.index.keys,
-      hints: ringPeer.hints.waiting(),
-      ringDigest: ringPeer.ring().digest,
-      warnings: ringPeer.ring().warnings,
-      moves: ringPeer.moves.progress,
-      backgroundRecordsPerSecond: ringPeer.admission.recordsPerSecond,
-      members: ringPeer.view.all().filter(({ status }) => !isGone(status)).length,
-      misconduct: ringPeer.witness.reports.map(misconductOf),
-      settling: ringPeer.settling.isUnderWay,
-      startedEmpty: this.#parts.startedEmpty,
-      networkCut: this.#isCut
-    }
+    return statusOf(this.#run, { phase: this.#phase, startedEmpty: this.#started.startedEmpty, networkCut: this.#isCut })
   }
 
   metrics(): Readonly<Record<string, number>> {
-    const { metrics, ringPeer } = this.#parts
-    metrics.gauge('background.recordsPerSecond', ringPeer.admission.recordsPerSecond)
-    return metrics.snapshot()
+    return metricsOf(this.#run)
   }
 
   join(addresses: string | readonly string[]): void {
     this.#mustRun()
-    const { platform, connectivity, options } = this.#parts
+    const { platform, connectivity, options } = this.#run
     const { usable, problems } = checkJoin(platform, addresses, options)
     for (const problem of problems) options.logger.warn('an address to join by cannot be used', { problem })
     connectivity.join(usable)
-    if (remembersJoin(options)) void rememberedJoin(this.#parts.storage, [...sortAddresses(platform, options.join).usable, ...usable])
+    if (remembersJoin(options)) void rememberedJoin(this.#run.storage, [...sortAddresses(platform, options.join).usable, ...usable])
   }
 
   cutNetwork(isCut: boolean): void {
@@ -307,54 +283,42 @@ export class LocalPeer extends EventTarget implements Peer {
     if (typeof isCut !== 'boolean') throw new StoreError('ERR_OPTIONS', `cutNetwork needs true or false, got ${kindOf(isCut)}.`)
     if (isCut === this.#isCut) return
     this.#isCut = isCut
-    this.#parts.network.cut(isCut)
-    this.#parts.events.emit('network:cut', { cut: isCut })
+    this.#run.network.cut(isCut)
+    this.#run.events.emit('network:cut', { cut: isCut })
   }
 
   planChange(change: MembershipChange): ChangePlan {
     this.#mustRun()
-    const { ringPeer, storage, options } = this.#parts
-    return planChange({ ringPeer, cluster: options.cluster, bytes: storage.status().bytes }, change)
+    return planChange(plannerOf(this.#run), change)
   }
 
   async evict(peer: string, options?: EvictOptions): Promise<EvictResult> {
     this.#mustRun()
-    const { calls, driver, ringPeer } = this.#parts
-    mustBeOperator(ringPeer, 'evict')
-    const { member, signal } = checkEviction(ringPeer, peer, options)
-    const { peerId } = member
-    if (isGone(member.status)) return { peerId, changed: false }
-    await calls.run({ kind: 'other', signal, bytes: 0, timeoutMs: Number.POSITIVE_INFINITY }, (call, failed) =>
-      driver.begin(
-        () => ringPeer.membership.evict(peerId, () => ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'evict' } })),
-        failed
-      )
-    )
-    return { peerId, changed: true }
+    return evict(this.#run, peer, options)
   }
 
   async revoke(peer: string, options?: RevokeOptions): Promise<RevokeResult> {
     this.#mustRun()
-    return revoke(this.#parts, peer, options)
+    return revoke(this.#run, peer, options)
   }
 
   async renewTicket(): Promise<void> {
     this.#mustRun()
-    await this.#parts.tickets?.renew()
+    await this.#run.tickets?.renew()
   }
 
   async leave(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
     this.#mustRun()
     const signal = signalOf('leave', options)
     if (signal?.aborted === true) throw new StoreError('ERR_ABORTED', 'Leaving was given up before it began.', { cause: signal.reason })
-    this.#departure ??= this.#depart()
+    this.#departure ??= depart(this.#run)
     await this.#departure.left(signal)
     await this.stop()
   }
 
   async *export(): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
     const mustRun = this.#thisRun()
-    for await (const chunk of exportBackup(this.#parts)) {
+    for await (const chunk of exportBackup(this.#run, this.#started.kept)) {
       mustRun()
       yield chunk
     }
@@ -362,7 +326,7 @@ export class LocalPeer extends EventTarget implements Peer {
 
   async import(backup: BackupSource, options?: ImportOptions): Promise<ImportResult> {
     this.#mustRun()
-    return importBackup(this.#parts, backup, options)
+    return importBackup(this.#run, backup, options)
   }
 
   /** Calls take turns: one that follows a failure tries again, and one that follows a success gets its result. */
@@ -370,17 +334,17 @@ export class LocalPeer extends EventTarget implements Peer {
     const forget = async (): Promise<ForgetResult> => {
       const peer: Forgetting = {
         mustRun: this.#thisRun(),
-        leave: () => (this.#departure ??= this.#depart()).left(undefined),
+        leave: () => (this.#departure ??= depart(this.#run)).left(undefined),
         end: erase => this.#endForGood(erase)
       }
-      return forgetDevice(this.#parts, peer, options)
+      return forgetDevice(this.#run, peer, options)
     }
     this.#forgetting = this.#forgetting?.catch(forget) ?? forget()
     return this.#forgetting
   }
 
   async #endForGood(erase: () => Promise<void>): Promise<void> {
-    const { events, storage } = this.#parts
+    const { events, storage } = this.#run
     this.#phase = 'storage-lost'
     const erased = this.#end(new StoreError('ERR_CLOSED', 'The request was ended by forget().'), erase)
     this.#returning = erased.then(
@@ -395,22 +359,12 @@ export class LocalPeer extends EventTarget implements Peer {
 
   /** Returns a check that throws once the current run has ended. */
   #thisRun(): () => void {
-    const parts = this.#parts
+    const parts = this.#run
     this.#mustRun()
     return () => {
       this.#mustRun()
-      if (parts !== this.#parts) throw storageLostError(parts.storage.status().location)
+      if (parts !== this.#run) throw storageLostError(parts.storage.status().location)
     }
-  }
-
-  #depart(): Departure {
-    const { driver, events, options, ringPeer } = this.#parts
-    const isWaitedFor = (peer: PeerId): boolean => peer !== ringPeer.self && ringPeer.isDurable(peer) && !ringPeer.isReachable(peer)
-    const peers = ringPeer.ring().members.flatMap(({ peerId }) => (isWaitedFor(peerId) ? [peerId] : []))
-    // A client has nothing to hand over.
-    if (peers.length > 0 && options.weight > 0)
-      options.logger.warn('leaving waits for members that do not answer: start them, or evict those that are gone for good', { peers })
-    return departureOf(events, failed => driver.begin(() => ringPeer.departure.begin(), failed))
   }
 
   stop(): Promise<void> {
@@ -423,23 +377,23 @@ export class LocalPeer extends EventTarget implements Peer {
   }
 
   override addEventListener(name: string, listener: unknown, options?: unknown): void {
-    this.#parts.events.add(name, listener, options)
+    this.#run.events.add(name, listener, options)
   }
 
   override removeEventListener(name: string, listener: unknown): void {
-    this.#parts.events.removeEventListener(name, listener)
+    this.#run.events.removeEventListener(name, listener)
   }
 
   override dispatchEvent(event: Event): boolean {
-    this.#parts.events.dispatch(event)
+    this.#run.events.dispatch(event)
     return !event.defaultPrevented
   }
 
-  #begin(parts: LocalPeerParts): Requests {
-    void parts.storageGone.then(error => {
+  #begin({ run, kept, reads, storageGone }: Started): Requests {
+    void storageGone.then(error => {
       if (this.#phase === 'running') this.#returning = this.#return(error)
     })
-    return new Requests({ ...parts, sync: this.#sync, wrote: persistAtFirstWrite(parts), mustRun: () => this.#mustRun() })
+    return new Requests({ ...run, kept, reads, sync: this.#sync, wrote: persistAtFirstWrite(run), mustRun: () => this.#mustRun() })
   }
 
   /**
@@ -448,7 +402,7 @@ export class LocalPeer extends EventTarget implements Peer {
    */
   async #return(error: StoreError): Promise<boolean> {
     this.#phase = 'storage-lost'
-    const { events, options } = this.#parts
+    const { events, options } = this.#run
     options.logger.warn('the storage is gone', { code: error.code, message: error.message })
     events.emit('storage:lost', { code: error.code, message: error.message })
     try {
@@ -461,26 +415,21 @@ export class LocalPeer extends EventTarget implements Peer {
   }
 
   async #reopen(): Promise<boolean> {
-    const { events, options, clock, ringPeer, seed } = this.#parts
+    const { run, seed } = this.#started
+    const { events, options, clock, protocol } = run
     for (let waitMs = reopenMsMin; this.#phase === 'storage-lost'; waitMs = Math.min(waitMs * 2, reopenMsMax)) {
       try {
-        const parts = await this.#origin.restart({ seed, view: ringPeer.view })
+        const started = await this.#origin.restart({ seed, view: protocol.members })
         // A storage may be lost again while it is being refilled, and is not empty then.
-        this.#parts = { ...parts, startedEmpty: parts.startedEmpty ?? this.#parts.startedEmpty }
-        this.#requests = this.#begin(this.#parts)
-        if (this.#isCut) this.#parts.network.cut(true)
+        this.#started = { ...started, startedEmpty: started.startedEmpty ?? this.#started.startedEmpty }
+        this.#requests = this.#begin(this.#started)
+        if (this.#isCut) this.#run.network.cut(true)
         if (this.#phase === 'storage-lost') this.#phase = 'running'
         events.emit('storage:reopened', { replicaId: this.replicaId })
         return true
       } catch (failure) {
         options.logger.warn('the storage cannot be opened again yet', { reason: reasonOf(failure) })
-        await new Promise<void>(resolve => {
-          const cancel = clock.schedule(waitMs, resolve)
-          this.#endPause = () => {
-            cancel()
-            resolve()
-          }
-        })
+        await within(clock, waitMs, done => (this.#endPause = done))
       }
     }
     return false
@@ -490,7 +439,7 @@ export class LocalPeer extends EventTarget implements Peer {
     this.#phase = 'stopped'
     this.#sync.stop()
     this.#departure?.close()
-    for (const changed of [...this.#parts.watchers.values()].flatMap(set => [...set])) changed()
+    for (const changed of [...this.#started.watchers.values()].flatMap(set => [...set])) changed()
     this.#endPause()
     if (await this.#returning) await this.#end(new StoreError('ERR_CLOSED', 'The peer was stopped before the request was answered.'))
     this.#origin.ended()
@@ -500,20 +449,14 @@ export class LocalPeer extends EventTarget implements Peer {
   async #end(reason: StoreError, lastWrite = (): Promise<void> => this.#leaveMintingId()): Promise<void> {
     this.#departure?.close()
     this.#departure = undefined
-    const { calls, clock, driver, kept, network, release, ringPeer, storage } = this.#parts
-    await new Promise<void>(resolve => {
-      const cancel = clock.schedule(drainTimeoutMs, resolve)
-      void calls.idle().then(() => {
-        cancel()
-        resolve()
-      })
-    })
+    const { run, kept, release } = this.#started
+    const { calls, clock, network, protocol, storage } = run
+    await atMost(clock, drainTimeoutMs, calls.idle())
     calls.close(reason)
     release()
-    driver.step(() => ringPeer.spares.releaseAll())
+    protocol.releaseSpares()
     await network.stop()
-    driver.step(() => ringPeer.index.sums.rest())
-    await driver.stop()
+    await protocol.stop()
     await kept.written()
     try {
       await lastWrite()
@@ -523,33 +466,16 @@ export class LocalPeer extends EventTarget implements Peer {
   }
 
   async #leaveMintingId(): Promise<void> {
-    const { clock, ringPeer, storage } = this.#parts
+    const { clock, protocol, storage } = this.#run
     try {
-      await storage.write([
-        leaveMintingId({ mintingId: ringPeer.operations.mintingId, member: ringPeer.membership.record }, clock.wallMs())
-      ])
+      await storage.write([protocol.mintingIdRow(clock.wallMs())])
     } catch {
       // Harmless: the next run mints its dots under a new id.
     }
   }
 
-  #keyInfo(key: Uint8Array, value: Uint8Array): KeyInfo {
-    const { record } = decodeRow(value)
-    const { ringPeer } = this.#parts
-    const ring = ringPeer.ring()
-    return {
-      key: key.slice(),
-      text: textOf(key),
-      siblings: maximalSiblings(record).length,
-      bytes: valueBytes(record),
-      owned: ring.isOwner(ringPeer.self, partitionOfKey(ring, key)),
-      deleted: isDeleted(record),
-      hash: recordHash(record)
-    }
-  }
-
   #subscribe(watched: Watched, changed: () => void): () => void {
-    const { watchers } = this.#parts
+    const { watchers } = this.#started
     const mapKey = watchName(watched)
     const set = watchers.get(mapKey) ?? new Set()
     watchers.set(mapKey, set)
@@ -557,13 +483,13 @@ export class LocalPeer extends EventTarget implements Peer {
     return () => {
       if (!set.delete(changed) || set.size > 0) return
       watchers.delete(mapKey)
-      this.#parts.ringPeer.watches.unfollow(watched)
+      this.#run.protocol.unfollow(watched)
     }
   }
 
   #mustRun(): void {
     if (this.#phase === 'stopped') throw new StoreError('ERR_CLOSED', 'The peer was stopped. Create a new one to go on.')
-    if (this.#phase === 'storage-lost') throw storageLostError(this.#parts.storage.status().location)
+    if (this.#phase === 'storage-lost') throw storageLostError(this.#run.storage.status().location)
   }
 }
 

@@ -7,6 +7,7 @@ import type { Storage } from '../../ports/storage.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import type { Peer } from '../api/peer.ts'
 import { someRows } from '../disk/storage-state.ts'
+import { pause } from '../runtime/wait.ts'
 
 /** Polling interval for a connection and for the end of the handoff. */
 const lookEveryMs = 500
@@ -25,7 +26,7 @@ export interface ClosedTabs {
 export async function sendForClosedTabs(peer: Peer, tabs: ClosedTabs): Promise<void> {
   const isRunning = (): boolean => peer.status().state !== 'stopped'
   const isConnected = (): boolean => peer.status().connections.length > 0
-  while (isRunning() && !isConnected()) await pause(tabs.clock)
+  while (isRunning() && !isConnected()) await pause(tabs.clock, lookEveryMs)
   for await (const storage of tabs.storages()) {
     if (!isRunning()) return
     try {
@@ -51,12 +52,8 @@ async function isOwing(storage: Storage): Promise<boolean> {
 async function sendAll(peer: Peer, storage: Storage, mayGoOn: () => boolean, clock: Clock): Promise<void> {
   const untilMs = clock.monotonicMs() + timeoutMs
   try {
-    while (mayGoOn() && clock.monotonicMs() < untilMs && (await someRows(storage, prefixes.row)) > 0) await pause(clock)
+    while (mayGoOn() && clock.monotonicMs() < untilMs && (await someRows(storage, prefixes.row)) > 0) await pause(clock, lookEveryMs)
   } finally {
     await peer.stop()
   }
-}
-
-function pause(clock: Clock): Promise<void> {
-  return new Promise(resolve => void clock.schedule(lookEveryMs, resolve))
 }

@@ -14,6 +14,7 @@ import { readLastRun } from './last-run.ts'
 import type { Leader, Term } from './leader.ts'
 import { tickMs, type Link, type Mirror } from './link.ts'
 import { leaderWaitMs, noTab, OpenCalls } from './open-calls.ts'
+import { atMost } from '../runtime/wait.ts'
 
 /** How long `stop` waits for calls under way. */
 const drainMs = 2000
@@ -149,11 +150,8 @@ export class Tab {
 
   async #stop(reason: StoreError): Promise<void> {
     this.#isSlow.resolve(false)
-    const drained = Promise.withResolvers<void>()
-    const cancel = this.platform.clock.schedule(drainMs, drained.resolve)
-    void this.calls.drain(reason).then(drained.resolve)
-    await this.#election.stop(drained.promise.then(() => this.calls.close(reason)))
-    cancel()
+    const drained = atMost(this.platform.clock, drainMs, this.calls.drain(reason))
+    await this.#election.stop(drained.then(() => this.calls.close(reason)))
     this.#release()
     this.#ready.reject(reason)
   }

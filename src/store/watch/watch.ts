@@ -12,6 +12,7 @@ import { emptyRecord, isDeleted, mergeRecords } from '../../core/versions/record
 import type { Clock } from '../../ports/clock.ts'
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import type { Reading } from '../requests/reads.ts'
+import { pause, atMost, within } from '../runtime/wait.ts'
 
 /** How often to check whether the key must be polled, and how often it is polled even though an owner sends notifications. */
 export const watchPollMs = 1000
@@ -138,7 +139,8 @@ async function* readings<State extends Sourced>(
   let nextChangeMs = Number.NEGATIVE_INFINITY
   let reading = read()
   let pausesMs: number[] = [...confirmMs]
-  if (await isLate(reading, parts.clock)) yield [await readOnce(() => parts.kept()), askedMs]
+  const isLate = (await atMost(parts.clock, firstWaitMs, Promise.allSettled([reading]))) === undefined
+  if (isLate) yield [await readOnce(() => parts.kept()), askedMs]
   while (!hasEnded()) {
     const found = await reading
     yield [found, askedMs]
@@ -157,7 +159,7 @@ async function* readings<State extends Sourced>(
     while (!news.isThere && !isToAsk()) await news.within(watchPollMs, parts.clock)
     if (news.isThere && !hasEnded()) {
       const earlyMs = nextChangeMs - parts.clock.monotonicMs()
-      if (earlyMs > 0) await new Promise<void>(resolve => parts.clock.schedule(earlyMs, resolve))
+      if (earlyMs > 0) await pause(parts.clock, earlyMs)
       nextChangeMs = parts.clock.monotonicMs() + changeEveryMs
       pausesMs = [...confirmMs]
     }
@@ -165,17 +167,6 @@ async function* readings<State extends Sourced>(
     news.forget()
     reading = read()
   }
-}
-
-async function isLate(reading: Promise<unknown>, clock: Clock): Promise<boolean> {
-  return new Promise(resolve => {
-    const cancel = clock.schedule(firstWaitMs, () => resolve(true))
-    const settled = (): void => {
-      cancel()
-      resolve(false)
-    }
-    reading.then(settled, settled)
-  })
 }
 
 /** Merges a reading of a key into what was shown. */
@@ -217,12 +208,6 @@ class News {
   /** Resolves when there is news, after `timeoutMs` at the latest. */
   async within(timeoutMs: number, clock: Clock): Promise<void> {
     if (this.isThere) return
-    await new Promise<void>(resolve => {
-      const cancel = clock.schedule(timeoutMs, resolve)
-      this.#wake = () => {
-        cancel()
-        resolve()
-      }
-    })
+    await within(clock, timeoutMs, done => (this.#wake = done))
   }
 }

@@ -1,0 +1,109 @@
+/** Makes the protocol's state, the network and the seal of a run from the options and from what the storage holds. */
+import { toHex } from '../../core/bytes.ts'
+import { contextSeal, type ContextSeal } from '../../core/versions/context-token.ts'
+import type { ReplicaId } from '../../core/identifiers.ts'
+import { isGone } from '../../core/members/member-record.ts'
+import { prng } from '../../core/prng.ts'
+import { membersMax, partBytesMaxDefault } from '../../core/limits.ts'
+import type { Identity } from '../../ports/identity.ts'
+import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
+import { mintingIdOf } from '../../protocol/membership/minting-id.ts'
+import { startOfRun } from '../../protocol/membership/settling.ts'
+import { RingPeer, type RingPeerOptions } from '../../protocol/ring-peer.ts'
+import type { TicketHolder } from '../access/ticket-holder.ts'
+import { expiryMark } from '../../protocol/replica/tombstone-index.ts'
+import type { CheckedPeerOptions } from '../input/options.ts'
+import type { Inspection, JoiningNetwork, Platform } from '../runtime/platform.ts'
+import { utf8 } from '../runtime/text.ts'
+import { ownTicket, type StorageState } from '../disk/storage-state.ts'
+import type { Run } from './run.ts'
+
+export function createRingPeer(
+  platform: Platform,
+  options: CheckedPeerOptions,
+  configuration: ClusterConfiguration,
+  state: StorageState,
+  issuers: readonly Identity[],
+  tickets: TicketHolder | undefined
+): RingPeer {
+  const identity = platform.identity(state.seed)
+  const isClient = tickets?.isClient === true
+  const ticket = tickets?.held?.ticket ?? ownTicket(configuration.cluster, identity.peerId, issuers)
+  const { weight, durable, zone, keysMax, evictAfterMs, tombstoneGraceMs } = options
+  const own = state.view.get(identity.peerId)
+  // A peer that is new, or was not up when it stopped, lacks its keys. Known members or `join` peers may have them.
+  const othersAreThere = state.view
+    .all()
+    .some(({ peerId, status, weight: share }) => peerId !== identity.peerId && share > 0 && !isGone(status))
+  const hasOthers = options.join.length > 0 || othersAreThere
+  // No view has a client's records, so each of its runs is a first one.
+  const start = startOfRun(isClient ? undefined : own, { weight, durable, settleMs: isClient ? 0 : options.settleMs }, hasOthers)
+  const mustJoin = (state.isNew || own?.status !== 'up' || (own.weight === 0 && start.weight > 0)) && hasOthers
+  const ringPeer = new RingPeer({
+    configuration,
+    signer: { ...identity, ...(ticket === undefined ? {} : { ticket }) },
+    verifier: platform.verifier,
+    random: prng(toHex(platform.random.bytes(16))),
+    own: {
+      ...start,
+      status: mustJoin ? 'joining' : 'up',
+      durable,
+      zone,
+      replica: state.replica
+    },
+    mintingId: mintingIdOf(state.mintingId, own, platform.clock.wallMs(), toHex(platform.random.bytes(8)) as ReplicaId),
+    view: state.view,
+    epochLease: state.epochLease,
+    settledRing: state.settledRing,
+    hintRows: state.hintRows,
+    revocationRows: state.revocationRows,
+    isClient,
+    damagedRows: state.damagedRows,
+    sums: state.sums,
+    fixedRows: [...state.fixedRows, expiryMark],
+    keysMax,
+    neighboursMax: platform.defaults.neighboursMax ?? membersMax,
+    partBytesMax: platform.defaults.partBytesMax ?? partBytesMaxDefault,
+    evictAfterMs,
+    settling: { weight, settleMs: options.settleMs },
+    tombstoneGraceMs,
+    absenceRows: state.absenceRows,
+    ...sharedWork(platform.inspection)
+  })
+  ringPeer.inspector = platform.inspector?.(ringPeer)
+  platform.inspection?.starts(ringPeer)
+  return ringPeer
+}
+
+export function createNetwork(
+  { platform, options, metrics, ringPeer }: Pick<Run, 'platform' | 'options' | 'metrics' | 'ringPeer'>,
+  seed: Uint8Array,
+  join: readonly string[]
+): JoiningNetwork {
+  return platform.network({
+    seed,
+    peerId: ringPeer.self,
+    cluster: options.cluster,
+    isLocalOnly: options.isLocalOnly,
+    listen: options.listen,
+    earlier: ringPeer.membership.record?.addresses ?? [],
+    announce: options.announce,
+    relay: options.relay,
+    join,
+    iceServers: options.iceServers,
+    logger: options.logger,
+    metrics
+  })
+}
+
+/** Contexts are sealed with the oldest secret, which all peers know. During a rotation the other secrets are accepted too. */
+export function sealOf(cluster: string, issuers: readonly Identity[]): ContextSeal {
+  const seals = issuers.map(issuer => contextSeal(cluster, issuer.sign(utf8('dynamesh contexts'))))
+  const oldest = seals.at(-1)
+  return oldest === undefined ? contextSeal(cluster) : { ...oldest, others: seals.slice(0, -1) }
+}
+
+function sharedWork(inspection: Inspection | undefined): Pick<RingPeerOptions, 'ringOf' | 'recordOf'> {
+  const { ringOf, recordOf } = inspection ?? {}
+  return { ...(ringOf === undefined ? {} : { ringOf }), ...(recordOf === undefined ? {} : { recordOf }) }
+}

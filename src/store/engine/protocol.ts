@@ -1,0 +1,182 @@
+/**
+ * What the store asks of the protocol, by name. The folders that serve callers know the protocol only through this class, so its inner
+ * parts can change without them.
+ */
+import type { StoreError } from '../../core/errors.ts'
+import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
+import type { StorageOperation } from '../../ports/storage.ts'
+import { leaveMintingId } from '../../protocol/membership/minting-id.ts'
+import { ownersOf, partitionOfKey } from '../../protocol/partition/routing.ts'
+import type { Watched } from '../../protocol/requests/watch-server.ts'
+import type { RingPeer } from '../../protocol/ring-peer.ts'
+import type { PutCall } from '../../protocol/wire/messages.ts'
+import { countedOwners, writeQuorum } from './counted-peers.ts'
+import type { Driver } from './driver.ts'
+
+/** A read of one key, or of one page of a list. */
+type ReadCall = Parameters<RingPeer['reads']['start']>[1]
+
+/** Tells a caller that its step threw. */
+type Failed = (error: StoreError) => void
+
+export class Protocol {
+  readonly #peer: RingPeer
+  readonly #driver: Driver
+
+  constructor(ringPeer: RingPeer, driver: Driver) {
+    this.#peer = ringPeer
+    this.#driver = driver
+  }
+
+  get peerId(): PeerId {
+    return this.#peer.self
+  }
+
+  /** Names this peer's storage. It changes when the storage was emptied or rolled back. */
+  get replicaId(): ReplicaId {
+    return this.#peer.membership.record?.replica ?? ('0'.repeat(16) as ReplicaId)
+  }
+
+  /** The members that this peer knows. */
+  get members(): RingPeer['view'] {
+    return this.#peer.view
+  }
+
+  /** True once this peer has exchanged views with a member. */
+  get knowsMembers(): boolean {
+    return this.#peer.membership.knowsMembers
+  }
+
+  /** True for a joining peer that has met no member yet. It sees itself as the whole cluster, so it must not report keys as absent. */
+  get hasMetNobody(): boolean {
+    return this.#peer.status === 'joining' && this.#peer.view.size <= 1
+  }
+
+  /** True while no other peer owns a partition. */
+  get isOnlyOwner(): boolean {
+    return this.#peer.ring().members.every(({ peerId }) => peerId === this.#peer.self)
+  }
+
+  /** How often this peer was away for so long that tombstones may have been reaped. */
+  get absences(): number {
+    return this.#peer.absence.count
+  }
+
+  get tombstoneGraceMs(): number {
+    return this.#peer.time.graceMs
+  }
+
+  get clusterMs(): number {
+    return this.#peer.time.latestMs
+  }
+
+  /** True while this peer serves none of its copies, because it may have missed deletes. */
+  get isClosed(): boolean {
+    return this.#peer.isClosed()
+  }
+
+  /** The number of keys in this peer's replica. */
+  get keys(): number {
+    return this.#peer.index.keys
+  }
+
+  /** Bytes of values in one part of a record. */
+  get partBytesMax(): number {
+    return this.#peer.replica.partBytesMax
+  }
+
+  owners(key: Uint8Array): readonly PeerId[] {
+    return ownersOf(this.#peer, key)
+  }
+
+  /** The owners that count for a default quorum. */
+  countedOwners(key: Uint8Array): readonly PeerId[] {
+    return countedOwners(this.#peer, key)
+  }
+
+  /** W for a put that need not meet `w` exactly. */
+  writeQuorum(key: Uint8Array, w: number): number {
+    return writeQuorum(this.#peer, key, w)
+  }
+
+  /** True while this peer owes its copy of the key to an owner. */
+  hasHint(key: Uint8Array): boolean {
+    return this.#peer.hints.holds(key)
+  }
+
+  /** True for a key whose copy is in this peer's replica, or is about to be. */
+  holds(key: Uint8Array): boolean {
+    const peer = this.#peer
+    const { serving, next } = peer.rings()
+    const partition = partitionOfKey(next, key)
+    const isOwner = next.isOwner(peer.self, partition) && serving.isOwner(peer.self, partition)
+    // A list item that other owners lack needs a kept copy too, so that a range read finds it.
+    if (partsOf(key) !== undefined && peer.hints.holds(key)) return false
+    return isOwner && peer.status === 'up' && !peer.gaps.isIn(partition)
+  }
+
+  /** Begins a read. Its outcome settles the call with this number. */
+  read(call: number, read: ReadCall, failed: Failed): void {
+    this.#driver.begin(() => this.#peer.reads.start(call, read), failed)
+  }
+
+  /** Begins a write. Its outcome settles the call with this number. */
+  put(call: number, put: PutCall, failed: Failed): void {
+    this.#driver.begin(() => this.#peer.put(call, put), failed)
+  }
+
+  /** Ends the read or write of a caller who no longer waits. */
+  abandon(call: number): void {
+    this.#peer.abandon(call)
+  }
+
+  /** Subscribes to changes at an owner, unless this peer has done so already. */
+  follow(watched: Watched): void {
+    this.#driver.step(() => this.#peer.watches.follow(watched))
+  }
+
+  unfollow(watched: Watched): void {
+    this.#peer.watches.unfollow(watched)
+  }
+
+  /** True while an owner sends notifications. */
+  isFollowed(watched: Watched): boolean {
+    return this.#peer.watches.isFollowed(watched)
+  }
+
+  /** Reports a row that was found damaged outside the protocol, so that other owners refill it. */
+  damaged(row: Uint8Array): void {
+    this.#driver.step(() => this.#peer.damaged.found([row]))
+  }
+
+  start(): void {
+    this.#driver.step(() => this.#peer.start())
+  }
+
+  /** Tells the cluster where this peer can be dialled. */
+  announce(addresses: readonly string[]): void {
+    this.#driver.step(() => this.#peer.membership.setAddresses(addresses))
+  }
+
+  /** Shows a renewed ticket to the connected peers. */
+  present(ticket: Parameters<RingPeer['gate']['present']>[0]): void {
+    this.#driver.step(() => this.#peer.gate.present(ticket))
+  }
+
+  /** Sends what was held back, because the network is about to end. */
+  releaseSpares(): void {
+    this.#driver.step(() => this.#peer.spares.releaseAll())
+  }
+
+  /** Stores the sums of the partitions, and takes no further step. Resolves when the storage is idle. */
+  stop(): Promise<void> {
+    this.#driver.step(() => this.#peer.index.sums.rest())
+    return this.#driver.stop()
+  }
+
+  /** The last write of a run: it lets the next one mint its dots under the same id. */
+  mintingIdRow(wallMs: number): StorageOperation {
+    return leaveMintingId({ mintingId: this.#peer.operations.mintingId, member: this.#peer.membership.record }, wallMs)
+  }
+}

@@ -1,0 +1,154 @@
+/** Turns the protocol's news into events, metrics and log lines, and passes it on to the parts of the store that follow it. */
+import type { PeerId } from '../../core/identifiers.ts'
+import { isPassing, type MemberRecord } from '../../core/members/member-record.ts'
+import { RecentMap } from '../../core/recent-map.ts'
+import { membersMax } from '../../core/limits.ts'
+import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
+import type { MoveProgress } from '../../protocol/machine/move-progress.ts'
+import { watchNamesOf } from '../../protocol/requests/watch-server.ts'
+import type { Expiry } from './expiry.ts'
+import type { SpaceReclaimer } from '../disk/space-reclaimer.ts'
+import type { StoredRecord } from '../../core/versions/record.ts'
+import type { Metrics } from '../../ports/metrics.ts'
+import type { Misconduct } from '../../protocol/machine/misconduct.ts'
+import type { MemberInfo } from '../api/members.ts'
+import type { MisconductReport, RingInfo } from '../api/status.ts'
+import type { Run } from './run.ts'
+
+/** The callbacks of each watched key or list, by its `watchName`. */
+export type Watchers = Map<string, Set<() => void>>
+
+/** Makes the details of events, as `members()`, `ring()` and `status()` show the same things. */
+export interface Describer {
+  member(peer: PeerId): MemberInfo | undefined
+  ring(): RingInfo
+  misconduct(report: Misconduct): MisconductReport
+}
+
+interface Audience {
+  readonly watchers: Watchers
+  readonly reclaimer: SpaceReclaimer
+  readonly expiry: Expiry
+  /** Whoever keeps copies beside the replica. */
+  readonly copies: { stored(key: Uint8Array): void; dropped(key: Uint8Array, record: StoredRecord): void }
+  readonly describe: Describer
+}
+
+const unheard = 'No member confirmed that this peer left: members that wait for it are blocked until it is evicted (dynamesh evict).'
+
+export function reporter(
+  { ringPeer, events, metrics, options }: Pick<Run, 'ringPeer' | 'events' | 'metrics' | 'options'>,
+  { watchers, reclaimer, expiry, copies, describe }: Audience
+): (event: ProtocolEvent) => void {
+  // Bounded, because clients keep coming and going. At worst, a forgotten status is reported twice.
+  const statuses = new RecentMap<PeerId, string>(membersMax)
+  type MemberEvent = `member:${MemberRecord['status'] | 'suspect' | 'reachable'}`
+  // Build the event only if it has a listener: there may be thousands of members.
+  const emitMember = (name: MemberEvent, peer: PeerId): void => {
+    const info = events.hears(name) || events.hears('members:changed') ? describe.member(peer) : undefined
+    if (info === undefined) return
+    events.emit(name, info)
+    events.emit('members:changed', info)
+  }
+  const isPassingBy = (): boolean => ringPeer.membership.record !== undefined && isPassing(ringPeer.membership.record)
+  let hasLeft = false
+  const memberChanged = (peer: PeerId): void => {
+    const status = ringPeer.view.get(peer)?.status
+    if (status === undefined || statuses.get(peer) === status || (peer === ringPeer.self && status === 'left' && !hasLeft)) return
+    statuses.set(peer, status)
+    emitMember(`member:${status}`, peer)
+  }
+  const rolledBack = (): void => {
+    const message =
+      'This storage is older than what others know of this peer (restored from a backup, or copied): it goes on under a new replica id.'
+    options.logger.warn(message)
+    events.emit('error', { code: 'ERR_STORE_ROLLED_BACK', message, outcome: 'none' })
+  }
+  const tellWatchers = (name: string): void => {
+    for (const changed of watchers.get(name) ?? []) changed()
+  }
+  const keyChanged = (key: Uint8Array): void => {
+    if (watchers.size > 0) watchNamesOf(key).forEach(tellWatchers)
+    if (events.hears('key:changed')) events.emit('key:changed', { key: key.slice() })
+  }
+  return event => {
+    switch (event.type) {
+      case 'key-changed':
+        copies.stored(event.key)
+        expiry.stored(event.record)
+        return keyChanged(event.key)
+      case 'key-dropped':
+        reclaimer.dropped()
+        copies.dropped(event.key, event.record)
+        return keyChanged(event.key)
+      case 'watched-changed':
+        return tellWatchers(event.name)
+      case 'members-changed':
+        return event.peers.forEach(memberChanged)
+      case 'members-known':
+        return events.emit('members:known', { members: ringPeer.view.size })
+      case 'revoked':
+        return events.emit('peer:revoked', { peer: event.peer })
+      case 'ring-changed':
+        metrics.count('ring.changed')
+        return events.hears('ring:changed') ? events.emit('ring:changed', describe.ring()) : undefined
+      case 'reachability':
+        return emitMember(event.reachable ? 'member:reachable' : 'member:suspect', event.peer)
+      case 'reply-overdue':
+        return metrics.count('reply.overdue')
+      case 'hint-stored':
+        metrics.count('hint.stored')
+        return events.emit('hint:stored', { target: event.target, key: event.key.slice() })
+      case 'hint-delivered':
+        metrics.count('hint.delivered')
+        return events.emit('hint:delivered', { target: event.target, key: event.key.slice() })
+      case 'repair-sent':
+        metrics.count('repair.sent')
+        return events.emit('repair:sent', { target: event.target, key: event.key.slice() })
+      case 'key-kept':
+        return metrics.count('absence.kept-keys')
+      case 'key-discarded':
+        return metrics.count('absence.discarded-keys')
+      case 'tombstone-reaped':
+        return metrics.count('tombstone.reaped')
+      case 'difference-found':
+        metrics.count('comparison.repaired', event.copies)
+        return events.emit('difference:found', { peer: event.peer, partition: event.partition, copies: event.copies })
+      case 'storage-failed':
+        options.logger.warn('the storage failed', { code: event.code })
+        return event.code === 'ERR_QUOTA'
+          ? events.emit('storage:full', { message: 'The storage is full: writes are refused until something is deleted.' })
+          : undefined
+      case 'row-damaged':
+        metrics.count('storage.damaged-rows')
+        options.logger.warn('a stored row was damaged')
+        return events.emit('storage:corrupt', {
+          message: 'A stored row was damaged: it is treated as lost and refilled from other owners.'
+        })
+      case 'misconduct':
+        options.logger.warn('a member lies, or floods this peer', { ...describe.misconduct(event.report) })
+        return events.emit('peer:misconduct', describe.misconduct(event.report))
+      case 'rolled-back':
+        return rolledBack()
+      case 'progress':
+        countMoves(metrics, event.moves)
+        return events.emit('moves:progress', event.moves)
+      case 'indexed':
+        return
+      case 'left':
+        hasLeft = true
+        if (!event.isHeard && ringPeer.ring().members.length > 0 && !isPassingBy()) options.logger.warn(unheard)
+        return memberChanged(ringPeer.self)
+      case 'counted':
+        return metrics.count(event.name)
+    }
+  }
+}
+
+function countMoves(metrics: Metrics, { give, take }: MoveProgress): void {
+  for (const [direction, count] of [
+    ['give', give],
+    ['take', take]
+  ] as const)
+    for (const [name, value] of Object.entries(count)) metrics.gauge(`moves.${direction}.${name}`, Number(value))
+}

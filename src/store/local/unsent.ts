@@ -1,0 +1,103 @@
+/** Which writes are only on this device, as the protocol's hints and transfers show it. `sync`, `forget` and `export` ask here. */
+import type { PeerId } from '../../core/identifiers.ts'
+import type { StoredRecord } from '../../core/versions/record.ts'
+import { isInCharge, otherMembers, ownersOf, partitionOfKey } from '../../protocol/partition/routing.ts'
+import type { RingPeer } from '../../protocol/ring-peer.ts'
+import type { SyncState } from '../api/sync.ts'
+import { peerState } from '../cluster/peer-view.ts'
+import type { Run } from '../engine/run.ts'
+import { presencePrefix } from '../input/key-input.ts'
+import { within } from '../runtime/wait.ts'
+
+/**
+ * Whether the stored writes of the keys in `scope` have reached a server. A key has not while the device holds a hint for each of its
+ * durable owners. Hints are on disk, so the answer is also right after a reload.
+ */
+export function whereWritesAre({ ringPeer, options, connectivity }: Run, scope: (name: string) => boolean): SyncState {
+  if (options.durable) return 'on the server'
+  const servers = ringPeer
+    .rings()
+    .serving.members.map(({ peerId }) => peerId)
+    .filter(peer => ringPeer.isDurable(peer))
+  // A peer that has just met the cluster may not have made its hints yet.
+  if (servers.length === 0 || ringPeer.status === 'joining' || holdsUnhinted(ringPeer))
+    return peerState(ringPeer, connectivity) === 'isolated' ? 'waiting for the network' : 'saved here'
+  for (const server of servers) {
+    for (const [name, { key }] of ringPeer.hints.targets.get(server)?.hints ?? []) {
+      if (!scope(name)) continue
+      const owners = ownersOf(ringPeer, key).filter(owner => ringPeer.isDurable(owner))
+      if (owners.every(owner => ringPeer.hints.find(owner, key) !== undefined))
+        return owners.some(owner => ringPeer.isReachable(owner)) ? 'saved here' : 'waiting for the network'
+    }
+  }
+  return 'on the server'
+}
+
+/** True while a settling device may hold writes from before it met the cluster, which have no hints. */
+function holdsUnhinted({ settling, transfer }: RingPeer): boolean {
+  return settling.isUnderWay && [...transfer.pass.owed.values()].some(({ sums }) => sums.length === 0)
+}
+
+/** Stores hints for a write that no durable peer has acknowledged. `undefined` if there is nothing to store. */
+export function takeOnHandoff(
+  { ringPeer, driver, clock, options }: Run,
+  key: Uint8Array,
+  written: StoredRecord
+): Promise<void> | undefined {
+  const { self, hints, operations } = ringPeer
+  const owners = ownersOf(ringPeer, key)
+  const servers = owners.filter(owner => owner !== self && ringPeer.isDurable(owner))
+  // Owners take from a client only what it has minted, and that has its hints.
+  if (servers.length === 0 || ringPeer.gate.isClient) return undefined
+  const targets = owners.includes(self) ? servers : owners
+  // The write is acknowledged, even if the disk here fails or hangs.
+  return within(clock, options.timeoutMs, ended => {
+    const done = (): void => ended()
+    const merge = (): void =>
+      operations.merge({ peer: self, as: 'relayed' }, key, written, {
+        hints: record => hints.store(targets, key, record),
+        refused: done,
+        settled: done,
+        fail: done
+      })
+    driver.begin(merge, done)
+  })
+}
+
+/** True for a copy in the replica that a backup must not lose, however old the backup gets. */
+export function mayBeUnsent({ ringPeer, options }: Pick<Run, 'ringPeer' | 'options'>, key: Uint8Array): boolean {
+  const isLoneDevice = !options.durable && otherMembers(ringPeer).length === 0
+  return ringPeer.hints.holds(key) || !isInCharge(ringPeer, key) || isLoneDevice
+}
+
+/** Keys with writes that no other owner is known to have. In doubt a key counts. */
+export function unsentKeys({ ringPeer }: Pick<Run, 'ringPeer'>): number {
+  const { index, hints, coordinator } = ringPeer
+  const ring = ringPeer.ring()
+  const holders = Array.from({ length: ring.partitions }, (_, partition) => holdersOf(ringPeer, partition))
+  const isOnlyHere = (key: Uint8Array): boolean => {
+    const partition = partitionOfKey(ring, key)
+    const others = holders[partition] ?? []
+    const isOwed = (peer: PeerId): boolean => hints.find(peer, key) !== undefined
+    // A hint for a former owner has not been readdressed yet, and says nothing about the current ones.
+    return others.length > 0 && (others.every(isOwed) || !ring.owners(partition).some(isOwed))
+  }
+  const hinted = new Map([...hints.targets.values()].flatMap(target => [...target.hints]))
+  let count = coordinator.open.size + [...hinted].filter(([name, { key }]) => !name.startsWith(presencePrefix) && isOnlyHere(key)).length
+  for (const [partition, others] of holders.entries())
+    if (others.length === 0 && !index.isSurelyEmpty(partition)) count += Math.max(index.sizeOf(partition), 1)
+  return count
+}
+
+/** Other owners that have all of this peer's copies of a partition, except those with a hint. Beside a durable owner no tab counts. */
+function holdersOf(ringPeer: RingPeer, partition: number): readonly PeerId[] {
+  const { self, transfer, absence } = ringPeer
+  const owners = ringPeer.ring().owners(partition)
+  const others = owners.filter(owner => owner !== self)
+  const durable = others.filter(owner => ringPeer.isDurable(owner))
+  const isGivenAway = !owners.includes(self) && (!transfer.isRunning || transfer.pass.isPlanned || ringPeer.status === 'left')
+  const hasConfirmed = (owner: PeerId): boolean => isGivenAway && transfer.pass.owed.get(partition)?.waiting.has(owner) !== true
+  return (durable.length > 0 ? durable : others).filter(
+    owner => hasConfirmed(owner) || absence.vouchers.all.get(owner)?.has(partition) === true
+  )
+}
