@@ -1,7 +1,7 @@
 /** The secrets in the text of a file or a variable: one a line, between comments. An error names the line, and never quotes it. */
 import { StoreError } from '../../core/errors.ts'
 import { exactMark, isCommentLine, trimmedLines } from '../../core/pasted-text.ts'
-import { isCreatedSecret, secretProblem, secretRefusal } from '../../store/input/secret.ts'
+import { isCreatedSecret, secretDoubt, secretProblem, secretRefusal } from '../../store/input/secret.ts'
 
 /** Tools that print base64 or hexadecimal digits wrap their lines at 60 to 80 characters. */
 const FULL_LINE = /^[\w+/-]{60,80}$/
@@ -38,7 +38,7 @@ function lineProblem(line: string, next: string | undefined, hasOthers: boolean)
   if (MARK.test(line)) return `it may be a comment or a secret. Put a space after the mark of a comment (# …), ${orExact}`
   if (next !== undefined && isWrapped(line, next))
     return `it may be a secret that was wrapped and goes on in the next line. Join the lines, ${orExact}`
-  const refusal = secretRefusal(line)
+  const refusal = secretDoubt(line) ?? secretRefusal(line)
   if (!hasOthers) return refusal
   if (refusal !== undefined) return `${refusal}. Each line is a secret of its own: join a wrapped one, and begin a comment with "# "`
   const isProse = /\s/.test(line) && !line.startsWith(exactMark)

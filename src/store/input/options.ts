@@ -27,7 +27,7 @@ import { OptionReader } from './option-reader.ts'
 import type { Platform } from '../runtime/platform.ts'
 import { partBytes } from './key-input.ts'
 import { pastedAddresses } from './pasted-addresses.ts'
-import { meantSecret, secretRefusal } from './secret.ts'
+import { meantSecret, secretDoubt, secretRefusal } from './secret.ts'
 import { kindOf } from '../runtime/text.ts'
 
 /** {@link PeerOptions} with every default filled in. */
@@ -60,6 +60,8 @@ export interface CheckedPeerOptions {
   readonly settleMs: number
   readonly tombstoneGraceMs: number
   readonly logger: Logger
+  /** Why the secret or the zone seems to have picked up quotes, spaces or a name. */
+  readonly doubts: readonly string[]
 }
 
 const PEER_OPTIONS = [
@@ -135,7 +137,8 @@ export function checkPeerOptions(platform: Pick<Platform, 'defaults' | 'isLocal'
     evictAfterMs: reader.integer('evictAfterMs', evictAfterMsDefault, 1000, Number.MAX_SAFE_INTEGER),
     settleMs: reader.integer('settleMs', defaults.settleMs ?? 0, 0, Number.MAX_SAFE_INTEGER),
     tombstoneGraceMs: reader.integer('tombstoneGraceMs', tombstoneGraceMsDefault, tombstoneGraceMsMin, Number.MAX_SAFE_INTEGER),
-    logger: loggerOption(reader)
+    logger: loggerOption(reader),
+    doubts: doubtsOf(reader)
   }
   if (![undefined, 'shared', 'each'].some(known => known === reader.get('tabs')))
     reader.problem('ERR_OPTIONS', "tabs must be 'shared' or 'each'")
@@ -165,12 +168,17 @@ function addressesIn(reader: OptionReader, name: string, texts: readonly string[
   return addresses.slice(0, joinAddressesMax)
 }
 
-/** Two spellings of a zone would be two zones, and all copies of a key could end up in one rack. */
+/** A program's options are taken as they are written, because a cluster may run with them. Only files and flags are refused for this. */
+function doubtsOf(reader: OptionReader): readonly string[] {
+  const zone = reader.get('zone')
+  const zoneDoubt = typeof zone === 'string' ? nameDoubt(zone) : undefined
+  const secrets = [reader.get('secret')].flat().filter(secret => typeof secret === 'string')
+  return [...secrets.flatMap(secret => secretDoubt(secret) ?? []), ...(zoneDoubt === undefined ? [] : [`zone ${zoneDoubt}`])]
+}
+
 function zoneOption(reader: OptionReader): string | undefined {
   const given = reader.get('zone')
   if (given === undefined) return undefined
-  const doubt = typeof given === 'string' ? nameDoubt(given) : undefined
-  if (doubt !== undefined) reader.problem('ERR_OPTIONS', `zone ${doubt}`)
   return reader.text('zone', 'unnamed', nameBytesMax, typeof given === 'string' ? withoutExactMark(given) : given)
 }
 

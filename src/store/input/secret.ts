@@ -39,10 +39,14 @@ export function meantSecret(text: string): string {
   return withoutExactMark(text.trim()).trim()
 }
 
+/** Why a secret may not be what its user meant, and how to state either meaning; else `undefined`. The answer does not quote it. */
+export function secretDoubt(given: string): string | undefined {
+  const stray = strayInSecret(given.trim())
+  return stray === undefined ? undefined : `the secret has ${stray}. ${eitherMeaning}`
+}
+
 /** Why what a user gave is not taken as a secret, and what to do; `undefined` when it is taken. The answer does not quote it. */
 export function secretRefusal(given: unknown): string | undefined {
-  const stray = typeof given === 'string' ? strayInSecret(given.trim()) : undefined
-  if (stray !== undefined) return `the secret has ${stray}. ${eitherMeaning}`
   const problem = secretProblem(typeof given === 'string' ? meantSecret(given) : given)
   return problem === undefined ? undefined : `the secret ${problem}: "npx dynamesh secret" makes a strong one`
 }

@@ -46,6 +46,7 @@ const indexWaitMs = 100
  */
 export async function createPeerOn(platform: Platform, options: unknown, { waitsForOthers = true } = {}): Promise<Peer> {
   const given = checkPeerOptions(platform, options)
+  for (const doubt of given.doubts) given.logger.warn('an option may not be what was meant', { doubt })
   const checked = { ...given, logger: sparingLogger(given.logger, platform.clock) }
   const storage = typeof checked.storage === 'string' ? platform.storage(checked.storage, checked.storageBytesMax) : checked.storage
   const issuers = Promise.all(checked.secrets.map(secret => platform.clusterKey(secret, checked.cluster)))

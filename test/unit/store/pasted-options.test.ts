@@ -79,20 +79,28 @@ describe('a join address', () => {
 })
 
 describe('a text that may be meant as it is', () => {
-  test.each([`"${secret}"`, `DYNAMESH_SECRET=${secret}`, `# ${secret}`, `${secret}.`])('is a secret only when it is marked (%#)', text => {
-    expect(() => checked({ secret: text })).toThrow(/Take that away, or.*dynamesh-exact:/)
-    expect(checked({ secret: `dynamesh-exact:${text}` }).secrets).toEqual([text])
-  })
+  const doubts = [expect.stringMatching(/Take that away, or.*dynamesh-exact:/)]
 
-  test.each(['eu-west ', 'eu-west\r', '"eu-west"', 'eu\u00a0west', 'ZONE=eu-west'])('like %j is a zone only when it is marked', zone => {
-    expect(() => checked({ zone })).toThrow(/Take that away, or.*dynamesh-exact:/)
-    expect(checked({ zone: `dynamesh-exact:${zone}` }).zone).toBe(zone)
-  })
+  test.each([`"${secret}"`, `DYNAMESH_SECRET=${secret}`, `# ${secret}`, `${secret}.`])(
+    'stays the secret that it was, and is in doubt unless it is marked (%#)',
+    text => {
+      expect(checked({ secret: text })).toMatchObject({ secrets: [text], doubts })
+      expect(checked({ secret: `dynamesh-exact:${text}` })).toMatchObject({ secrets: [text], doubts: [] })
+    }
+  )
+
+  test.each(['eu-west ', 'eu-west\r', '"eu-west"', 'eu\u00a0west', 'ZONE=eu-west'])(
+    'like %j stays the zone that it was, and is in doubt unless it is marked',
+    zone => {
+      expect(checked({ zone })).toMatchObject({ zone, doubts })
+      expect(checked({ zone: `dynamesh-exact:${zone}` })).toMatchObject({ zone, doubts: [] })
+    }
+  )
 
   test('needs no mark when nothing seems to be added to it', () => {
     for (const text of [`shop:${secret}`, secret + createSecret(), '#k9$Lm=2xQ!vR7&pZ4wT@', 'Xk3=9f$Lm2xQ!vR7&pZ4"'])
-      expect(checked({ secret: ` ${text}\r\n` }).secrets).toEqual([text])
-    for (const zone of ['eu west 1', 'zürich', 'rack=7', 'می\u200cخانه']) expect(checked({ zone }).zone).toBe(zone)
+      expect(checked({ secret: ` ${text}\r\n` })).toMatchObject({ secrets: [text], doubts: [] })
+    for (const zone of ['eu west 1', 'zürich', 'rack=7', 'می\u200cخانه']) expect(checked({ zone })).toMatchObject({ zone, doubts: [] })
   })
 })
 
