@@ -85,7 +85,7 @@ export const walksCachedMax = 2048
 /**
  * Requests of this peer's own callers that may be in flight; past it the one that has waited longest fails at once with `ERR_OVERLOADED`.
  */
-export const requestsInFlightMax = 2048
+export const requestsInFlightMax = 4096
 /** Upper bound of the adaptive concurrency limit for this peer's own callers; calls past the limit are queued. */
 export const callsAtOnceMax = 1024
 /** Lower bound of that concurrency limit. */

@@ -19,7 +19,7 @@ import { createPeerOn } from '../../store/service/start.ts'
 import type { Inspection, JoiningNetwork, Platform } from '../../store/runtime/platform.ts'
 import { simulatedSigner } from './simulated-identity.ts'
 import type { Endpoint } from './simulated-network.ts'
-import type { SimulatedPeerParts } from './peer-parts.ts'
+import { simulatedInFlightMax, type SimulatedPeerParts } from './peer-parts.ts'
 
 /** The simulated peer that a run belongs to, with its fault hooks. */
 export interface RunHost extends Endpoint {
@@ -139,6 +139,7 @@ export class PeerRun {
         listen: [],
         listenLocally: [],
         storageBytesMax: undefined,
+        inFlightMax: simulatedInFlightMax,
         ...(neighboursMax === undefined ? {} : { neighboursMax }),
         ...(partBytesMax === undefined ? {} : { partBytesMax })
       },

@@ -1,5 +1,6 @@
 /** What a seed decides about a run before it begins: the cluster, its network and disks, the clients, and which faults may happen. */
-import { contextActorsMax, requestsInFlightMax } from '../../core/limits.ts'
+import { contextActorsMax } from '../../core/limits.ts'
+import { simulatedInFlightMax } from '../cluster/peer-parts.ts'
 import type { Prng } from '../../core/prng.ts'
 import { damagingKinds, faultKinds, messageFaults, type FaultKind, type FaultProfile, type MessageFault } from '../faults/fault-kinds.ts'
 import { calmKinds } from '../checks/conduct-checks.ts'
@@ -329,5 +330,5 @@ function drawList(random: Prng): number {
 
 /** Rare, because it costs as much as five runs. More frequent with a single peer, which must refuse the excess writes itself. */
 function drawCrowd(random: Prng, peers: number): number {
-  return random.below(peers === 1 ? 16 : 60) === 0 ? requestsInFlightMax * 1.25 : 0
+  return random.below(peers === 1 ? 16 : 60) === 0 ? simulatedInFlightMax * 1.25 : 0
 }

@@ -4,7 +4,7 @@
  */
 import { encodeUtf8 } from '../../core/codec.ts'
 import { requestOf, type PeerId, type RequestId } from '../../core/identifiers.ts'
-import { requestsInFlightMax } from '../../core/limits.ts'
+import { simulatedInFlightMax } from '../cluster/peer-parts.ts'
 import type { Prng } from '../../core/prng.ts'
 import { nothingSeen, type Seen, type StoredRecord } from '../../core/versions/record.ts'
 import type { CausalHistory, TrueWrite } from '../checks/causal-history.ts'
@@ -101,7 +101,7 @@ export class Workload {
     const answered = ({ status }: PutAnswer): void => {
       if (status === 'overloaded' || status === 'crashed') return
       served += 1
-      if (served === requestsInFlightMax + 1) this.#checks.tookTooMany(peer)
+      if (served === simulatedInFlightMax + 1) this.#checks.tookTooMany(peer)
     }
     for (let number = 0; number < this.#profile.crowd; number++)
       this.put(peer, crowdedKey, this.freshValue(), NOTHING, this.#profile.wMin, answered)

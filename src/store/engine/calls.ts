@@ -50,6 +50,8 @@ class Waiting implements QueuedCall {
 export interface CallsParts {
   readonly clock: Clock
   readonly metrics: Metrics
+  /** @default `requestsInFlightMax` */
+  readonly inFlightMax?: number | undefined
   /** Called when a caller stops waiting. */
   abandon(call: number): void
 }
@@ -59,6 +61,7 @@ export class Calls {
   readonly #idle: (() => void)[] = []
   readonly #parts: CallsParts
   readonly #queue: CallQueue
+  readonly #inFlightMax: number
   #operations = 0
   #last = 0
   #closed: StoreError | undefined
@@ -66,6 +69,7 @@ export class Calls {
 
   constructor(parts: CallsParts) {
     this.#parts = parts
+    this.#inFlightMax = parts.inFlightMax ?? requestsInFlightMax
     this.#queue = new CallQueue(parts.clock)
   }
 
@@ -76,8 +80,8 @@ export class Calls {
 
   /** Makes room for an operation. At the limit, it refuses the oldest queued call, here or in `others`. */
   mustHaveRoom(others?: { refuseOldest(error: StoreError): boolean }): void {
-    if (this.#operations < requestsInFlightMax || this.#queue.refuseOldest()) return
-    const error = this.#overloaded(tooMany)
+    if (this.#operations < this.#inFlightMax || this.#queue.refuseOldest()) return
+    const error = this.#overloaded(tooMany(this.#inFlightMax))
     if (others?.refuseOldest(error) !== true) throw error
   }
 
@@ -96,7 +100,7 @@ export class Calls {
     const { signal, bytes, timeoutMs } = subject
     if (signal?.aborted === true) return Promise.reject(aborted(undefined, signal))
     if (this.#closed !== undefined) return Promise.reject(ended(this.#closed, undefined))
-    if (!this.#queue.hasRoom(bytes)) return Promise.reject(this.#overloaded(tooMany))
+    if (!this.#queue.hasRoom(bytes)) return Promise.reject(this.#overloaded(tooMany(this.#inFlightMax)))
     this.#last += 1
     const call = this.#last
     const waiting: Waiting = new Waiting(
@@ -108,7 +112,7 @@ export class Calls {
         waiting.hasBegun = true
         begin(call, error => this.#take(call)?.reject(error), Math.max(Math.floor(timeoutMs - waitedMs), 1))
       },
-      isLate => this.#take(call)?.reject(isLate ? this.#overloaded(tooLate(timeoutMs)) : this.#overloaded(tooMany))
+      isLate => this.#take(call)?.reject(isLate ? this.#overloaded(tooLate(timeoutMs)) : this.#overloaded(tooMany(this.#inFlightMax)))
     )
     return new Promise((resolve, reject) => {
       waiting.resolve = resolve
@@ -170,7 +174,7 @@ export class Calls {
     const nowMs = this.#parts.clock.monotonicMs()
     if (this.#refusal?.reason === reason && nowMs - this.#refusal.atMs < sharedMs) return this.#refusal.error
     const error = new StoreError('ERR_OVERLOADED', `${reason} Nothing was done. Wait for some to finish, then try again.`, {
-      details: { inFlightMax: requestsInFlightMax, bytesInFlightMax: requestBytesInFlightMax }
+      details: { inFlightMax: this.#inFlightMax, bytesInFlightMax: requestBytesInFlightMax }
     })
     this.#refusal = { reason, atMs: nowMs, error }
     return error
@@ -179,7 +183,10 @@ export class Calls {
 
 /** How long refusals share one error. */
 const sharedMs = 10
-const tooMany = `This peer has as many requests in flight as it may: ${requestsInFlightMax}, or ${requestBytesInFlightMax} bytes of writes.`
+
+function tooMany(inFlightMax: number): string {
+  return `This peer has as many requests in flight as it may: ${inFlightMax}, or ${requestBytesInFlightMax} bytes of writes.`
+}
 
 function tooLate(timeoutMs: number): string {
   return `This request waited ${timeoutMs} ms for its turn: this peer has more in flight than the cluster answers in that time.`

@@ -58,6 +58,8 @@ export interface PlatformDefaults {
    * @default `partBytesMaxDefault`; the simulator's are smaller, so that large records cost it nothing
    */
   readonly partBytesMax?: number
+  /** Requests of the peer's own callers that may be in flight. @default `requestsInFlightMax`; the simulator's are fewer */
+  readonly inFlightMax?: number
 }
 
 /**

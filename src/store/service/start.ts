@@ -151,7 +151,12 @@ async function startOn(
   for (const problem of problems) logger.warn('an address to join by cannot be used', { problem })
   const dialled = remembersJoin(options) ? await rememberedJoin(storage, join) : join
   const network = createNetwork({ platform, options, metrics, ringPeer }, state.seed, dialled)
-  const calls = new Calls({ clock: platform.clock, metrics, abandon: call => protocol.abandon(call) })
+  const calls = new Calls({
+    clock: platform.clock,
+    metrics,
+    inFlightMax: platform.defaults.inFlightMax,
+    abandon: call => protocol.abandon(call)
+  })
   const reclaimer = new SpaceReclaimer(storage, platform.clock, () => metrics.count('storage.reclaimed'))
   const kept = new KeptCopies(storage, platform.clock, options.keptBytesMax)
   // A new peer should say how many keys it holds, but a large store is not waited for.

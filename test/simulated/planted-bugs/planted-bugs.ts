@@ -255,7 +255,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'endless-queue',
     breaks: 'any number of calls may wait at a peer',
     file: 'store/engine/calls.ts',
-    find: 'this.#operations < requestsInFlightMax ||',
+    find: 'this.#operations < this.#inFlightMax ||',
     replace: 'this.#operations >= 0 ||'
   },
   {

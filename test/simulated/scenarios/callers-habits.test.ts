@@ -2,13 +2,14 @@
 import { describe, expect, test } from 'vitest'
 import { asContext } from '../../../src/store/input/key-input.ts'
 import type { StoreError } from '../../../src/core/errors.ts'
-import { requestsInFlightMax, siblingsMax, supersededWritesMax, valueBytesMax } from '../../../src/core/limits.ts'
+import { siblingsMax, supersededWritesMax, valueBytesMax } from '../../../src/core/limits.ts'
 import type { UpdateChange } from '../../../src/store/api/requests.ts'
 import { json } from '../../../src/store/collections/json-codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { ContextInput } from '../../../src/store/api/keys.ts'
 import type { PutOptions } from '../../../src/store/api/requests.ts'
+import { simulatedInFlightMax } from '../../../src/simulation/cluster/peer-parts.ts'
 import { ada, addTab, ben, clusterOf, cutOff, cyd, holders } from '../../setup/cast.ts'
 
 const requestId = 'a'.repeat(32)
@@ -66,7 +67,7 @@ test('a key that is created and deleted again and again without a read stays wri
 test('updates that wait for one key make room for calls of other keys', async () => {
   const cluster = await clusterOf(1)
   const others = await cluster.ask(ada, peer => {
-    void Promise.allSettled(Array.from({ length: requestsInFlightMax + 10 }, () => peer.update('hot', increment)))
+    void Promise.allSettled(Array.from({ length: simulatedInFlightMax + 10 }, () => peer.update('hot', increment)))
     return Promise.allSettled([peer.get('other'), peer.update('third', increment)])
   })
   expect(others.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled'])

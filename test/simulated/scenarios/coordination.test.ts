@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { requestsInFlightMax } from '../../../src/core/limits.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { PutAnswer } from '../../../src/simulation/run/client-call.ts'
 import { long } from '../../setup/sample.ts'
+import { simulatedInFlightMax } from '../../../src/simulation/cluster/peer-parts.ts'
 import { ada, aRequest, ben, clusterOf, cyd, dee, eve, hintsLeft, keyOwnedBy } from '../../setup/cast.ts'
 
 describe('a put that is forwarded twice', () => {
@@ -232,7 +232,7 @@ describe('a peer with more callers than its bound', () => {
   test('tells some callers at once that it is overloaded, and the cluster goes on', async () => {
     const cluster = await clusterOf(1)
     const statuses: string[] = []
-    const writes = requestsInFlightMax + 100
+    const writes = simulatedInFlightMax + 100
     for (let write = 0; write < writes; write++)
       cluster.startPut(ada, 'hot', `v${write % 10}`, { quorum: 1, timeoutMs: 60_000 }, ({ status }) => statuses.push(status))
     await cluster.runUntil(() => statuses.length === writes)
