@@ -1,0 +1,75 @@
+/** A program that was written against a release keeps working: its names are there, it compiles, and it prints the same. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { projectFolder, readText } from '../../setup/project.ts'
+import { newestRelease, releases } from '../../setup/releases/fixtures.ts'
+import { contradictions, unexcused } from './contradictions.ts'
+import { Declarations } from './declarations.ts'
+import { compilerErrors, declarationsOf, installDeclarations, printsOf, runPrograms, workspaceIn, type Files } from './programs.ts'
+import { commandNames, missingNames, outputNames, runtimeNames, type Surface } from './surface.ts'
+
+let scratch: string
+let workspace: string
+let today: Files
+let surface: Surface
+let brokenSignatures: readonly string[]
+
+function projectWith(declarations: Files): string {
+  const project = mkdtempSync(join(workspace, 'project-'))
+  installDeclarations(project, declarations)
+  return project
+}
+
+beforeAll(async () => {
+  scratch = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
+  workspace = workspaceIn(scratch)
+  today = declarationsOf(projectFolder)
+  const newest = installDeclarations(join(workspace, 'newest'), newestRelease().json('declarations.json.gz'))
+  const present = installDeclarations(join(workspace, 'today'), today)
+  const declarations = new Declarations([newest, present])
+  brokenSignatures = declarations.brokenSignatures(newest, present)
+  const types = declarations.names(present)
+  surface = { types, names: await runtimeNames(types), commands: await commandNames(), output: await outputNames(scratch) }
+})
+
+afterAll(() => rmSync(scratch, { recursive: true, force: true }))
+
+describe.each(releases)('release $name', release => {
+  test.each([
+    ['every export, member of a peer and error code is there when a program runs', 'names'],
+    ['every declared export is there, and every member of its types', 'types'],
+    ['every command, flag and exit code is in the help', 'commands'],
+    ['a configuration file starts a peer, and --json has every field', 'output']
+  ] as const)('%s', (_title, check) => {
+    expect(unexcused(release.name, check, missingNames(release.json<Surface>('surface.json')[check], surface[check]))).toEqual([])
+  })
+
+  test('the programs of its documents print what they say', () => {
+    const programs = release.json<Files>('programs.json')
+    const printed = runPrograms(workspace, programs)
+    const findings = Object.entries(programs).flatMap(([name, source]) => {
+      const [found, promised] = [printed[name]?.join(' | '), printsOf(source).join(' | ')]
+      return found === promised ? [] : [`${name} prints ${found}, and should print ${promised}`]
+    })
+    expect(Object.keys(programs)).not.toEqual([])
+    expect(unexcused(release.name, 'programs', findings)).toEqual([])
+  })
+
+  test("its typed programs and its page compile against its own declarations, and against today's", () => {
+    const programs = release.json<Files>('typed-programs.json.gz')
+    expect(compilerErrors(projectWith(release.json('declarations.json.gz')), programs)).toEqual([])
+    expect(unexcused(release.name, 'compiling', compilerErrors(projectWith(today), programs))).toEqual([])
+  })
+})
+
+// Each release passed this test against the one before it, so the newest stands for them all.
+test('no signature of the newest release has changed in a way that stops a program from compiling', () => {
+  expect(brokenSignatures).toEqual([])
+})
+
+test('the page on upgrading explains every contradiction between the releases', () => {
+  const page = readText('docs/upgrading.md')
+  expect(contradictions.filter(({ explainedBy }) => !page.includes(explainedBy))).toEqual([])
+})

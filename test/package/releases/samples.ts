@@ -1,0 +1,164 @@
+/**
+ * What a new release writes into its fixtures. Add to it whatever the project learns to store.
+ *
+ * What is expected is noted as it is written, and never read back, so that a fault of the release cannot become a promise.
+ */
+import { Doc, encodeStateAsUpdate } from 'yjs'
+import { DynameshLevel } from '../../../src/entry/level.ts'
+import * as library from '../../../src/entry/nodejs.ts'
+import type { Collection, Context, Peer } from '../../../src/entry/nodejs.ts'
+import { syncDoc } from '../../../src/entry/yjs.ts'
+import type { Expected } from '../../setup/releases/fixtures.ts'
+import { bytesOf, collectionOf, described, keyOf } from '../../setup/releases/stored-data.ts'
+import type { StoredCollection, StoredData, StoredEntry, StoredKey } from '../../setup/releases/stored-data.ts'
+
+/** Three peers of one cluster. Writing through each of them puts several authors into the records. */
+export type Writers = readonly [Peer, Peer, Peer]
+
+const everywhere = { w: 3 }
+
+/** A large value that compresses well, and in which no two blocks of 4 KiB are equal. */
+const pattern = (length: number): Uint8Array => Uint8Array.from({ length }, (_, at) => (at % 4096 === 0 ? at >> 12 : 128 + (at % 61)))
+
+export async function writeKeys([a, b, c]: Writers): Promise<{
+  readonly keys: readonly StoredEntry[]
+  readonly context: Expected['context']
+}> {
+  const keys: StoredEntry[] = []
+  const add = async (key: StoredKey, ...values: readonly (string | Uint8Array)[]): Promise<void> => {
+    for (const [at, value] of values.entries()) await ([a, b, c][(keys.length + at) % 3] ?? a).put(keyOf(key), null, value, everywhere)
+    keys.push({ key, values: await Promise.all(values.map(described)) })
+  }
+  const first = async (key: string, value: string): Promise<Context> => (await a.put(key, null, value, everywhere)).context
+
+  await add('plain', 'hello')
+  await add('cart:text', 'a plain key with a colon')
+  await add('Grüße 🙂', 'süß 🙂')
+  await add('empty', '')
+  await add({ hex: '0001feff' }, bytesOf('00ff10fe'))
+  await add({ hex: 'ff0001616263' }, 'a binary key that begins with 0xff')
+  await add('k'.repeat(1024), 'the longest key')
+  await add('siblings', 'milk', 'eggs', 'tea')
+  await add('medium', pattern(40_000))
+  await add('large', pattern(1_048_576))
+  await add('large siblings', pattern(700_000), pattern(600_000))
+
+  await b.put('replaced', await first('replaced', 'first'), 'second', everywhere)
+  await c.delete('deleted', await first('deleted', 'gone'), everywhere)
+  const old = await first('deleted and written', 'old')
+  await b.delete('deleted and written', old, everywhere)
+  await c.put('deleted and written', old, 'new', everywhere)
+  const token = Buffer.from(await first('half seen', 'seen')).toString('base64url')
+  await b.put('half seen', null, 'unseen', everywhere)
+  const expiresAt = Date.UTC(2200, 0, 1)
+  await a.put('expiring', null, 'until 2200', { ...everywhere, expiresAt })
+  keys.push(
+    { key: 'replaced', values: ['second'] },
+    { key: 'deleted', values: [null] },
+    { key: 'deleted and written', values: [null, 'new'] },
+    { key: 'half seen', values: ['seen', 'unseen'] },
+    { key: 'expiring', values: ['until 2200'], expiresAt }
+  )
+  return { keys, context: { key: 'half seen', token, unseen: ['unseen'] } }
+}
+
+const milk = { title: 'Milk', done: true, amount: 1, tags: ['hot'], notes: { ada: { body: 'green', stars: 4 } } }
+const olderKey = { id: '2026', hex: '11'.repeat(32) }
+const newerKey = { id: '2027', hex: '22'.repeat(32) }
+
+/** Each of these entries is written once, by one peer. So its bytes are the same in every run, but for ids and times. */
+export const writtenOnce: readonly StoredCollection[] = [
+  { name: 'texts', type: 'text', entries: { one: 'Grüße' } },
+  { name: 'numbers', type: 'number', entries: { one: -2.5 } },
+  { name: 'flags', type: 'flag', entries: { off: false, on: true } },
+  { name: 'registers', type: 'register', entries: { one: { unit: 'kg', steps: [1, null] } } },
+  { name: 'polls', type: 'map of counters', entries: { lunch: { salad: 1, soup: 2 } } },
+  { name: 'items', group: 'groceries', type: 'item', entries: { milk } }
+]
+
+export const likes: StoredCollection = { name: 'likes', type: 'counter', entries: { post: 9 } }
+
+const on = <Value>(peer: Peer, stored: StoredCollection): Collection<Value> => collectionOf<Value>({ library, peer }, stored)
+
+/** Writes every entry of a collection with a data type. */
+export async function fill(peer: Peer, stored: StoredCollection, options = everywhere): Promise<void> {
+  for (const [id, value] of Object.entries(stored.entries)) await on(peer, stored).update(id, () => value, options)
+}
+
+export async function writeCollections([a, b, c]: Writers): Promise<readonly StoredCollection[]> {
+  for (const stored of writtenOnce) await fill(a, stored)
+
+  const addSibling = (peer: Peer, stored: StoredCollection, id: string, value: unknown): Promise<unknown> =>
+    on(peer, stored).put(id, null, value, everywhere)
+  const carts: StoredCollection = { name: 'cart', type: 'json, union', entries: { 7: ['eggs', 'tea'], gone: null } }
+  await addSibling(a, carts, '7', ['eggs'])
+  await addSibling(b, carts, '7', ['tea'])
+  await addSibling(a, carts, 'gone', ['nothing'])
+  await c.delete(['cart', 'gone'], (await c.get(['cart', 'gone'])).context, everywhere)
+  const settings: StoredCollection = { name: 'settings', type: 'json, last write', entries: { theme: { colour: 'dark' } } }
+  for (const colour of ['light', 'dark']) await addSibling(a, settings, 'theme', { colour })
+
+  const tags: StoredCollection = { name: 'tags', type: 'set', entries: { post: [3, 'new', 'top'] } }
+  await fill(a, { ...tags, entries: { post: [3, 'new', 'old'] } })
+  await fill(b, tags)
+  await fill(a, { ...likes, entries: { post: 10 } })
+  await fill(c, likes)
+
+  // Two devices create one entry without seeing each other, so it stays stored as two siblings.
+  const stock: StoredCollection = { name: 'stock counts', type: 'map of counters', entries: { tea: { green: 3, black: 1 } } }
+  const apart = await library.createPeer({ cluster: 'apart', storage: 'memory', listen: [] })
+  await fill(apart, { ...stock, entries: { tea: { green: 2 } } }, { w: 1 })
+  await fill(a, { ...stock, entries: { tea: { green: 1, black: 1 } } })
+  for (const value of (await apart.get([stock.name, 'tea'])).values) await b.put([stock.name, 'tea'], null, value, everywhere)
+  await apart.stop()
+
+  const upgraded = { title: 'Upgraded', shops: ['kiosk', 'market'] }
+  const notes: StoredCollection = {
+    name: 'notes',
+    type: 'note, version 2',
+    entries: { old: { title: 'Old', shops: ['market'] }, upgraded }
+  }
+  await fill(a, { ...notes, type: 'note, version 1', entries: { old: { title: 'Old' }, upgraded: { title: 'Upgraded' } } })
+  await fill(b, { ...notes, entries: { upgraded } })
+
+  const gifts: StoredCollection = { name: 'gifts', type: 'text', keys: [newerKey, olderKey], entries: { ada: 'a book', ben: 'a kite' } }
+  await fill(a, { ...gifts, keys: [olderKey], entries: { ben: 'a kite' } })
+  await fill(b, { ...gifts, entries: { ada: 'a book' } })
+  const wishes: StoredCollection = { name: 'wishes', type: 'json, union', keys: [newerKey], entries: { cyd: ['a bike', 'a drum'] } }
+  await addSibling(a, wishes, 'cyd', ['a bike'])
+  await addSibling(c, wishes, 'cyd', ['a drum'])
+
+  return [...writtenOnce, carts, settings, tags, likes, stock, notes, gifts, wishes].map(stored => ({ ...stored, isListed: true }))
+}
+
+/** A list, and what the bindings keep in lists. */
+export async function writeLists([a, b, c]: Writers): Promise<Required<Pick<StoredData, 'lists' | 'documents' | 'levels'>>> {
+  await a.put(['chat:7', '09:12'], null, 'hello', everywhere)
+  await b.put(['chat:7', '09:15'], null, 'hi', everywhere)
+  await c.put(['chat:7', '09:15'], null, 'hi too', everywhere)
+  await c.delete(['chat:7', '09:16'], (await a.put(['chat:7', '09:16'], null, 'gone', everywhere)).context, everywhere)
+  const items = [
+    ['09:12', 'hello'],
+    ['09:15', 'hi', 'hi too']
+  ]
+
+  const [key, doc, other] = [['recipes', 'soup'] as const, new Doc(), new Doc()]
+  const synced = syncDoc(a, key, doc)
+  doc.getText('text').insert(0, 'Boil the water.')
+  doc.getText('text').delete(5, 4)
+  doc.getArray('list').push(['salt', 'leek'])
+  await synced.stop()
+  other.getMap('map').set('serves', 4)
+  await b.put(key, null, encodeStateAsUpdate(other), everywhere)
+
+  const entries = Object.entries({ apples: 3, pears: { kg: 5 } })
+  const database = new DynameshLevel<string, unknown>(a, 'stock', { valueEncoding: 'json' })
+  for (const [name, value] of entries) await database.put(name, value)
+  await database.close()
+
+  return {
+    lists: [{ list: 'chat:7', items }],
+    documents: [{ key, content: { text: 'Boil water.', list: ['salt', 'leek'], map: { serves: 4 } } }],
+    levels: [{ list: 'stock', entries }]
+  }
+}
