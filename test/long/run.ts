@@ -25,6 +25,16 @@ const runs: Readonly<Record<string, LongRun>> = {
   tabs: { script: 'tabs/run.ts', shows: 'ten tabs share one peer while their leader dies' },
   networks: { script: 'networks/run.ts', shows: 'peers meet through NAT and firewalls; needs root' },
   everywhere: { script: 'everywhere/run.ts', shows: 'the package works with the usual bundlers and browsers' },
+  'old-folders': {
+    script: 'operating/old-folders.ts',
+    shows: 'the package, installed from git, serves the folders of every release to a page'
+  },
+  'wire-versions': { script: 'operating/wire-versions.ts', shows: 'servers go to a next wire version and back under load' },
+  'add-release': {
+    script: '../package/releases/add-release.ts',
+    shows: 'writes the fixtures that make this commit a release',
+    needsBuild: true
+  },
   deployment: {
     script: 'operating/deployment.ts',
     shows: 'the alerts, systemd unit and container recipe work with the real tools; needs root'
