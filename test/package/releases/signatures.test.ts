@@ -25,7 +25,7 @@ export {}
 
 const changes: readonly (readonly [title: string, before: string, after: string, findings: readonly string[]])[] = [
   ['a parameter that takes less', 'key: string | Uint8Array', 'key: string', ['Peer.put(key) was']],
-  ['a parameter that becomes required', 'options?: Options', 'options: Options', ['Peer.put(options) is required now']],
+  ['a parameter that becomes required', 'options?: Options', 'options: Options | undefined', ['Peer.put(options) is required now']],
   ['a new required parameter', 'bind(peer: Peer', 'bind(peer: Peer, name: string', ['bind(name) is required now']],
   ['a parameter that gains a brand', 'key: string | Uint8Array', 'key: string | Token', ['Peer.put(key) was']],
   ['a new required option', 'w?: number;', 'w?: number; r: number;', ['Options.r is required now']],
