@@ -38,7 +38,7 @@ export async function setAside(old: IDBPDatabase, logger: Logger | undefined): P
     const epoch = await takeOver(old)
     for await (const rows of pagesOf(old, percent => logger?.warn('the rows of an earlier database are being copied', { percent })))
       await writing(copy, ['rows'], async transaction =>
-        Promise.all(rows.map(([key, row]) => transaction.objectStore('rows').put(row, key)))
+        Promise.all(rows.map(async ([key, row]) => transaction.objectStore('rows').put(row, key)))
       )
     // The deletion is asked for in the task of the check, so that it cannot reach the database that a later opener has made.
     if ((await old.get('meta', 'epoch')) !== epoch) throw lockedError(old.name, 'another tab has taken it over')

@@ -9,7 +9,7 @@ import { KeptCopies } from '../../../src/store/local/kept-copies.ts'
 import { markOf } from '../../../src/store/local/kept-rows.ts'
 import { virtualClock } from '../../setup/virtual-clock.ts'
 import { bytes } from '../../setup/peers.ts'
-import { rottingStorage } from './rotting-storage.ts'
+import { rottingStorage } from '../../setup/rotting-storage.ts'
 
 const actor = actorOf('0123456789abcdef' as ReplicaId, 1)
 const request = 'a'.repeat(32) as RequestId

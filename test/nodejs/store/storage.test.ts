@@ -16,7 +16,7 @@ import {
   temporaryFolder,
   until
 } from '../../setup/peers.ts'
-import { rottingStorage } from './rotting-storage.ts'
+import { rottingStorage } from '../../setup/rotting-storage.ts'
 
 /** A storage in memory, some of whose calls a test replaces. */
 function brokenStorage(): { readonly storage: Storage; broken: Partial<Storage> } {

@@ -1,7 +1,7 @@
 /** A memory storage whose rows can be corrupted. They read as damaged until rewritten, like checksummed rows on a disk. */
-import { toMapKey } from '../../../src/core/bytes.ts'
-import { memoryStorage, StoreError, type Storage } from '../../../src/entry/nodejs.ts'
-import type { ScanRange, StorageRow } from '../../../src/ports/storage.ts'
+import { toMapKey } from '../../src/core/bytes.ts'
+import { memoryStorage, StoreError, type Storage } from '../../src/entry/nodejs.ts'
+import type { ScanRange, StorageRow } from '../../src/ports/storage.ts'
 
 export interface RottingStorage extends Storage {
   /** Corrupts the row at a storage key. */
