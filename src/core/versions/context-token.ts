@@ -80,7 +80,9 @@ export function openContext(seal: ContextSeal, key: Uint8Array, token: Uint8Arra
   const body = intactBody(tokenBytes(token))
   if (body[0] !== VERSION) throw foreign(`format version ${body[0]} instead of ${VERSION}`)
   const sealer = [seal, ...(seal.others ?? [])].find(({ tag }) => uint32At(body, 1) === tag)
-  if (sealer === undefined) throw foreign('another cluster')
+  // Anybody can make the token of a cluster without a secret, so it does not count once there is one.
+  if (sealer === undefined)
+    throw foreign(uint32At(body, 1) === contextSeal(seal.cluster).tag ? 'this cluster without its secret' : 'another cluster')
   const sealedKey = uint32At(body, 5) === crc32(key) ? key : plainKeyOf(key)
   if (sealedKey === undefined || uint32At(body, 5) !== crc32(sealedKey)) throw foreign('another key')
   const sealed = body.subarray(0, -MAC_BYTES)
