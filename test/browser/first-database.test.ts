@@ -40,7 +40,9 @@ async function firstDatabase(): Promise<IDBPDatabase> {
 async function contents(options: { readonly bytesMax?: number; readonly logger?: Logger } = {}): Promise<readonly string[]> {
   const storage = indexedDbStorage(name, options)
   await storage.open(options.logger)
-  return collect(storage, ALL).finally(() => storage.close())
+  const found = await collect(storage, ALL)
+  await storage.close()
+  return found
 }
 
 async function databaseNames(): Promise<readonly (string | undefined)[]> {

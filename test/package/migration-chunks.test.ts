@@ -9,7 +9,11 @@ const isMigration = (file: string): boolean => /disk\/migration\/|indexeddb\/fir
 async function chunksOf(entry: string): Promise<readonly Rolldown.OutputChunk[]> {
   const input = join(projectFolder, 'src/entry', `${entry}.ts`)
   const rolldownOptions = { input, external: /^[^./\0]/, preserveEntrySignatures: 'allow-extension' } as const
-  const built = await build({ configFile: false, logLevel: 'error', build: { write: false, minify: false, modulePreload: false, rolldownOptions } })
+  const built = await build({
+    configFile: false,
+    logLevel: 'error',
+    build: { write: false, minify: false, modulePreload: false, rolldownOptions }
+  })
   return (built as Rolldown.RolldownOutput).output.filter(file => file.type === 'chunk')
 }
 

@@ -2,7 +2,8 @@
 import { copyFile, cp, mkdir, mkdtemp, readFile, readdir, rename, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { ClassicLevel } from 'classic-level'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
 import { collect, put } from '../../../src/conformance/storage-tools.ts'
 import type { Storage } from '../../../src/ports/storage.ts'
@@ -230,4 +231,19 @@ describe('a folder from which rows are missing is refused, and not changed by a 
     await expect(opened(folder)).rejects.toMatchObject({ code: 'ERR_CONFIG' })
     expect(await contents(folder)).toEqual(before)
   })
+})
+
+test('a repair does without the info log, which LevelDB does not write on Windows below a path that is not ASCII', async () => {
+  const folder = await copyOf('whole')
+  await rm(await oneOf(folder, MANIFEST))
+  const { repair } = ClassicLevel
+  const spy = vi.spyOn(ClassicLevel, 'repair').mockImplementation(async path => {
+    await repair(path)
+    await rm(join(path, 'LOG'))
+  })
+  onTestFinished(() => spy.mockRestore())
+  const storage = await opened(folder)
+  expect(await collect(storage, ALL)).toHaveLength(KEYS.length + 1)
+  await storage.close()
+  expect(spy).toHaveBeenCalledOnce()
 })

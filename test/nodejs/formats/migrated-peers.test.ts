@@ -22,6 +22,7 @@ import { long } from '../../setup/sample.ts'
 import { eventually, until } from '../../setup/until.ts'
 
 const fixture = readFixture()
+const secret = 'a secret that the first release did not have'
 const diskOf = ({ rows }: DumpedPeer): Promise<Storage> => filled(memoryStorage(), rowsOf(rows))
 const start = (storage: Storage | string, options: Partial<PeerOptions> = {}): Promise<Peer> =>
   startPeer({ cluster: clusterName, storage, ...options })
@@ -85,6 +86,14 @@ describe('a peer alone', () => {
     expect(await errorOf(async () => peer.put(['cart', '42'], (await peer.get('cart:42')).context, 'x'))).toMatchObject(foreign)
   })
 
+  test('refuses an old context once it has a secret, because anybody could have made it', async () => {
+    const peer = await start(await diskOf(fixture.single), { secret })
+    expect(await errorOf(() => peer.put('cart:42', asContext(fixture.tokens.halfSeen), 'x'))).toMatchObject({
+      code: 'ERR_CONTEXT_FOREIGN',
+      message: expect.stringContaining('without its secret. Read again') as string
+    })
+  })
+
   test('keeps writes apart whose ids differ in the last digit, and counts a retry of one once', async () => {
     const peer = await start(await diskOf(fixture.single))
     await peer.put('ids', null, 'same', { requestId: requestIds[1] })
@@ -144,7 +153,6 @@ describe('five peers, one of which had missed writes and deletes', () => {
   }
 
   test('form their cluster again when all start at once, now with a secret', async () => {
-    const secret = 'a secret that the first release did not have'
     const peers = await Promise.all(fixture.cluster.map(async dumped => start(await diskOf(dumped), { secret })))
     for (const peer of peers.slice(1)) peer.join([addressOf(peers[0] as Peer)])
     await expectAgreement(peers, valueOf)

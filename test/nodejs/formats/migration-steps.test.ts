@@ -26,7 +26,11 @@ async function load(
   { cluster = clusterName, logger }: { cluster?: string; logger?: Logger } = {}
 ): Promise<StorageState> {
   await storage.open()
-  return loadStorageState(storage, { ...configuration, cluster }, systemRandom(), logger && { logger }).finally(() => storage.close())
+  try {
+    return await loadStorageState(storage, { ...configuration, cluster }, systemRandom(), logger && { logger })
+  } finally {
+    await storage.close()
+  }
 }
 
 /** A disk whose process dies at a write: that one may still be stored, and no later one is. */

@@ -27,6 +27,12 @@ describe('B085 and B086: the file system', () => {
     expect(error.message).toContain('/data')
   })
 
+  test.each(['open', 'repair'])('a file that Windows calls busy on %s means that another process has the folder', action => {
+    const busy = Object.assign(new Error('EBUSY: resource busy or locked, link'), { code: 'EBUSY' })
+    const shared = engineError('The process cannot access the file because it is being used by another process.')
+    for (const error of [busy, shared]) expect(filesystemError(error, action, '/data')).toMatchObject({ code: 'ERR_STORE_LOCKED' })
+  })
+
   test.each(['ENOSPC', 'EIO', 'EACCES', 'EROFS', 'EMFILE'])('an error of Node.js itself keeps its number: %s', errno => {
     const error = filesystemError(Object.assign(new Error(`${errno}: mkdir`), { code: errno }), 'open', '/data')
     expect(error).toMatchObject({ code: errno === 'ENOSPC' ? 'ERR_QUOTA' : 'ERR_IO', outcome: 'none', details: { errno } })
