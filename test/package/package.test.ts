@@ -3,7 +3,7 @@
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, symlinkSync } from 'node:fs'
+import { existsSync, readFileSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import type { Browser, Page } from 'playwright'
 import ts from 'typescript'
@@ -13,12 +13,15 @@ import { deployFile } from '../setup/scrape.ts'
 import { startBrowser } from '../setup/launch.ts'
 import { long } from '../setup/sample.ts'
 import { cleanEnvironment, installProject, type InstalledProject, run, tool } from '../setup/installed.ts'
-import { projectFolder } from '../setup/project.ts'
+import { projectFolder, readText } from '../setup/project.ts'
 import { pages, readmeBlocks } from '../setup/readme-blocks.ts'
 
 const blocks = readmeBlocks()
 let project: InstalledProject
 let installed: InstalledProject | undefined
+
+const manifestOf = (folder: string): Readonly<Record<'dependencies' | 'scripts', Readonly<Record<string, string>>>> =>
+  JSON.parse(readText(`${folder}package.json`)) as ReturnType<typeof manifestOf>
 
 beforeAll(() => {
   installed = installProject()
@@ -48,6 +51,32 @@ describe('the tarball', () => {
     ]) {
       expect(project.packed).toContain(path)
     }
+  })
+
+  test('brings no package called react-native, and none that wants to run a script at its install', () => {
+    const { packages } = JSON.parse(readFileSync(join(project.folder, 'package-lock.json'), 'utf8')) as {
+      readonly packages: Readonly<Record<string, { readonly hasInstallScript?: boolean }>>
+    }
+    expect(Object.keys(packages)).toContain('node_modules/libp2p')
+    expect(Object.keys(packages).filter(path => path.includes('react-native') || packages[path]?.hasInstallScript === true)).toEqual([])
+  })
+
+  test.each(['@libp2p/webrtc', 'classic-level'])('names what its copy of %s imports, in a range that the library allows', library => {
+    const code = project.packed
+      .filter(path => path.startsWith(`dist/carried/${basename(library)}/`) && /(?<!react-native)\.js$/.test(path))
+      .map(path => readFileSync(join(project.folder, 'node_modules/dynamesh', path), 'utf8'))
+    const imports = code.flatMap(text => ts.preProcessFile(text, true, true).importedFiles.map(({ fileName }) => fileName))
+    const needed = Object.keys(manifestOf(`node_modules/${library}/`).dependencies).filter(name =>
+      imports.some(path => `${path}/`.startsWith(`${name}/`))
+    )
+    expect(needed.length).toBeGreaterThan(2)
+    expect(Object.keys(manifestOf('').dependencies)).toEqual(expect.arrayContaining(needed))
+    // Where our range and the library's disagree, npm gives the library a version of its own.
+    expect(needed.filter(name => existsSync(join(projectFolder, 'node_modules', library, 'node_modules', name)))).toEqual([])
+  })
+
+  test('is built by `prepare`, the only script that npm and pnpm both run for an install from git', () => {
+    expect(manifestOf('').scripts['prepare']).toMatch(/run .*build$/)
   })
 
   test('publint finds nothing to complain about', () => {
@@ -165,6 +194,14 @@ describe('a peer under Node.js', () => {
       stdout: '[]\n',
       stderr: ''
     })
+  })
+
+  test('connects by WebRTC, which the package carries', () => {
+    const script = `import { createPeer } from 'dynamesh'
+      await using edge = await createPeer({ cluster: 'shop', storage: 'memory', listen: ['/ip4/127.0.0.1/udp/0/webrtc-direct'] })
+      await using other = await createPeer({ cluster: 'shop', storage: 'memory', listen: [], join: edge.status().addresses, timeoutMs: 60_000 })
+      console.log(other.status().connections[0]?.transport)`
+    expect(run(project.folder, process.execPath, ['--input-type=module', '-e', script]).stdout).toBe('webrtc-direct\n')
   })
 
   test('is stopped by a SIGTERM to npx', async () => {

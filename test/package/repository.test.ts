@@ -31,7 +31,7 @@ function linesThatMatch(files: readonly string[], pattern: RegExp): readonly str
 describe('files', () => {
   test('the top level holds what is expected there, and nothing else', () => {
     const ours = ['src', 'web', 'test', 'package.json', 'tsconfig.json', 'vite.config.ts', 'README.md', 'CHANGELOG.md', 'LICENSE']
-    const forTools = ['package-lock.json', '.ci', '.git', '.gitignore', '.oxlintrc.json', '.oxfmtrc.json']
+    const forTools = ['build.ts', 'package-lock.json', '.ci', '.git', '.gitignore', '.oxlintrc.json', '.oxfmtrc.json']
     const ignored = readText('.gitignore')
       .split('\n')
       .map(line => line.replace(/\/$/, ''))
@@ -147,7 +147,7 @@ describe('the package', () => {
     const expected = sourceFiles('src').map(file => file.replace(/^src\//, '').replace(/\.ts$/, '.js'))
     const built = readdirSync(join(projectFolder, 'dist'), { recursive: true, encoding: 'utf8' })
       .map(path => path.replaceAll('\\', '/'))
-      .filter(path => path.endsWith('.js') && !path.startsWith('web/'))
+      .filter(path => path.endsWith('.js') && !/^(web|carried)\//.test(path))
     expect(built.toSorted()).toEqual(expected.toSorted())
   })
 })

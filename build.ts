@@ -1,0 +1,48 @@
+/**
+ * `npm run build`: compiles `src/` and the demo page into `dist/`, and copies two libraries there.
+ *
+ * Those two are carried in the package, unchanged, because naming them as dependencies would harm a user's install. Their own dependencies
+ * are named in `package.json`, and `dynamesh/carried/…` leads to the copies. It is a name and not a path, so that it also works from a
+ * server bundle of Next.js, which leaves the import of a native module as it is written.
+ */
+import { execSync } from 'node:child_process'
+import { chmodSync, cpSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+
+/** What is copied of each carried library. */
+const carried: Readonly<Record<string, readonly string[]>> = {
+  // It depends on `react-native-webrtc`, for which npm and pnpm install all of React Native.
+  '@libp2p/webrtc': ['README.md', 'dist/src/**/*.{js,d.ts}'],
+  // pnpm fails on its install script, which has nothing to do where a prebuilt binary fits. The sources are for the other platforms.
+  'classic-level': ['LICENSE', '*.{js,d.ts,cc,gyp}', 'deps', 'prebuilds']
+}
+
+rmSync('dist', { recursive: true, force: true })
+execSync('tsc -p src --noCheck && vite build --logLevel warn', { stdio: 'inherit' })
+chmodSync('dist/cli/main.js', 0o755)
+cpSync('src/protocol/wire/wire.proto', 'dist/protocol/wire/wire.proto')
+for (const file of globSync('dist/adapters/**/*.{js,d.ts}')) importCopiesIn(file)
+for (const [library, patterns] of Object.entries(carried)) copy(library, patterns)
+
+function importCopiesIn(file: string): void {
+  let code = readFileSync(file, 'utf8')
+  for (const library of Object.keys(carried)) {
+    const imports = new RegExp(`(?<=(from|import\\((/\\*.*\\*/)?) ?)'${library}'`, 'g')
+    code = code.replaceAll(imports, `'dynamesh/carried/${basename(library)}'`)
+  }
+  writeFileSync(file, code)
+}
+
+function copy(library: string, patterns: readonly string[]): void {
+  const [from, to] = [join('node_modules', library), join('dist', 'carried', basename(library))]
+  for (const path of globSync(patterns, { cwd: from })) {
+    cpSync(join(from, path), join(to, path), { recursive: true })
+    // The source maps stay behind, and bundlers warn of a comment that names a missing one.
+    if (path.endsWith('.js') || path.endsWith('.ts'))
+      writeFileSync(join(to, path), readFileSync(join(to, path), 'utf8').replace(/^\/\/# sourceMappingURL=.*/m, ''))
+  }
+  // Bundlers need `browser` and `sideEffects`; licence scanners need the rest.
+  const kept = ['name', 'version', 'license', 'homepage', 'type', 'browser', 'sideEffects']
+  const manifest = Object.entries(JSON.parse(readFileSync(join(from, 'package.json'), 'utf8')) as object)
+  writeFileSync(join(to, 'package.json'), JSON.stringify(Object.fromEntries(manifest.filter(([field]) => kept.includes(field))), null, 2))
+}
