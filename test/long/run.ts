@@ -35,6 +35,11 @@ const runs: Readonly<Record<string, LongRun>> = {
     shows: 'writes the fixtures that make this commit a release',
     needsBuild: true
   },
+  installing: {
+    script: 'installing/run.ts',
+    shows: 'npm and pnpm install the package, and it runs under Bun, Deno and jsdom',
+    needsBuild: true
+  },
   deployment: {
     script: 'operating/deployment.ts',
     shows: 'the alerts, systemd unit and container recipe work with the real tools; needs root'
