@@ -9,7 +9,8 @@ export type KeyPart = string | Uint8Array
 export type KeyInput = KeyPart | readonly [list: KeyPart, item: KeyPart]
 /** See {@link KeyPart}. */
 export type ValueInput = string | Uint8Array
-/** The opaque token of what a caller has read. */
-export type Context = Uint8Array
+declare const contextBrand: unique symbol
+/** The opaque token of what a caller has read. Any bytes fit this type, so a context that a program has stored needs no cast. */
+export type Context = Uint8Array & { readonly [contextBrand]?: true }
 /** A context, as bytes or as their base64url text. `undefined` and `null` mean "I have read nothing". */
-export type ContextInput = Context | string | undefined | null
+export type ContextInput = Context | (string & { readonly [contextBrand]?: true }) | undefined | null
