@@ -7,7 +7,8 @@ import '../platforms/nodejs/nodejs-version.ts'
 import { nodejsPlatform } from '../platforms/nodejs/platform.ts'
 import type { Peer } from '../store/api/peer.ts'
 import type { PeerOptions } from '../store/api/options.ts'
-import { createPeerOn } from '../store/service/start.ts'
+import { PublicPeer } from '../store/peer.ts'
+import { startPeer } from '../store/service/start.ts'
 
 export * from './public.ts'
 export { nodejsPlatform }
@@ -27,6 +28,6 @@ export { filesystemStorage } from '../adapters/filesystem/filesystem-storage.ts'
  *
  * @example const peer = await createPeer({ cluster: 'shop', storage: 'shop-data' })
  */
-export function createPeer(options: PeerOptions): Promise<Peer> {
-  return createPeerOn(nodejsPlatform(), options)
+export async function createPeer(options: PeerOptions): Promise<Peer> {
+  return new PublicPeer(await startPeer(nodejsPlatform(), options))
 }

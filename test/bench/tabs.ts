@@ -11,7 +11,8 @@ import { parseArgs } from 'node:util'
 import { Writer } from '../../src/core/codec.ts'
 import { nodejsPlatform, type Peer } from '../../src/entry/nodejs.ts'
 import { readMessage, writeMessage } from '../../src/protocol/wire/messages.ts'
-import { createPeerOn } from '../../src/store/service/start.ts'
+import { PublicPeer } from '../../src/store/peer.ts'
+import { startPeer } from '../../src/store/service/start.ts'
 import type { Inspection } from '../../src/store/runtime/platform.ts'
 import { serveTabPage } from '../setup/tab-page.ts'
 import { bareBrowser, type BareTab } from './browser/bare-browser.ts'
@@ -87,7 +88,7 @@ async function round(staying: BareTab, options?: object): Promise<object> {
 try {
   for (const name of ['one', 'other']) {
     const options = { ...shared(), storage: join(folder, name), listen: ['/ip4/127.0.0.1/tcp/0/ws'] }
-    edges.push(await createPeerOn({ ...nodejsPlatform(), inspection }, options))
+    edges.push(new PublicPeer(await startPeer({ ...nodejsPlatform(), inspection }, options)))
   }
   for (let number = 0; number < 1000; number++) await edges[0]?.put(`key-${number}`, null, new Uint8Array(2000))
   const staying = await browser.open(site.url)

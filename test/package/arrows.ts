@@ -99,9 +99,6 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
   ]
 }
 
-/** Imports against the order of the folders, which go when there is one `Peer` and one type for its parts. */
-const tolerated: readonly string[] = ['src/store/service/service.ts src/store/tabs/link.ts']
-
 /** What the page may import besides its own files. */
 const pagePackages = /^(dynamesh(\/(core|simulation))?|preact(\/.*)?)$/
 const examplePackages = /^(dynamesh(\/react)?|react|react-dom\/client)$/
@@ -132,7 +129,7 @@ function layerMay(layer: string, file: string, specifier: string): boolean {
   const path = posix.join(posix.dirname(file), specifier)
   const [top, target = ''] = path.split('/')
   if (top !== 'src' || !isLayer(target)) return false
-  if (target === layer) return keepsOrder(folderOrder[layer], file, path) || tolerated.includes(`${file} ${path}`)
+  if (target === layer) return keepsOrder(folderOrder[layer], file, path)
   return arrows[layer].includes(target) || (namedImports[layer] ?? []).some(named => path.startsWith(`src/${named}`))
 }
 

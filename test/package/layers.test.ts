@@ -55,11 +55,11 @@ describe('a planted violation is caught by the arrow test', () => {
     ['src/platforms/browser/planted.ts', "import { createPeer } from '../../entry/browser.ts'"],
     ['src/ports/planted.ts', "import { message } from '../protocol/message.ts'"],
     ['src/adapters/libp2p/planted.ts', "import { message } from '../../protocol/message.ts'"],
-    ['src/adapters/planted.ts', "import { createPeerOn } from '../store/peer.ts'"],
+    ['src/adapters/planted.ts', "import { PublicPeer } from '../store/peer.ts'"],
     ['src/store/planted.ts', "import { MemoryStorage } from '../adapters/memory-storage.ts'"],
     ['src/simulation/planted.ts', "import { systemClock } from '../adapters/platform/system-clock.ts'"],
     ['src/conformance/planted.ts', "import { MemoryStorage } from '../adapters/memory-storage.ts'"],
-    ['src/cli/planted.ts', "import { createPeerOn } from '../store/peer.ts'"],
+    ['src/cli/planted.ts', "import { PublicPeer } from '../store/peer.ts'"],
     ['src/entry/planted.ts', "import { exitCode } from '../cli/outcome/exit-code.ts'"],
     ['web/planted.ts', "import { createPeer } from '../src/entry/browser.ts'"],
     ['src/core/planted.ts', "import { test } from '../../test/setup/tally.ts'"]

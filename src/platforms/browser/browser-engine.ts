@@ -12,7 +12,8 @@ import type { Storage } from '../../ports/storage.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import { sendForClosedTabs } from '../../store/tabs/closed-tabs.ts'
-import { createPeerOn } from '../../store/service/start.ts'
+import { PublicPeer } from '../../store/peer.ts'
+import { startPeer } from '../../store/service/start.ts'
 import type { CheckedPeerOptions } from '../../store/input/options.ts'
 import type { Platform } from '../../store/runtime/platform.ts'
 import { lead, type Leader, type Term } from '../../store/tabs/leader.ts'
@@ -53,20 +54,20 @@ export function prepareToLead(
   return async term => {
     const leader = await lead({ ...platform, storage: (_name, bytesMax) => leasedStorage(location, bytesMax, term) }, options, term)
     // In the first release each further tab had a database of its own, which may still hold writes. The shared one has the number 1.
-    sendForOtherTabs(leader.peer, options, 2)
+    sendForOtherTabs(leader.link, options, 2)
     return leader
   }
 }
 
 /** Runs a peer for this tab alone. */
 export async function ownPeer(options: PeerOptions): Promise<Peer> {
-  const peer = await createPeerOn(browserPlatform(), options)
+  const peer = new PublicPeer(await startPeer(browserPlatform(), options))
   sendForOtherTabs(peer, options, 1)
   return peer
 }
 
 /** Hands off, in the background, the writes that wait in the databases of closed tabs, from the tab with the number `first` on. */
-function sendForOtherTabs(peer: Peer, { storage, storageBytesMax, ...others }: PeerOptions, first: number): void {
+function sendForOtherTabs(peer: Pick<Peer, 'status'>, { storage, storageBytesMax, ...others }: PeerOptions, first: number): void {
   if (typeof storage !== 'string' || storage === 'memory') return
   const find = (): Promise<readonly Storage[]> =>
     storagesOfTabs(storage, storageBytesMax === undefined ? {} : { bytesMax: storageBytesMax }, first)
@@ -75,7 +76,7 @@ function sendForOtherTabs(peer: Peer, { storage, storageBytesMax, ...others }: P
     async *storages() {
       yield* await find()
     },
-    start: (left: Storage) => createPeerOn(browserPlatform(), { ...others, storage: left, weight: 0 })
+    start: (left: Storage) => startPeer(browserPlatform(), { ...others, storage: left, weight: 0 })
   }
   // Where it fails, the next tab tries again.
   find()

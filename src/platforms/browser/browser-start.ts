@@ -7,7 +7,8 @@ import type { Peer } from '../../store/api/peer.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import { checkPeerOptions } from '../../store/input/options.ts'
 import { libraryVersion } from '../../store/tabs/channel.ts'
-import { TabPeer } from '../../store/tabs/tab-peer.ts'
+import { PublicPeer } from '../../store/peer.ts'
+import { TabLink } from '../../store/tabs/tab-link.ts'
 import { Tab, type TabPlatform } from '../../store/tabs/tab.ts'
 import { browserDefaults } from './browser-defaults.ts'
 import type * as Engine from './browser-engine.ts'
@@ -54,7 +55,7 @@ export async function startInBrowser(given: PeerOptions, importEngine: () => Pro
   }
   const tab = new Tab(platform, checked)
   await tab.start()
-  return new TabPeer(tab)
+  return new PublicPeer(new TabLink(tab))
 }
 
 function notLoaded(cause: unknown): never {

@@ -15,7 +15,8 @@ import type { Message } from '../../protocol/wire/messages.ts'
 import { Inspector } from '../../protocol/inspection/inspector.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { createPeerOn } from '../../store/service/start.ts'
+import { PublicPeer } from '../../store/peer.ts'
+import { startPeer } from '../../store/service/start.ts'
 import type { Inspection, JoiningNetwork, Platform } from '../../store/runtime/platform.ts'
 import { simulatedSigner } from './simulated-identity.ts'
 import type { Endpoint } from './simulated-network.ts'
@@ -109,10 +110,10 @@ export class PeerRun {
     return outcome
   }
 
-  #create(): Promise<Peer> {
+  async #create(): Promise<Peer> {
     const { profile, configuration, evictAfterMs, tombstoneGraceMs } = this.#host.parts
     const { weight = 1, durable = true, zone, keysMax } = profile
-    return createPeerOn(this.#platform(), {
+    const link = await startPeer(this.#platform(), {
       ...configuration,
       ...profile.entry,
       storage: this.#storage(),
@@ -126,6 +127,7 @@ export class PeerRun {
       ...(zone === undefined ? {} : { zone }),
       ...(keysMax === undefined ? {} : { keysMax })
     })
+    return new PublicPeer(link)
   }
 
   #platform(): Platform {

@@ -4,9 +4,7 @@ import { isKeyId, type PeerId } from '../../core/identifiers.ts'
 import { revocationsMax } from '../../core/limits.ts'
 import { memberNamed } from '../../core/members/member-name.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
-import { OptionReader } from '../input/option-reader.ts'
 import type { Run } from '../engine/run.ts'
-import { kindOf } from '../runtime/text.ts'
 import type { RevokeResult } from '../api/access.ts'
 
 const replaceSecret = 'The revoked peer still knows the secret, and can come back under another id. Replace the secret as well.'
@@ -16,13 +14,9 @@ export function mustBeOperator({ gate, membership }: RingPeer, call: string): vo
   if (!gate.isOperator(membership.record?.ticket)) throw new StoreError('ERR_FORBIDDEN', `${call} needs a ticket with the role operator.`)
 }
 
-export async function revoke(run: Run, name: unknown, given: unknown): Promise<RevokeResult> {
-  const reader = new OptionReader('revoke options', given, ['signal', 'onlyClient'])
-  const [signal, onlyClient] = [reader.signal('signal'), reader.boolean('onlyClient', false)]
-  reader.finish()
+export async function revoke(run: Run, name: string, onlyClient: boolean, signal: AbortSignal | undefined): Promise<RevokeResult> {
   const { ringPeer, calls, driver, options, clock } = run
   const { revocations, io } = ringPeer
-  if (typeof name !== 'string') throw new StoreError('ERR_OPTIONS', `revoke needs a peer id, got ${kindOf(name)}.`)
   if (ringPeer.gate.isOpen)
     throw new StoreError(
       'ERR_SECRET_REQUIRED',

@@ -2,7 +2,7 @@
 import { isGone } from '../../core/members/member-record.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import { isDeleted, maximalSiblings, recordHash, valueBytes } from '../../core/versions/record.ts'
-import { decodeRow } from '../../protocol/machine/storage-layout.ts'
+import { decodeRow, keyOfRow, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { partitionOfKey } from '../../protocol/partition/routing.ts'
 import type { MemberInfo } from '../api/members.ts'
 import type { KeyInfo, PeerStatus } from '../api/status.ts'
@@ -13,6 +13,8 @@ import type { PlanParts } from './change-plan.ts'
 import { joinFailures, links } from './links.ts'
 import { misconductOf } from './misconduct.ts'
 import { memberInfo, memberOf, peerState, ringInfo } from './peer-view.ts'
+import { listedRows } from '../disk/listed-rows.ts'
+import type { CheckedListing } from '../input/call-input.ts'
 
 /** The part of a status that a single run does not know. */
 interface Life extends Pick<PeerStatus, 'startedEmpty' | 'networkCut'> {
@@ -56,6 +58,11 @@ export function ringOf({ ringPeer }: Run): Ring {
   return ringPeer.ring()
 }
 
+/** The ring that serves requests while partitions move to the owners in {@link ringOf}. */
+export function servingRingOf({ ringPeer }: Run): Ring {
+  return ringPeer.rings().serving
+}
+
 export function metricsOf({ metrics, ringPeer }: Run): Readonly<Record<string, number>> {
   metrics.gauge('background.recordsPerSecond', ringPeer.admission.recordsPerSecond)
   return metrics.snapshot()
@@ -65,8 +72,14 @@ export function plannerOf({ ringPeer, options, storage }: Run): PlanParts {
   return { ringPeer, cluster: options.cluster, bytes: storage.status().bytes }
 }
 
-/** Describes the row `value` of a key in this peer's replica. */
-export function keyInfo({ ringPeer }: Run, key: Uint8Array, value: Uint8Array): KeyInfo {
+/** The keys in this peer's replica, in byte order. */
+export async function* keysOf(run: Run, { prefix, after, limit }: CheckedListing): AsyncGenerator<KeyInfo, void, undefined> {
+  const range = { prefix: rowKey(prefix), ...(after && { after: rowKey(after) }), ...(limit !== undefined && { limit }) }
+  for await (const { key, value } of listedRows(run.storage, range, row => run.protocol.damaged(row)))
+    yield keyInfo(run, keyOfRow(key), value)
+}
+
+function keyInfo({ ringPeer }: Run, key: Uint8Array, value: Uint8Array): KeyInfo {
   const { record } = decodeRow(value)
   const ring = ringPeer.ring()
   return {

@@ -7,7 +7,8 @@ import type { GetResult, RangeChange, WatchOptions, WatchRangeOptions } from '..
 import { live, type Live } from '../runtime/live.ts'
 import { kindOf, utf8Bytes } from '../runtime/text.ts'
 import type { Decoded, Formats } from './formats.ts'
-import type { Host } from './host.ts'
+import type { Peer } from '../api/peer.ts'
+import type { Clock } from '../../ports/clock.ts'
 import { unknownEntries, unknownEntry } from './unknown.ts'
 
 /**
@@ -36,7 +37,7 @@ export function usableContext(context: ContextInput): ContextInput {
   )
 }
 
-export function collectionReads<Value>({ peer, clock }: Host, list: string, formats: Formats<Value>): CollectionReads<Value> {
+export function collectionReads<Value>(peer: Peer, clock: Clock, list: string, formats: Formats<Value>): CollectionReads<Value> {
   const itemOf = (id: string, { siblings, context, from }: Pick<GetResult, 'siblings' | 'context' | 'from'>): Item<Value> => {
     const read = formats(id).read(siblings)
     return { ...read, context: read.error?.code === 'ERR_DECRYPTION' ? withheldContext : context, from }
@@ -108,11 +109,7 @@ function rangeDecoder<Value>(formats: Formats<Value>): (range: RangeChange) => E
 /** How often a refused live value asks again: the next ticket may have the grant. */
 const refusedRetryMs = 1000
 
-function following<State>(
-  clock: Host['clock'],
-  unknown: State & Known,
-  watch: (signal: AbortSignal) => AsyncIterable<State>
-): Live<State & Known> {
+function following<State>(clock: Clock, unknown: State & Known, watch: (signal: AbortSignal) => AsyncIterable<State>): Live<State & Known> {
   const follow = async (set: (state: State & Known) => void, signal: AbortSignal, wasRefused?: boolean): Promise<void> => {
     let showsRefusal = wasRefused
     try {

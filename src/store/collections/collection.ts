@@ -19,22 +19,41 @@ import { OptionReader } from '../input/option-reader.ts'
 import { kindOf, utf8 } from '../runtime/text.ts'
 import { checkedId, collectionReads, entryKey, usableContext, withheldContext } from './collection-reads.ts'
 import { codecFormat, dataTypeFormat, isEncrypted, jsonCopy, plain, type Format, type Formats } from './formats.ts'
-import type { Host } from './host.ts'
+import type { Peer } from '../api/peer.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Random } from '../../ports/random.ts'
+import type { EditDot } from '../local/edit-dots.ts'
 
 type Key = ReturnType<typeof entryKey>
 type Change<Value> = (value: Value | undefined) => Value | undefined
+
+/** Collections use a peer's public calls, and two more. */
+interface CollectionParts {
+  readonly peer: Peer
+  readonly clock: Clock
+  readonly random: Random
+  /** `Peer.update` with a change that may wait. With `mayBeBlind`, a key that is not known yet counts as absent. */
+  update(
+    key: Key,
+    change: (siblings: readonly SiblingInfo[]) => Promise<Uint8Array | undefined>,
+    options: UpdateOptions | undefined,
+    mayBeBlind: boolean
+  ): Promise<PutResult>
+  /** To be called within the change of an update. */
+  nextDot(key: Key, seen: ReadonlyMap<string, number>): Promise<EditDot>
+}
 
 /** Ends an update whose change leaves the entry as it is. */
 class Unchanged extends Error {}
 
 /** The collections of one peer. */
 export class Collections {
-  readonly #host: Host
+  readonly #parts: CollectionParts
   /** Edits that may have been written. A retry sends the same dots again, so it counts once even if no read shows the first attempt. */
   readonly #indeterminate = new RecentMap<string, Uint8Array>(indeterminateEditsMax)
 
-  constructor(host: Host) {
-    this.#host = host
+  constructor(parts: CollectionParts) {
+    this.#parts = parts
   }
 
   open<Value>(name: string, options: CollectionOptions<Value>): Collection<Value> {
@@ -43,13 +62,13 @@ export class Collections {
   }
 
   #formats<Value>(list: string, codec: unknown, format: Format<Value>): Formats<Value> {
-    return id => (isEncrypted(codec) ? codec.wrap(format, this.#host, [list, checkedId(id)]) : format)
+    return id => (isEncrypted(codec) ? codec.wrap(format, this.#parts, [list, checkedId(id)]) : format)
   }
 
   #ofDataType<Value>(list: string, given: DataTypeCollectionOptions<Value>): DataTypeCollection<Value> {
     const formats = this.#formats(list, given.of, dataTypeFormat(given))
     return {
-      ...collectionReads(this.#host, list, formats),
+      ...collectionReads(this.#parts.peer, this.#parts.clock, list, formats),
       in: group => this.#ofDataType(groupOf(list, group), given),
       put: async (id, value, options) => {
         const copy = jsonCopy(value)
@@ -59,15 +78,15 @@ export class Collections {
       delete: async (id, options) =>
         isEncrypted(given.of)
           ? this.#deleteOpened(entryKey(list, id), formats(id), options)
-          : this.#host.peer.delete(entryKey(list, id), null, { ...options, force: true })
+          : this.#parts.peer.delete(entryKey(list, id), null, { ...options, force: true })
     }
   }
 
   #ofCodec<Value>(list: string, given: CodecCollectionOptions<Value>): CodecCollection<Value> {
-    const { peer, random } = this.#host
+    const { peer, random } = this.#parts
     const formats = this.#formats(list, given.codec, codecFormat(given))
     return {
-      ...collectionReads(this.#host, list, formats),
+      ...collectionReads(this.#parts.peer, this.#parts.clock, list, formats),
       in: group => this.#ofCodec(groupOf(list, group), given),
       put: async (id, context, value, options) => {
         const bytes = plain(given.codec).encode(validated(given.schema, value, 'ERR_VALUE_TYPE'))
@@ -92,11 +111,11 @@ export class Collections {
       return undefined
     }
     try {
-      const { durable, context } = await this.#host.update(key, round, options, false)
+      const { durable, context } = await this.#parts.update(key, round, options, false)
       return { existed: true, durable, context }
     } catch (error) {
       if (!(error instanceof Unchanged)) throw error
-      const { values, context } = await this.#host.peer.get(key, { signal: options?.signal, timeoutMs: options?.timeoutMs })
+      const { values, context } = await this.#parts.peer.get(key, { signal: options?.signal, timeoutMs: options?.timeoutMs })
       return { existed: false, durable: true, context: values.length === 0 ? context : withheldContext }
     }
   }
@@ -140,7 +159,7 @@ export class Collections {
     options: UpdateOptions | undefined,
     mayBeBlind: boolean
   ): Promise<PutResult> {
-    const host = this.#host
+    const parts = this.#parts
     const nameOf = (request: unknown): string => JSON.stringify([key, folded(String(request))])
     let written: Uint8Array | undefined
     const round = async (siblings: readonly SiblingInfo[]): Promise<Uint8Array | undefined> => {
@@ -148,13 +167,13 @@ export class Collections {
       const earlier = options?.requestId === undefined ? undefined : this.#indeterminate.get(nameOf(options.requestId))
       written = earlier && format.rewrite?.(siblings, earlier)
       written ??= await format.write(siblings, change(siblings), {
-        wallMs: Math.floor(host.clock.wallMs()),
-        nextDot: seen => host.nextDot(key, seen)
+        wallMs: Math.floor(parts.clock.wallMs()),
+        nextDot: seen => parts.nextDot(key, seen)
       })
       return written
     }
     try {
-      return await host.update(key, round, options, mayBeBlind)
+      return await parts.update(key, round, options, mayBeBlind)
     } catch (error) {
       if (written !== undefined && isStoreError(error) && error.outcome !== 'none')
         this.#indeterminate.set(nameOf(error.details['requestId']), written)

@@ -12,8 +12,7 @@ import type { Codec, Encrypted } from '../api/collections.ts'
 import type { SiblingInfo } from '../api/requests.ts'
 import type { DataType } from '../api/data-types.ts'
 import { textOf, utf8 } from '../runtime/text.ts'
-import type { Format, Wrapper } from './formats.ts'
-import type { Host } from './host.ts'
+import type { Format, Wrapper, Sealer } from './formats.ts'
 
 export interface EncryptionKey {
   /** Stored readably with each value: 1 to 32 letters, digits, dots, hyphens or underscores. */
@@ -49,7 +48,7 @@ export function encrypted<Inner extends Codec<unknown> | DataType<unknown>>(
   keys: readonly EncryptionKey[]
 ): Encrypted<Inner> {
   const keyring = keyringOf(keys)
-  const wrapper: Wrapper<Inner> = { inner: codec, wrap: (format, host, key) => encryptedFormat(format, keyring, host, key) }
+  const wrapper: Wrapper<Inner> = { inner: codec, wrap: (format, sealer, key) => encryptedFormat(format, keyring, sealer, key) }
   return wrapper
 }
 
@@ -70,7 +69,7 @@ function derived(given: unknown): DerivedKey {
   return { id, forValues: hmacSha256(bytes, utf8('dynamesh values')), forNonces: hmacSha256(bytes, utf8('dynamesh nonces')) }
 }
 
-function encryptedFormat<Value>(format: Format<Value>, keyring: Keyring, { peer, random }: Host, key: readonly string[]): Format<Value> {
+function encryptedFormat<Value>(format: Format<Value>, keyring: Keyring, { peer, random }: Sealer, key: readonly string[]): Format<Value> {
   const place = [peer.cluster, ...key]
   const sealed = (bytes: Uint8Array, salt = random.bytes(nonceBytes)): Uint8Array => seal(keyring[0], place, bytes, salt)
   const opened = (sibling: SiblingInfo): SiblingInfo => {

@@ -12,7 +12,8 @@ import type { EditDot } from '../local/edit-dots.ts'
 import { json } from './json-codec.ts'
 import { lastWritten } from './last-write-wins.ts'
 import { textOf, utf8 } from '../runtime/text.ts'
-import type { Host } from './host.ts'
+import type { Peer } from '../api/peer.ts'
+import type { Random } from '../../ports/random.ts'
 
 export type Decoded<Value> = Pick<Item<Value>, 'value' | 'values' | 'error'>
 
@@ -34,11 +35,17 @@ export interface Format<Value> {
   readonly sealed?: (bytes: Uint8Array, salt: Uint8Array) => Uint8Array
 }
 
+/** What encryption needs of the peer that uses it. */
+export interface Sealer {
+  readonly peer: Pick<Peer, 'cluster'>
+  readonly random: Random
+}
+
 /** The format of each entry of a list. Encryption binds it to the entry's id. */
 export type Formats<Value> = (id: string) => Format<Value>
 
 export interface Wrapper<Inner> extends Encrypted<Inner> {
-  readonly wrap: <Value>(format: Format<Value>, host: Host, key: readonly [list: string, id: string]) => Format<Value>
+  readonly wrap: <Value>(format: Format<Value>, sealer: Sealer, key: readonly [list: string, id: string]) => Format<Value>
 }
 
 export function isEncrypted<Inner>(given: Inner | Encrypted<Inner>): given is Wrapper<Inner> {

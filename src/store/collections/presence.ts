@@ -14,7 +14,10 @@ import { keyBytes, presencePrefix } from '../input/key-input.ts'
 import { live } from '../runtime/live.ts'
 import { kindOf, utf8Bytes } from '../runtime/text.ts'
 import { jsonCopy } from './formats.ts'
-import type { Host } from './host.ts'
+import type { Peer } from '../api/peer.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Random } from '../../ports/random.ts'
+
 /** The time between heartbeats, the least time between writes, and the silence after which a visitor is gone. */
 const presenceMs = { beat: 2000, tick: 200, silence: 7000 } as const
 
@@ -27,16 +30,22 @@ interface Heartbeat {
   readonly state?: unknown
 }
 
+interface VisitParts {
+  readonly peer: Peer
+  readonly clock: Clock
+  readonly random: Random
+}
+
 type Own = Pick<Heartbeat, 'name' | 'state'>
 
-export function presenceOf<State>(host: Host, room: string): Presence<State> {
+export function presenceOf<State>(parts: VisitParts, room: string): Presence<State> {
   if (typeof room !== 'string') throw new StoreError('ERR_KEY_TYPE', `the name of a room must be a string, got ${kindOf(room)}.`)
   const key = keyBytes(presencePrefix + room)
   let own: Own = {}
   let visit: Visit | undefined
   return {
     ...live<readonly Visitor<State>[]>([], (set, signal) => {
-      visit = new Visit(host, key, signal, visitors => set(visitors as readonly Visitor<State>[]))
+      visit = new Visit(parts, key, signal, visitors => set(visitors as readonly Visitor<State>[]))
       visit.set(own)
     }),
     set: given => {
@@ -55,7 +64,7 @@ export function presenceOf<State>(host: Host, room: string): Presence<State> {
 
 /** One stay in a room, until its signal aborts or the peer stops. */
 class Visit {
-  readonly #host: Host
+  readonly #parts: VisitParts
   readonly #key: Uint8Array
   readonly #tell: (visitors: readonly Visitor<unknown>[]) => void
   readonly #id: string
@@ -69,11 +78,11 @@ class Visit {
   #shown = ''
   #cancel: () => void = () => undefined
 
-  constructor(host: Host, key: Uint8Array, signal: AbortSignal, tell: (visitors: readonly Visitor<unknown>[]) => void) {
-    this.#host = host
+  constructor(parts: VisitParts, key: Uint8Array, signal: AbortSignal, tell: (visitors: readonly Visitor<unknown>[]) => void) {
+    this.#parts = parts
     this.#key = key
     this.#tell = tell
-    this.#id = toHex(host.random.bytes(8))
+    this.#id = toHex(parts.random.bytes(8))
     void this.#run(signal)
   }
 
@@ -86,7 +95,7 @@ class Visit {
   async #run(signal: AbortSignal): Promise<void> {
     this.#tick()
     try {
-      for await (const change of this.#host.peer.watch(this.#key, { signal })) this.#hear(change)
+      for await (const change of this.#parts.peer.watch(this.#key, { signal })) this.#hear(change)
     } catch {
       // The peer does not run, so nobody is here.
     }
@@ -98,7 +107,7 @@ class Visit {
   }
 
   #tick(): void {
-    const { clock } = this.#host
+    const { clock } = this.#parts
     this.#cancel = clock.schedule(presenceMs.tick, () => this.#tick())
     this.#show()
     if (this.#writing !== undefined || clock.monotonicMs() < this.#dueMs || (this.#own.name === undefined && !this.#isListed)) return
@@ -107,7 +116,7 @@ class Visit {
   }
 
   async #beat(): Promise<void> {
-    const { peer } = this.#host
+    const { peer } = this.#parts
     try {
       if (peer.status().state === 'isolated') return
       const read = await peer.get(this.#key)
@@ -136,7 +145,7 @@ class Visit {
     for (const [id, beat] of beats) {
       const known = this.#others.get(id)
       if (known === undefined ? this.#others.size >= visitorsMax : beat.count <= known.beat.count) continue
-      this.#others.set(id, { beat, atMs: this.#host.clock.monotonicMs(), isAlive: known !== undefined })
+      this.#others.set(id, { beat, atMs: this.#parts.clock.monotonicMs(), isAlive: known !== undefined })
       // Answer a newcomer at once, so that both soon see a counter rise.
       if (known?.isAlive !== true) this.#dueMs = 0
     }
@@ -144,7 +153,7 @@ class Visit {
   }
 
   #isRecent(atMs: number): boolean {
-    return this.#host.clock.monotonicMs() - atMs < presenceMs.silence
+    return this.#parts.clock.monotonicMs() - atMs < presenceMs.silence
   }
 
   #alive(): readonly Heartbeat[] {
@@ -152,7 +161,7 @@ class Visit {
   }
 
   #show(): void {
-    const visitors = [{ id: this.#id, peerId: this.#host.peer.peerId, ...this.#own }, ...this.#alive()]
+    const visitors = [{ id: this.#id, peerId: this.#parts.peer.peerId, ...this.#own }, ...this.#alive()]
       .flatMap(({ id, peerId, name, state }) => (name === undefined ? [] : [{ id, peerId, name, state, self: id === this.#id }]))
       .sort((a, b) => compare(a.name, b.name) || compare(a.id, b.id))
     const before = this.#shown

@@ -5,15 +5,15 @@
  * the count of unsent keys, taken when the run has ended and no write can follow.
  */
 import { StoreError } from '../../core/errors.ts'
-import { scanPageRows, timeoutMsMax } from '../../core/limits.ts'
+import { scanPageRows } from '../../core/limits.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { prefixes, spareKey } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from '../disk/intact-rows.ts'
-import { OptionReader } from '../input/option-reader.ts'
-import type { ForgetOptions, ForgetResult } from '../api/device.ts'
+import type { ForgetResult } from '../api/device.ts'
 import type { Run } from '../engine/run.ts'
 import { pause } from '../runtime/wait.ts'
 import { unsentKeys } from '../local/unsent.ts'
+import type { CheckedForgetting } from '../input/call-input.ts'
 
 const lookEveryMs = 50
 
@@ -26,12 +26,9 @@ export interface Forgetting {
   end(decide: () => Promise<void>): Promise<void>
 }
 
-export async function forgetDevice(run: Run, peer: Forgetting, options: ForgetOptions | undefined): Promise<ForgetResult> {
+export async function forgetDevice(run: Run, peer: Forgetting, checked: CheckedForgetting): Promise<ForgetResult> {
   const { storage } = run
-  const reader = new OptionReader('forget options', options, ['timeoutMs', 'force'])
-  const timeoutMs = reader.integer('timeoutMs', run.options.timeoutMs, 0, timeoutMsMax, 'ERR_TIMEOUT_RANGE')
-  const isForced = reader.boolean('force', false)
-  reader.finish()
+  const { timeoutMs = run.options.timeoutMs, isForced } = checked
   let givenUp = 0
   const check = (): void => {
     givenUp = unsentKeys(run)

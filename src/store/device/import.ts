@@ -7,7 +7,6 @@ import { transferHintsMax } from '../../core/limits.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { all, spawn, wait, type Task } from '../../protocol/machine/task.ts'
 import { ownersOf } from '../../protocol/partition/routing.ts'
-import { OptionReader } from '../input/option-reader.ts'
 import { copiesIn, readBackup, type BackupEntry, type BackupHead } from './backup-format.ts'
 import type { BackupSource, ImportOptions, ImportResult } from '../api/device.ts'
 import type { Run } from '../engine/run.ts'
@@ -24,8 +23,7 @@ const refusals = {
   ERR_IO: 'The storage failed. Check the disk'
 } as const
 
-export async function importBackup(parts: Run, source: BackupSource, options: ImportOptions | undefined): Promise<ImportResult> {
-  const { stale, signal } = checked(options)
+export async function importBackup(parts: Run, source: BackupSource, { stale, signal }: ImportOptions): Promise<ImportResult> {
   if (parts.ringPeer.gate.isClient)
     throw new StoreError('ERR_FORBIDDEN', 'Owners take only its own writes from a client. Import the backup through a server.')
   let [copies, skipped] = [0, 0]
@@ -50,14 +48,6 @@ export async function importBackup(parts: Run, source: BackupSource, options: Im
   await delivered(parts, 0, signal)
   tell(copies + skipped)
   return { copies, skipped }
-}
-
-function checked(options: unknown): ImportOptions {
-  const reader = new OptionReader('import options', options, ['stale', 'signal'])
-  const [stale, signal] = [(['restore', 'skip'] as const).find(word => word === reader.get('stale')), reader.signal('signal')]
-  if (stale !== reader.get('stale')) reader.problem('ERR_OPTIONS', "stale must be 'restore' or 'skip'")
-  reader.finish()
-  return { stale, signal }
 }
 
 /** The same margin as for a peer that was away; see `absence.ts`. */

@@ -74,9 +74,10 @@ export class PeerEventEmitter {
     if (listeners === undefined) return
     const target = { value: this.target, configurable: true }
     Object.defineProperties(event, { target, currentTarget: target })
-    for (const [listener, { once, release }] of [...listeners]) {
-      if (once) listeners.delete(listener)
-      if (once) release()
+    // As in the DOM, a listener that is added meanwhile does not run, and neither does one that is removed meanwhile.
+    for (const [listener, { once }] of [...listeners]) {
+      if (!listeners.has(listener)) continue
+      if (once) this.removeEventListener(name, listener)
       this.#call(name, listener, event)
     }
   }

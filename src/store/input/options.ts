@@ -238,14 +238,26 @@ export function sortAddresses(platform: Pick<Platform, 'checkAddress'>, addresse
 }
 
 /**
- * Checks the argument of `join`.
+ * The addresses in the argument of `join`.
  *
- * @throws `ERR_OPTIONS` when it is not a list of strings, `ERR_SECRET_REQUIRED` for an address beyond this machine in a cluster without a
- * secret, `ERR_BOOTSTRAP_ADDR` when no address in it can be used
+ * @throws `ERR_OPTIONS` when it is not a text or a list of texts
  */
-export function checkJoin(platform: Platform, addresses: unknown, { isLocalOnly }: CheckedPeerOptions): SortedAddresses {
+export function checkJoinList(addresses: unknown): readonly string[] {
   const reader = new OptionReader('join', { addresses: addresses ?? null }, ['addresses'])
-  const sorted = sortAddresses(platform, joinOption(reader, 'addresses'))
+  const list = joinOption(reader, 'addresses')
+  reader.finish()
+  return list
+}
+
+/**
+ * Checks the addresses given to `join`. That takes libp2p, so only a running peer can do it.
+ *
+ * @throws `ERR_SECRET_REQUIRED` for an address beyond this machine in a cluster without a secret, `ERR_BOOTSTRAP_ADDR` when no address
+ * can be used
+ */
+export function checkJoin(platform: Platform, addresses: readonly string[], { isLocalOnly }: CheckedPeerOptions): SortedAddresses {
+  const reader = new OptionReader('join', undefined, [])
+  const sorted = sortAddresses(platform, addresses)
   const outside = isLocalOnly ? sorted.usable.find(address => !platform.isLocal(address)) : undefined
   if (outside !== undefined) reader.problem('ERR_SECRET_REQUIRED', beyond(outside))
   if (sorted.usable.length === 0 && sorted.problems.length > 0) reader.problem('ERR_BOOTSTRAP_ADDR', noneUsable(sorted.problems))

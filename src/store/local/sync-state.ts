@@ -7,6 +7,8 @@ import { presencePrefix } from '../input/key-input.ts'
 import { live, type Live } from '../runtime/live.ts'
 import type { Run } from '../engine/run.ts'
 import { takeOnHandoff, whereWritesAre } from './unsent.ts'
+import { listPrefix } from '../../core/ring/two-part-key.ts'
+import type { CheckedScope } from '../input/call-input.ts'
 
 /** How often subscribed states are computed. Too many events bear on them to follow each. */
 const checkEveryMs = 250
@@ -16,7 +18,7 @@ type Scope = (name: string) => boolean
 
 export class SyncStates {
   /** False until the application uses a collection or a sync state. Other peers do not pay for the tracking. */
-  isOn = false
+  #isOn = false
   readonly #run: () => Run
   readonly #saving = new Counts<string>()
   readonly #checks = new Set<() => void>()
@@ -27,9 +29,11 @@ export class SyncStates {
     this.#run = run
   }
 
-  live(scope: Scope): Live<SyncState> {
-    this.isOn = true
-    const snapshot = (): SyncState => this.#state(name => scope(name) && !name.startsWith(presencePrefix))
+  live({ key, list }: CheckedScope): Live<SyncState> {
+    this.#isOn = true
+    const [only, prefix] = [key && toMapKey(key), list === undefined ? '' : toMapKey(listPrefix(list))]
+    const scope: Scope = name => name === (only ?? name) && name.startsWith(prefix) && !name.startsWith(presencePrefix)
+    const snapshot = (): SyncState => this.#state(scope)
     const { subscribe } = live<SyncState>('saving', (set, signal) => {
       const check = (): void => set(snapshot())
       this.#checks.add(check)
@@ -42,7 +46,7 @@ export class SyncStates {
 
   /** Counts a write as under way until it settles. */
   during<Result>(key: Uint8Array, write: Promise<Result>): Promise<Result> {
-    if (!this.isOn) return write
+    if (!this.#isOn) return write
     const name = toMapKey(key)
     const isFirst = !this.#saving.has(name) && !name.startsWith(presencePrefix)
     this.#saving.add(name, 1)
@@ -55,7 +59,7 @@ export class SyncStates {
    * device would not learn of the delivery.
    */
   owe(key: Uint8Array, written: StoredRecord): Promise<void> | undefined {
-    if (!this.isOn || toMapKey(key).startsWith(presencePrefix)) return undefined
+    if (!this.#isOn || toMapKey(key).startsWith(presencePrefix)) return undefined
     return takeOnHandoff(this.#run(), key, written)
   }
 

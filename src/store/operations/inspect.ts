@@ -3,9 +3,7 @@ import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { spawn } from '../../protocol/machine/task.ts'
 import type { MessageOf } from '../../protocol/wire/messages.ts'
-import type { Peer } from '../api/peer.ts'
 import { aborted } from '../engine/calls.ts'
-import { LocalPeer } from '../service/lifecycle.ts'
 import type { Run } from '../engine/run.ts'
 import { within } from '../runtime/wait.ts'
 
@@ -15,11 +13,6 @@ const pauseMs = 500
 const attemptsMax = 3
 
 type Question = Pick<MessageOf<'inspect'>, 'task'> & Partial<Pick<MessageOf<'inspect'>, 'after' | 'owners' | 'partitions'>>
-
-/** `peer` must run in this process. */
-export function partsOf(peer: Peer): Run {
-  return LocalPeer.inside(peer as LocalPeer).parts
-}
 
 /** The reply of a member, or `undefined` if it does not serve the request. Throws `ERR_ABORTED` and `ERR_FORBIDDEN`. */
 export async function inspect(

@@ -5,9 +5,9 @@ import type { RingPeer } from '../../protocol/ring-peer.ts'
 import { protocolVersions } from '../../protocol/wire/versions.ts'
 import type { Peer } from '../api/peer.ts'
 import type { PeerStatus } from '../api/status.ts'
-import { partsOf } from './inspect.ts'
 import { by, metric } from './prometheus-text.ts'
 import { RequestTimes } from './request-times.ts'
+import { runOf } from '../service/direct-link.ts'
 
 /** Upper bounds of the age classes of hints, in seconds. */
 const hintAges = Object.entries({ under_1m: 60, '1m_to_10m': 600, '10m_to_1h': 3600, '1h_to_1d': 86_400, over_1d: Infinity })
@@ -33,10 +33,10 @@ export class Monitor {
 
   constructor(peer: Peer) {
     this.#peer = peer
-    this.requests = new RequestTimes(partsOf(peer).clock)
+    this.requests = new RequestTimes(runOf(peer).clock)
     const attach = (): void => {
       this.#waiting = undefined
-      const { inspector } = partsOf(peer).ringPeer
+      const { inspector } = runOf(peer).ringPeer
       if (inspector !== undefined) inspector.traffic = this.requests
     }
     attach()
@@ -44,7 +44,7 @@ export class Monitor {
   }
 
   health(): Health {
-    const { ringPeer } = partsOf(this.#peer)
+    const { ringPeer } = runOf(this.#peer)
     const { state } = this.#peer.status()
     const healthy = state !== 'storage-lost' && state !== 'stopped' && !this.#isStalled()
     const others = serversOf(ringPeer).filter(server => server !== ringPeer.self)
@@ -53,7 +53,7 @@ export class Monitor {
   }
 
   #isStalled(): boolean {
-    const { driver, clock } = partsOf(this.#peer)
+    const { driver, clock } = runOf(this.#peer)
     const { begun, ended } = driver.writes
     if (begun === ended) return false
     if (this.#waiting?.ended !== ended) this.#waiting = { ended, sinceMs: clock.monotonicMs() }
@@ -62,7 +62,7 @@ export class Monitor {
 
   /** All metrics as Prometheus text. */
   text(): string {
-    const { ringPeer, clock } = partsOf(this.#peer)
+    const { ringPeer, clock } = runOf(this.#peer)
     const { cluster, state, keys, storage, backgroundRecordsPerSecond } = this.#peer.status()
     const counted = this.#peer.metrics()
     const repairs = { read_repair: 'repair.sent', anti_entropy: 'comparison.repaired', handoff: 'hint.delivered' }

@@ -3,7 +3,8 @@ import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Peer } from '../api/peer.ts'
 import type { Run } from '../engine/run.ts'
-import { inspect, partsOf, pause } from './inspect.ts'
+import { inspect, pause } from './inspect.ts'
+import { runOf } from '../service/direct-link.ts'
 
 const batchPartitions = 32
 /** Two owners are given up after so many replies in a row without progress, or so many in all for one batch. */
@@ -29,7 +30,7 @@ export interface RepairProgress {
 
 /** Yields the progress; the last item is the result. Throws `ERR_OPTIONS` for a range outside the ring, and `ERR_ABORTED`. */
 export async function* repairRange(peer: Peer, { first, last }: PartitionRange, signal: AbortSignal): AsyncIterable<RepairProgress> {
-  const parts = partsOf(peer)
+  const parts = runOf(peer)
   const { partitions } = parts.ringPeer.ring()
   if (!Number.isInteger(first) || !Number.isInteger(last) || first < 0 || last < first || last >= partitions)
     throw new StoreError('ERR_OPTIONS', `The ring has the partitions 0..${partitions - 1}, and ${first}..${last} is no range of them.`)

@@ -4,7 +4,8 @@ import { hotKeysMax } from '../../core/limits.ts'
 import { leaders, ranked, type Rankings } from '../../protocol/inspection/key-stats.ts'
 import type { KeyStats } from '../../protocol/wire/messages.ts'
 import type { Peer } from '../api/peer.ts'
-import { inspect, partsOf } from './inspect.ts'
+import { inspect } from './inspect.ts'
+import { runOf } from '../service/direct-link.ts'
 
 /** Members that are asked at the same time. */
 const askedMax = 16
@@ -27,7 +28,7 @@ export interface TopKeys extends Rankings {
 }
 
 export async function topKeys(peer: Peer, { limit, timeoutMs }: TopOptions, signal: AbortSignal): Promise<TopKeys> {
-  const parts = partsOf(peer)
+  const parts = runOf(peer)
   const { ringPeer, clock } = parts
   const { serving, next } = ringPeer.rings()
   const untilMs = clock.monotonicMs() + timeoutMs

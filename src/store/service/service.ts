@@ -1,72 +1,102 @@
 /**
- * The calls that the leader serves, for itself and for followers. Inputs and results must survive structured cloning, and each call must be
- * safe to repeat at the next leader. A new call of `Peer` gets a line here and one in `tab-peer.ts`.
+ * What each call does at the running peer. Its input has been checked by `peer.ts`. Inputs and answers must survive structured cloning,
+ * because the caller may be in another tab.
  */
-import type { RevokeOptions } from '../api/access.ts'
-import type { ContextInput } from '../api/keys.ts'
-import type { DeleteOptions, GetOptions, PutOptions, RangeOptions, SiblingInfo, UpdateOptions } from '../api/requests.ts'
-import type { SyncScope, SyncState } from '../api/sync.ts'
-import type { ForgetOptions, ImportOptions } from '../api/device.ts'
+import type { ImportOptions } from '../api/device.ts'
+import type { SyncState } from '../api/sync.ts'
+import { evict } from '../cluster/eviction.ts'
+import { revoke } from '../cluster/revoking.ts'
+import { keysOf } from '../cluster/status.ts'
+import { exportBackup } from '../device/export.ts'
+import { importBackup } from '../device/import.ts'
+import { rememberedJoin, remembersJoin } from '../disk/remembered-join.ts'
+import type { Run } from '../engine/run.ts'
+import type { CheckedForgetting, CheckedListing, CheckedScope, ContextToken } from '../input/call-input.ts'
+import { checkJoin, sortAddresses, type CheckedRange, type CheckedRequestOptions as Request } from '../input/options.ts'
 import { nextEditDot } from '../local/edit-dots.ts'
-import { LocalPeer } from './lifecycle.ts'
-import type { EvictOptions } from '../api/members.ts'
-import type { PlannedWrite, WritePlan } from '../requests/requests.ts'
 import { Turns } from '../requests/turns.ts'
-import type { Caller, Link, Mirror } from '../tabs/link.ts'
+import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
+import { watchKey, watchRange } from '../watch/subjects.ts'
+import type { Lifecycle } from './lifecycle.ts'
+
+/** Whoever makes a call. */
+export interface Caller {
+  readonly signal?: AbortSignal | undefined
+}
+
+/** A caller whom the call can ask something. */
+export interface AskedCaller<Question = unknown, Answer = unknown> extends Caller {
+  /** Runs the caller's function where the caller is. */
+  readonly back: (question: Question) => Promise<Answer>
+}
 
 export type Service = ReturnType<typeof serviceOf>
 
-export type Stream =
-  | { readonly kind: 'watch' | 'watchRange'; readonly key: Uint8Array; readonly options: RangeOptions }
-  | { readonly kind: 'keys'; readonly options: Parameters<LocalPeer['keys']>[0] }
-
-export interface UpdateRound {
-  readonly siblings: readonly SiblingInfo[]
-  readonly plan: WritePlan
-}
-
-function serviceOf(peer: LocalPeer) {
-  const inside = (): ReturnType<typeof LocalPeer.inside> => LocalPeer.inside(peer)
-  const dots = new Turns(inside().parts.clock)
+export function serviceOf(peer: Lifecycle) {
+  const dots = new Turns(peer.run.clock)
+  const running = (): Run => {
+    peer.mustRun()
+    return peer.run
+  }
+  /** A request from a tab comes without its signal, and with that tab's default timeout. The timeout of this peer counts. */
+  const served = (request: Request, { signal }: Caller): Request => {
+    const { timeoutMs } = request.named.includes('timeoutMs') ? request : peer.run.options
+    return signal === request.signal && timeoutMs === request.timeoutMs ? request : { ...request, signal, timeoutMs }
+  }
   return {
-    get: ({ signal }: Caller, key: Uint8Array, options: GetOptions) => peer.get(key, { ...options, signal }),
-    range: ({ signal }: Caller, list: Uint8Array, options: RangeOptions) => peer.range(list, { ...options, signal }),
-    put: ({ signal }: Caller, key: Uint8Array, context: ContextInput, value: Uint8Array, options: PutOptions) =>
-      peer.put(key, context, value, { ...options, signal }),
-    delete: ({ signal }: Caller, key: Uint8Array, context: ContextInput, options: DeleteOptions) =>
-      peer.delete(key, context, { ...options, signal }),
-    update: ({ signal, back }: Caller<UpdateRound, PlannedWrite>, key: Uint8Array, options: UpdateOptions, mayBeBlind: boolean) =>
-      inside().requests.update(key, { mayBeBlind, decide: (siblings, plan) => back({ siblings, plan }) }, { ...options, signal }, true),
-    // In turns of its own: a repeated call arrives outside the turn of its update.
-    nextDot: (_: Caller, key: Uint8Array, seen: ReadonlyMap<string, number>) =>
-      dots.run(key, { signal: undefined, timeoutMs: undefined }, () => nextEditDot(inside().parts, peer.replicaId, key, seen)),
-    stream: async ({ signal, back }: Caller, stream: Stream) => {
-      const items = stream.kind === 'keys' ? peer.keys(stream.options) : peer[stream.kind](stream.key, { ...stream.options, signal })
-      for await (const item of items) {
-        await back(item)
-        if (signal?.aborted === true) return
-      }
+    get: (caller: Caller, key: Uint8Array, request: Request) => peer.requests.get(key, served(request, caller)),
+    range: (caller: Caller, range: CheckedRange, request: Request) => peer.requests.range(range, served(request, caller)),
+    put: (caller: Caller, key: Uint8Array, context: ContextToken, value: Uint8Array, request: Request) =>
+      peer.requests.put(key, context, value, served(request, caller)),
+    delete: (caller: Caller, key: Uint8Array, context: ContextToken, request: Request) =>
+      peer.requests.delete(key, context, served(request, caller)),
+    update: (caller: AskedCaller<UpdateRound, PlannedWrite>, key: Uint8Array, mayBeBlind: boolean, request: Request) =>
+      peer.requests.update(key, { decide: caller.back, mayBeBlind }, served(request, caller)),
+    // In turns of its own: a call that is repeated at the next leader arrives outside the turn of its update.
+    nextDot: (_caller: Caller, key: Uint8Array, seen: ReadonlyMap<string, number>) =>
+      dots.run(key, { signal: undefined, timeoutMs: undefined }, () => nextEditDot(peer.run, peer.run.protocol.replicaId, key, seen)),
+    watch: ({ signal }: Caller, key: Uint8Array) => {
+      peer.mustRun()
+      return watchKey(peer, key, signal)
     },
-    listen: (caller: Caller, name: string) =>
+    watchRange: ({ signal }: Caller, range: CheckedRange) => {
+      peer.mustRun()
+      return watchRange(peer, range, signal)
+    },
+    async *keys(_caller: Caller, listing: CheckedListing) {
+      yield* keysOf(running(), listing)
+    },
+    listen: (caller: AskedCaller, name: string) =>
       notifying(caller, tell => {
         const listener = ({ detail }: CustomEvent<unknown>): void => tell(detail)
-        peer.addEventListener(name, listener)
-        return () => peer.removeEventListener(name, listener)
+        peer.run.events.add(name, listener, undefined)
+        return () => peer.run.events.removeEventListener(name, listener)
       }),
-    sync: (caller: Caller<SyncState>, scope: SyncScope | undefined) => notifying(caller, peer.sync(scope).subscribe),
-    export: async ({ back }: Caller<Uint8Array<ArrayBuffer>>) => {
-      for await (const chunk of peer.export()) await back(chunk)
+    sync: (caller: AskedCaller<SyncState>, scope: CheckedScope) => notifying(caller, peer.sync.live(scope).subscribe),
+    async *export(_caller: Caller) {
+      const mustRun = peer.thisRun()
+      for await (const chunk of exportBackup(peer.run, peer.kept)) {
+        mustRun()
+        yield chunk
+      }
     },
-    import: ({ signal, back }: Caller<void, Uint8Array | undefined>, options: ImportOptions) =>
-      peer.import(asked(back), { ...options, signal }),
-    forget: (_: Caller, options: ForgetOptions) => peer.forget(options),
-    join: async (_: Caller, addresses: readonly string[]) => peer.join(addresses),
-    cutNetwork: async (_: Caller, isCut: boolean) => peer.cutNetwork(isCut),
-    revoke: ({ signal }: Caller, name: string, options: RevokeOptions) => peer.revoke(name, { ...options, signal }),
-    renewTicket: (_caller: Caller) => peer.renewTicket(),
-    evict: ({ signal }: Caller, member: string, options: EvictOptions) => peer.evict(member, { ...options, signal }),
-    leave: ({ signal }: Caller) => peer.leave({ signal })
+    import: async ({ signal, back }: AskedCaller<void, Uint8Array | undefined>, stale: ImportOptions['stale']) =>
+      importBackup(running(), asked(back), { stale, signal }),
+    forget: (_caller: Caller, options: CheckedForgetting) => peer.forget(options),
+    join: (_caller: Caller, addresses: readonly string[]) => join(running(), addresses),
+    cutNetwork: (_caller: Caller, isCut: boolean) => peer.cutNetwork(isCut),
+    revoke: async ({ signal }: Caller, name: string, onlyClient: boolean) => revoke(running(), name, onlyClient, signal),
+    renewTicket: async (_caller: Caller) => running().tickets?.renew(),
+    evict: async ({ signal }: Caller, name: string, isForced: boolean) => evict(running(), name, isForced, signal),
+    leave: ({ signal }: Caller) => peer.leave(signal)
   }
+}
+
+function join({ platform, connectivity, storage, options }: Run, addresses: readonly string[]): void {
+  const { usable, problems } = checkJoin(platform, addresses, options)
+  for (const problem of problems) options.logger.warn('an address to join by cannot be used', { problem })
+  connectivity.join(usable)
+  if (remembersJoin(options)) void rememberedJoin(storage, [...sortAddresses(platform, options.join).usable, ...usable])
 }
 
 async function* asked<Item>(next: () => Promise<Item | undefined>): AsyncGenerator<Item> {
@@ -74,38 +104,7 @@ async function* asked<Item>(next: () => Promise<Item | undefined>): AsyncGenerat
 }
 
 /** Passes on notifications until the caller aborts. */
-function notifying<Value>({ signal, back }: Caller<Value>, subscribe: (tell: (value: Value) => void) => () => void): Promise<void> {
+function notifying<Value>({ signal, back }: AskedCaller<Value>, subscribe: (tell: (value: Value) => void) => () => void): Promise<void> {
   const unsubscribe = subscribe(value => void back(value).catch(() => undefined))
   return new Promise(resolve => signal?.addEventListener('abort', () => resolve(unsubscribe())))
-}
-
-/** The leader's own link. Nothing is cloned, and each part of the mirror is computed when it is read. */
-export function directLink(peer: LocalPeer): Link {
-  const service = serviceOf(peer)
-  const sync = peer.sync()
-  const mirror: Mirror = {
-    peerId: peer.peerId,
-    get replicaId() {
-      return peer.replicaId
-    },
-    get status() {
-      return peer.status()
-    },
-    get members() {
-      return peer.members()
-    },
-    get metrics() {
-      return peer.metrics()
-    },
-    get sync() {
-      return sync.snapshot()
-    },
-    get rings() {
-      const { ringPeer } = LocalPeer.inside(peer).parts
-      const { partitions, replicas, members } = ringPeer.ring()
-      return { options: { cluster: peer.cluster, partitions, replicas }, next: members, serving: ringPeer.rings().serving.members }
-    }
-  }
-  type AnyCall = (caller: Caller, ...input: readonly unknown[]) => Promise<unknown>
-  return { mirror, call: async (name, input, caller) => (service[name as keyof Service] as AnyCall)(caller, ...input) }
 }

@@ -6,7 +6,6 @@ import type { Storage } from '../../ports/storage.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
 import { TicketHolder } from '../access/ticket-holder.ts'
-import type { Peer } from '../api/peer.ts'
 import { Calls } from '../engine/calls.ts'
 import { counters } from '../runtime/counters.ts'
 import { Driver } from '../engine/driver.ts'
@@ -16,7 +15,7 @@ import { notAdmitted } from '../engine/refusals.ts'
 import { helloSeal } from '../engine/hello-seal.ts'
 import { handlers } from '../engine/network-handlers.ts'
 import { KeptCopies } from '../local/kept-copies.ts'
-import { LocalPeer, type Started } from './lifecycle.ts'
+import { Lifecycle, type Started } from './lifecycle.ts'
 import { checkPeerOptions, sortAddresses, type CheckedPeerOptions } from '../input/options.ts'
 import { PeerEventEmitter } from '../engine/peer-events.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
@@ -32,19 +31,20 @@ import { reporter, type Watchers } from '../engine/reporter.ts'
 import type { Run } from '../engine/run.ts'
 import { within } from '../runtime/wait.ts'
 import { describer } from '../cluster/status.ts'
+import { DirectLink } from './direct-link.ts'
 
 /** How long startup waits for the key count. */
 const indexWaitMs = 100
 
 /**
- * Creates a peer on `platform` and starts it. With addresses to join by, a peer that is new to the cluster waits until it can answer a
+ * Starts a peer on `platform`, and returns the link to it. With addresses to join by, a peer that is new to the cluster waits until it can answer a
  * first read, for `timeoutMs` at most: without an answer it starts isolated, and joins when it can. A refused peer without data of its own
  * does not start.
  *
  * @throws `ERR_OPTIONS` and related codes for bad options; `ERR_STORE_*`, `ERR_IO`, `ERR_IDB_*` when the storage cannot be opened;
  * `ERR_LISTEN` when an address cannot be listened on; `ERR_NOT_ADMITTED` and related codes when it is new and nobody lets it in
  */
-export async function createPeerOn(platform: Platform, options: unknown, { waitsForOthers = true } = {}): Promise<Peer> {
+export async function startPeer(platform: Platform, options: unknown, { waitsForOthers = true } = {}): Promise<DirectLink> {
   const given = checkPeerOptions(platform, options)
   for (const doubt of given.doubts) given.logger.warn('an option may not be what was meant', { doubt })
   const checked = { ...given, logger: sparingLogger(given.logger, platform.clock) }
@@ -57,7 +57,7 @@ export async function createPeerOn(platform: Platform, options: unknown, { waits
     started.run.protocol.releaseSpares()
     started.run.network.goodbye()
   })
-  const peer = new LocalPeer(started, {
+  const peer = new Lifecycle(started, {
     restart: async remembered => {
       started = await startRun(platform, checked, storage, { ...lasting, added: started.run.connectivity.added }, remembered)
       started.run.connectivity.started()
@@ -67,7 +67,7 @@ export async function createPeerOn(platform: Platform, options: unknown, { waits
   })
   if (!waitsForOthers) {
     connectivity.started()
-    return peer
+    return new DirectLink(peer)
   }
   await started.indexed
   // A returning device can serve its local copies at once.
@@ -78,7 +78,7 @@ export async function createPeerOn(platform: Platform, options: unknown, { waits
   const { refusal } = started.run.connectivity
   if (!isNewcomer || refusal === undefined || (await someRows(storage, prefixes.row)) > 0) {
     connectivity.started()
-    return peer
+    return new DirectLink(peer)
   }
   try {
     await forgetCluster(storage)

@@ -1,6 +1,7 @@
 /** The messages between tabs. They come from this origin, which can read the database anyway, so they are trusted. None has a secret. */
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import type { Mirror } from './link.ts'
+import type { Mirror } from './route.ts'
+import type { CallName } from '../service/call-table.ts'
 
 /** The version in package.json. Only tabs of one version call each other, so a release may change the calls. */
 export const libraryVersion = '0.2.0'
@@ -14,7 +15,7 @@ export type Announcement =
 
 /** On the channel of one session. */
 export type FollowerMessage =
-  | { readonly type: 'call'; readonly id: number; readonly name: string; readonly input: readonly unknown[] }
+  | { readonly type: 'call'; readonly id: number; readonly name: CallName; readonly input: readonly unknown[] }
   | { readonly type: 'abort'; readonly id: number }
   | { readonly type: 'ping' | 'close' }
   | Settled

@@ -19,11 +19,11 @@ export interface ClosedTabs {
   /** The storages of all tabs. One that is in use fails to open. */
   storages(): AsyncIterable<Storage>
   /** Starts a peer that owns nothing on `storage`. */
-  start(storage: Storage): Promise<Peer>
+  start(storage: Storage): Promise<Pick<Peer, 'stop'>>
 }
 
 /** Sends the pending writes in the storages of closed tabs, once `peer` is connected and until it stops. */
-export async function sendForClosedTabs(peer: Peer, tabs: ClosedTabs): Promise<void> {
+export async function sendForClosedTabs(peer: Pick<Peer, 'status'>, tabs: ClosedTabs): Promise<void> {
   const isRunning = (): boolean => peer.status().state !== 'stopped'
   const isConnected = (): boolean => peer.status().connections.length > 0
   while (isRunning() && !isConnected()) await pause(tabs.clock, lookEveryMs)
@@ -49,7 +49,7 @@ async function isOwing(storage: Storage): Promise<boolean> {
 }
 
 /** A peer that owns nothing holds a copy until the owners have it. Check the disk, because a busy peer counts its keys only later. */
-async function sendAll(peer: Peer, storage: Storage, mayGoOn: () => boolean, clock: Clock): Promise<void> {
+async function sendAll(peer: Pick<Peer, 'stop'>, storage: Storage, mayGoOn: () => boolean, clock: Clock): Promise<void> {
   const untilMs = clock.monotonicMs() + timeoutMs
   try {
     while (mayGoOn() && clock.monotonicMs() < untilMs && (await someRows(storage, prefixes.row)) > 0) await pause(clock, lookEveryMs)

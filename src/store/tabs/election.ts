@@ -9,7 +9,7 @@ import type { Random } from '../../ports/random.ts'
 import { Channel, compareVersions, type Announcement } from './channel.ts'
 import { FollowerSession } from './follower-session.ts'
 import type { Leader, Term } from './leader.ts'
-import { tickMs, type Link } from './link.ts'
+import { tickMs, type Route } from './route.ts'
 
 /** Ticks without a word from the holder of the lock before it is stolen. */
 const silentTicksMax = 5
@@ -25,7 +25,7 @@ export interface Candidate {
   /** `undefined` where the peer cannot run. */
   readonly lead: ((term: Pick<Term, 'lease' | 'fenced' | 'ended'>) => Promise<Leader>) | undefined
   /** `undefined` between two leaders. */
-  linked(link: Link | undefined): void
+  linked(route: Route | undefined): void
   /** Some tab is starting the peer. */
   starting(): void
   /** A tick passed without a leader that answers. */
@@ -34,7 +34,7 @@ export interface Candidate {
   failed(error: StoreError): void
   /** This tab cannot use the peer any more. */
   refused(error: StoreError): void
-  /** See {@link Term.ended}. */
+  /** See {@route Term.ended}. */
   ended(isForgotten: boolean): void
 }
 
@@ -124,7 +124,7 @@ export class Election {
   #connect(term: string): void {
     const session = `${this.#tab.name} ${toHex(this.#tab.random.bytes(8))}`
     this.#session = new FollowerSession(session, term, {
-      opened: link => this.#tab.linked(link),
+      opened: route => this.#tab.linked(route),
       heard: () => (this.#silentTicks = 0),
       closed: () => {
         this.#disconnect()
@@ -208,7 +208,7 @@ export class Election {
       this.leader = leader
       this.#failures = 0
       this.#announceTerm()
-      this.#tab.linked(leader.link)
+      this.#tab.linked(leader.route)
     } catch (cause) {
       if (lease.aborted) return
       this.#resign()

@@ -1,17 +1,19 @@
 /** A follower's end of its channel to the leader. */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { Channel, reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
-import type { Caller, Link, Mirror } from './link.ts'
+import type { Route, Mirror } from './route.ts'
+import type { CallName } from '../service/call-table.ts'
+import type { AskedCaller } from '../service/service.ts'
 
 interface OpenCall extends PromiseWithResolvers<unknown> {
-  readonly caller: Caller
+  readonly caller: AskedCaller
   readonly release: () => void
   /** What the caller's own function threw. The call fails with that very object. */
   thrown?: unknown
 }
 
 export interface SessionEvents {
-  opened(link: Link): void
+  opened(route: Route): void
   heard(): void
   closed(): void
 }
@@ -21,7 +23,7 @@ export class FollowerSession {
   readonly #channel: Channel<FollowerMessage, LeaderMessage>
   readonly #events: SessionEvents
   readonly #calls = new Map<number, OpenCall>()
-  #link: { mirror: Mirror; call: Link['call'] } | undefined
+  #route: { mirror: Mirror; call: Route['call'] } | undefined
   #lastId = 0
 
   constructor(name: string, term: string, events: SessionEvents) {
@@ -40,7 +42,7 @@ export class FollowerSession {
     for (const call of this.#calls.values()) call.release()
   }
 
-  async #call(name: string, input: readonly unknown[], caller: Caller): Promise<unknown> {
+  async #call(name: CallName, input: readonly unknown[], caller: AskedCaller): Promise<unknown> {
     const id = ++this.#lastId
     try {
       this.#channel.post({ type: 'call', id, name, input })
@@ -80,10 +82,10 @@ export class FollowerSession {
   }
 
   #mirror(mirror: Mirror): void {
-    if (this.#link === undefined) {
-      this.#link = { mirror, call: (name, input, caller) => this.#call(name, input, caller) }
-      this.#events.opened(this.#link)
-    } else this.#link.mirror = mirror
+    if (this.#route === undefined) {
+      this.#route = { mirror, call: (name, input, caller) => this.#call(name, input, caller) }
+      this.#events.opened(this.#route)
+    } else this.#route.mirror = mirror
   }
 }
 

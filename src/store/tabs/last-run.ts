@@ -6,7 +6,7 @@ import { sealWithKey, type ContextSeal } from '../../core/versions/context-token
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
 import { textOf, utf8 } from '../runtime/text.ts'
-import type { Mirror } from './link.ts'
+import type { Mirror } from './route.ts'
 
 const key = metaKey('last-run')
 

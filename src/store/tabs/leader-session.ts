@@ -1,16 +1,15 @@
 /** The leader's end of its channel to one follower. A follower whose session was closed connects again and repeats its calls. */
 import { StoreError } from '../../core/errors.ts'
 import { Channel, reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
-import type { Link } from './link.ts'
+import type { Route } from './route.ts'
+import { callTable, frequentEvents, type CallName } from '../service/call-table.ts'
 
 /** Ticks of silence that end a session. Fewer while an update waits for the follower, because other updates of that key wait too. */
 const silentTicksMax = { idle: 10, updating: 2 } as const
-/** Calls and events that are too frequent to send the mirror with each. */
-const FREQUENT = /^(get|range|put|delete|update|nextDot|export|import|stream|sync|(key|hint|repair):.*)$/
 
 export class LeaderSession {
   readonly #channel: Channel<LeaderMessage, FollowerMessage>
-  readonly #link: Link
+  readonly #route: Route
   readonly #closed: () => void
   readonly #calls = new Map<number, AbortController>()
   readonly #questions = new Map<number, PromiseWithResolvers<unknown> & { readonly name: string }>()
@@ -18,8 +17,8 @@ export class LeaderSession {
   #lastId = 0
   #silentTicks = 0
 
-  constructor(name: string, link: Link, closed: () => void) {
-    this.#link = link
+  constructor(name: string, route: Route, closed: () => void) {
+    this.#route = route
     this.#closed = closed
     this.#channel = new Channel(name, message => this.#receive(message))
     void this.#sendMirror()
@@ -55,10 +54,10 @@ export class LeaderSession {
     }
   }
 
-  async #serve(call: number, name: string, input: readonly unknown[]): Promise<unknown> {
+  async #serve(call: number, name: CallName, input: readonly unknown[]): Promise<unknown> {
     const controller = new AbortController()
     const { signal } = controller
-    const isFrequent = FREQUENT.test(name === 'listen' ? String(input[0]) : name)
+    const isFrequent = name === 'listen' ? frequentEvents.test(String(input[0])) : callTable[name].isFrequent
     const back = async (question: unknown): Promise<unknown> => {
       // A listener may call `members()`, and must see what the event announced.
       if (!isFrequent) await this.#sendMirror()
@@ -70,7 +69,7 @@ export class LeaderSession {
     }
     this.#calls.set(call, controller)
     try {
-      return await this.#link.call(name, input, { signal, back })
+      return await this.#route.call(name, input, { signal, back })
     } finally {
       this.#calls.delete(call)
       if (!isFrequent) await this.#sendMirror()
@@ -81,7 +80,7 @@ export class LeaderSession {
   #sendMirror(): Promise<void> {
     this.#mirroring ??= Promise.resolve().then(() => {
       this.#mirroring = undefined
-      this.#channel.post({ type: 'mirror', mirror: this.#link.mirror })
+      this.#channel.post({ type: 'mirror', mirror: this.#route.mirror })
     })
     return this.#mirroring
   }

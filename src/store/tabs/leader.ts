@@ -1,12 +1,12 @@
 /** The tab that runs the peer, for one term: from getting the lock to losing it. */
-import type { Peer } from '../api/peer.ts'
-import { createPeerOn } from '../service/start.ts'
-import { LocalPeer } from '../service/lifecycle.ts'
+import { startPeer } from '../service/start.ts'
 import type { Platform } from '../runtime/platform.ts'
 import { lastRunRow } from './last-run.ts'
 import { LeaderSession } from './leader-session.ts'
-import type { Link } from './link.ts'
-import { directLink } from '../service/service.ts'
+import type { Mirror, Route } from './route.ts'
+import type { DirectLink } from '../service/direct-link.ts'
+import { callTable } from '../service/call-table.ts'
+import { servingRingOf } from '../cluster/status.ts'
 
 export interface Term {
   /** Aborts when the lock is lost. The storage must refuse everything from then on. */
@@ -28,14 +28,15 @@ export async function lead(platform: Platform, options: unknown, term: Term): Pr
     goodbye = say
     return () => leader?.peerStopped()
   }
-  const peer = await createPeerOn({ ...platform, onGoodbye }, options, { waitsForOthers: !term.isTakeover })
-  leader = new Leader(peer as LocalPeer, term, goodbye)
+  const link = await startPeer({ ...platform, onGoodbye }, options, { waitsForOthers: !term.isTakeover })
+  leader = new Leader(link, term, goodbye)
   return leader
 }
 
 export class Leader {
-  readonly link: Link
-  readonly #peer: LocalPeer
+  readonly link: DirectLink
+  /** For this tab's own calls, and for those of its followers. */
+  readonly route: Route
   readonly #term: Term
   readonly #goodbye: () => void
   readonly #sessions = new Set<LeaderSession>()
@@ -44,23 +45,19 @@ export class Leader {
   #isForgotten = false
   #saved = ''
 
-  constructor(peer: LocalPeer, term: Term, goodbye: () => void) {
-    this.#peer = peer
+  constructor(link: DirectLink, term: Term, goodbye: () => void) {
+    this.link = link
     this.#term = term
     this.#goodbye = goodbye
-    this.link = directLink(peer)
-    this.peer.addEventListener('storage:lost', ({ detail }) => detail.code === 'ERR_STORE_LOCKED' && queueMicrotask(term.fenced))
-    this.peer.addEventListener('storage:forgotten', () => (this.#isForgotten = true))
+    this.route = routeOver(link)
+    link.events.addEventListener('storage:lost', ({ detail }) => detail.code === 'ERR_STORE_LOCKED' && queueMicrotask(term.fenced))
+    link.events.addEventListener('storage:forgotten', () => (this.#isForgotten = true))
     this.#save()
-  }
-
-  get peer(): Peer {
-    return this.#peer
   }
 
   accept(name: string): void {
     if (this.#isResigning) return
-    const session: LeaderSession = new LeaderSession(name, this.link, () => {
+    const session: LeaderSession = new LeaderSession(name, this.route, () => {
       this.#sessions.delete(session)
       if (this.#sessions.size === 0) this.#lastFollower?.resolve()
     })
@@ -85,23 +82,65 @@ export class Leader {
     if (this.#lastFollower !== undefined) await this.#lastFollower.promise
     for (const session of this.#sessions) session.close()
     // A storage that was taken over may fail to close, and is no longer ours.
-    await this.#peer.stop().catch(() => undefined)
+    await this.link.stop().catch(() => undefined)
   }
 
   /** Ends the term without waiting: the page is going away, or another tab already runs this peer. */
   abandon(): void {
     if (!this.#term.lease.aborted) this.#goodbye()
-    LocalPeer.inside(this.#peer).parts.network.cut(true)
+    this.link.run.network.cut(true)
     void this.stop()
   }
 
   #save(): void {
-    const { seal, storage } = LocalPeer.inside(this.#peer).parts
-    const { state, replicaId, ringDigest } = this.#peer.status()
+    const { seal, storage } = this.link.run
+    const { state, replicaId, ringDigest } = this.link.status()
     const version = `${replicaId} ${ringDigest} ${seal.tag}`
     if (version === this.#saved || state === 'stopped' || state === 'storage-lost') return
     this.#saved = version
     // Without the row, the next page waits for the peer.
-    storage.write([lastRunRow(this.#term.runName, this.link.mirror, seal)]).catch(() => undefined)
+    storage.write([lastRunRow(this.#term.runName, this.route.mirror, seal)]).catch(() => undefined)
+  }
+}
+
+function routeOver(link: DirectLink): Route {
+  return {
+    mirror: mirrorOf(link),
+    call: async (name, input, caller) => {
+      const answer: unknown = link.call(name, caller, ...(input as []))
+      if (callTable[name].answer !== 'stream') return answer
+      for await (const item of answer as AsyncIterable<unknown>) {
+        await caller.back(item)
+        if (caller.signal?.aborted === true) break
+      }
+      return undefined
+    }
+  }
+}
+
+/** Each part is computed when it is read. */
+function mirrorOf(link: DirectLink): Mirror {
+  const sync = link.sync({})
+  return {
+    peerId: link.peerId,
+    get replicaId() {
+      return link.replicaId
+    },
+    get status() {
+      return link.status()
+    },
+    get members() {
+      return link.members()
+    },
+    get metrics() {
+      return link.metrics()
+    },
+    get sync() {
+      return sync.snapshot()
+    },
+    get rings() {
+      const { partitions, replicas, members } = link.ring()
+      return { options: { cluster: link.options.cluster, partitions, replicas }, next: members, serving: servingRingOf(link.run).members }
+    }
   }
 }

@@ -1,17 +1,26 @@
 /** A tab's calls that have no answer yet. Each new leader gets all of them again, in the order in which they were made. */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { requestBytesInFlightMax, requestsInFlightMax, tombstoneGraceMsMin } from '../../core/limits.ts'
-import { tickMs, type Caller, type Link } from './link.ts'
-import type { Service } from '../service/service.ts'
+import { tickMs, type Route } from './route.ts'
+import type { AskedCaller } from '../service/service.ts'
+import { callTable, type AnswerOf, type CallerOf, type CallName, type InputOf } from '../service/call-table.ts'
 
 /** How long a call without its own `timeoutMs` waits for a leader. A hanging one is replaced well within it. */
 export const leaderWaitMs = 30_000
 
-type Input<Name extends keyof Service> = Parameters<Service[Name]> extends [unknown, ...infer Rest] ? Rest : never
+/** The function by which a call reaches its caller. For a stream it takes the items. */
+type BackOf<Name extends CallName> =
+  AnswerOf<Name> extends AsyncIterable<infer Item>
+    ? (item: Item) => Promise<void>
+    : CallerOf<Name> extends { back: infer Back }
+      ? Back
+      : never
 
-export interface CallOptions<Back> {
+type ResultOf<Name extends CallName> = AnswerOf<Name> extends Promise<infer Result> ? Result : void
+
+interface CallOptions<Back> {
   readonly signal?: AbortSignal | undefined
-  /** `Infinity` for a subscription, which no limit counts and `stop` does not wait for. */
+  /** How long the call waits for a leader. */
   readonly timeoutMs?: number | undefined
   readonly bytes?: number
   /** Makes the caller's function for one attempt. */
@@ -21,9 +30,9 @@ export interface CallOptions<Back> {
 }
 
 interface OpenCall extends PromiseWithResolvers<unknown> {
-  readonly name: string
+  readonly name: CallName
   readonly input: readonly unknown[]
-  readonly options: CallOptions<Caller['back']>
+  readonly options: CallOptions<AskedCaller['back']>
   attempts: number
   /** Wall time of the first attempt. */
   sentMs?: number
@@ -32,7 +41,7 @@ interface OpenCall extends PromiseWithResolvers<unknown> {
 
 export class OpenCalls {
   readonly #calls = new Set<OpenCall>()
-  #link: Link | undefined
+  #route: Route | undefined
   #refusal: StoreError | undefined
   #requests = 0
   #bytes = 0
@@ -46,13 +55,9 @@ export class OpenCalls {
     if (this.#refusal !== undefined) throw this.#refusal
   }
 
-  async run<Name extends keyof Service>(
-    name: Name,
-    input: Input<Name>,
-    options: CallOptions<Parameters<Service[Name]>[0]['back']> = {}
-  ): Promise<Awaited<ReturnType<Service[Name]>>> {
+  async run<Name extends CallName>(name: Name, input: InputOf<Name>, options: CallOptions<BackOf<Name>> = {}): Promise<ResultOf<Name>> {
+    const requests = callTable[name].isCounted ? 1 : 0
     // A dot belongs to an update that was already let in.
-    const requests = options.timeoutMs === Infinity || name === 'nextDot' ? 0 : 1
     if (name !== 'nextDot' || this.#calls.size === 0) this.mustBeOpen()
     const { signal, bytes = 0 } = options
     if (signal?.aborted === true) throw aborted(signal)
@@ -66,7 +71,7 @@ export class OpenCalls {
     this.#bytes += bytes
     this.#send(call)
     try {
-      return (await call.promise) as Awaited<ReturnType<Service[Name]>>
+      return (await call.promise) as ResultOf<Name>
     } finally {
       signal?.removeEventListener('abort', abort)
       this.#calls.delete(call)
@@ -75,14 +80,15 @@ export class OpenCalls {
     }
   }
 
-  linked(link: Link | undefined): void {
-    this.#link = link
+  linked(route: Route | undefined): void {
+    this.#route = route
     for (const call of [...this.#calls]) this.#send(call)
   }
 
   /** A tick passed without a leader that answers. */
   waited(): void {
     for (const call of this.#calls) {
+      if (callTable[call.name].isEndless) continue
       if (call.waitedMs >= (call.options.timeoutMs ?? leaderWaitMs)) this.#fail(call, noTab(), call.attempts)
       call.waitedMs += tickMs
     }
@@ -91,7 +97,7 @@ export class OpenCalls {
   /** Refuses new calls, and resolves when the requests under way have settled. */
   async drain(reason: StoreError): Promise<void> {
     this.#refusal ??= reason
-    await Promise.allSettled([...this.#calls].flatMap(({ options, promise }) => (options.timeoutMs === Infinity ? [] : [promise])))
+    await Promise.allSettled([...this.#calls].flatMap(({ name, promise }) => (callTable[name].isEndless ? [] : [promise])))
   }
 
   close(reason: StoreError): void {
@@ -99,22 +105,22 @@ export class OpenCalls {
   }
 
   #send(call: OpenCall): void {
-    const link = this.#link
-    if (link === undefined) return
+    const route = this.#route
+    if (route === undefined) return
     const earlier = call.attempts++
     call.sentMs ??= this.#wallMs()
     // A frozen tab may wake after hours. By then its request id may be forgotten, and a repeated write would undo later ones.
     if (this.#wallMs() - call.sentMs > tombstoneGraceMsMin && call.options.requestId?.() !== undefined)
       return this.#fail(call, aborted(undefined), earlier)
-    const isCurrent = (): boolean => this.#link === link && this.#calls.has(call)
+    const isCurrent = (): boolean => this.#route === route && this.#calls.has(call)
     const answer = call.options.attempt?.()
-    const back: Caller['back'] = async question => {
+    const back: AskedCaller['back'] = async question => {
       const answered = isCurrent() ? await answer?.(question) : undefined
       // An update that has failed meanwhile must not be written.
       if (!isCurrent()) throw aborted(undefined)
       return answered
     }
-    link.call(call.name, call.input, { signal: call.options.signal, back }).then(
+    route.call(call.name, call.input, { signal: call.options.signal, back }).then(
       result => isCurrent() && call.resolve(result),
       (error: unknown) => isCurrent() && this.#fail(call, error, earlier)
     )

@@ -5,16 +5,16 @@ import { sha256 } from '../../core/hash.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Random } from '../../ports/random.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
-import type { Peer } from '../api/peer.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import { PeerEventEmitter } from '../engine/peer-events.ts'
 import { EarlyReads, type StoredRows } from './early-reads.ts'
 import { Election } from './election.ts'
 import { readLastRun } from './last-run.ts'
 import type { Leader, Term } from './leader.ts'
-import { tickMs, type Link, type Mirror } from './link.ts'
+import { tickMs, type Route, type Mirror } from './route.ts'
 import { leaderWaitMs, noTab, OpenCalls } from './open-calls.ts'
 import { atMost } from '../runtime/wait.ts'
+import type { Link } from '../service/link.ts'
 
 /** How long `stop` waits for calls under way. */
 const drainMs = 2000
@@ -71,7 +71,7 @@ export class Tab {
           if (this.#source !== undefined) await this.#mustBeStored()
           return lead({ ...term, isTakeover: this.#wasLinked, runName: this.#runName })
         }),
-      linked: link => this.#linked(link),
+      linked: route => this.#linked(route),
       starting: () => void (this.#early ??= this.#startEarly()),
       waited: () => this.#waited(),
       failed: error => void this.#failed(error),
@@ -95,9 +95,9 @@ export class Tab {
     return this.#source?.mirror as Mirror
   }
 
-  /** The peer itself, while this tab runs it. */
-  get ownPeer(): Peer | undefined {
-    return this.#election.leader?.peer
+  /** The direct link to the peer, while this tab runs it. */
+  get direct(): Link | undefined {
+    return this.#election.leader?.link
   }
 
   get isStopped(): boolean {
@@ -120,8 +120,12 @@ export class Tab {
     return this.#isSlow.promise
   }
 
-  /** For a call that nobody awaits. */
-  report(error: unknown): void {
+  /** Reports the failure of a call that nobody awaits. */
+  unawaited(call: Promise<unknown>): void {
+    call.catch((error: unknown) => this.#report(error))
+  }
+
+  #report(error: unknown): void {
     if (!isStoreError(error) || error.code === 'ERR_ABORTED' || this.isStopped) return
     this.options.logger.warn(error.message, { code: error.code })
     this.events.emit('error', { code: error.code, message: error.message, outcome: error.outcome })
@@ -165,15 +169,15 @@ export class Tab {
     return this.#loading
   }
 
-  #linked(link: Link | undefined): void {
+  #linked(route: Route | undefined): void {
     const before = this.#source?.mirror
     // The next user has started a new peer meanwhile, which must not get this tab's calls.
-    if (link !== undefined && before !== undefined && link.mirror.peerId !== before.peerId) return void this.forgotten()
+    if (route !== undefined && before !== undefined && route.mirror.peerId !== before.peerId) return void this.forgotten()
     // The mirror of a peer that has resigned would say that it is stopped.
-    this.#source = link ?? (before && { mirror: { ...before } })
-    if (link !== undefined && before?.status.networkCut === true) this.ownPeer?.cutNetwork(true)
-    this.calls.linked(link)
-    if (link === undefined) return
+    this.#source = route ?? (before && { mirror: { ...before } })
+    if (route !== undefined && before?.status.networkCut === true) this.direct?.call('cutNetwork', {}, true)
+    this.calls.linked(route)
+    if (route === undefined) return
     // Followers fetch the code too, so that a takeover is quick and works offline.
     const { load, clock } = this.platform
     if (!this.#wasLinked && load !== undefined) clock.schedule(tickMs / 2, () => void this.#load(load))
@@ -182,8 +186,8 @@ export class Tab {
     this.calls.run('join', [this.join]).then(this.#ready.resolve, (error: unknown) => {
       if (before === undefined && isStoreError(error)) this.#refused(error)
     })
-    // Events were missed while there was no link.
-    const self = link.mirror.members.find(member => member.self)
+    // Events were missed while there was no route.
+    const self = route.mirror.members.find(member => member.self)
     if (self !== undefined) this.events.emit('members:changed', self)
   }
 
@@ -207,12 +211,12 @@ export class Tab {
   async #failed(error: StoreError): Promise<void> {
     // A database that does not open never answers the early read either.
     if (error.code !== 'ERR_IDB_CONNECTION_LOST') await this.#early
-    if (this.#source !== undefined && error.retryable) this.report(error)
+    if (this.#source !== undefined && error.retryable) this.#report(error)
     else this.#refused(error)
   }
 
   #refused(error: StoreError): void {
-    this.report(error)
+    this.#report(error)
     void this.stop(error)
   }
 }

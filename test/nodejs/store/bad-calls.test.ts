@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { asContext } from '../../../src/store/input/key-input.ts'
 import type { ErrorCode, Peer } from '../../../src/entry/nodejs.ts'
 import { errorOf, keyTexts, startPeer } from '../../setup/peers.ts'
+import { twoTabs } from './origin.ts'
 import { any, detached, nothingEscapes, revoked, throwing, trap } from './traps.ts'
 
 nothingEscapes()
@@ -238,6 +239,20 @@ describe('a call that is refused leaves everything as it was', () => {
     expect(JSON.parse(JSON.stringify(error.details))).toEqual(error.details)
     expect(await keyTexts(peer)).toEqual(['k'])
     expect(await peer.get('k')).toMatchObject({ texts: ['kept'], context })
+  })
+
+  test('a following tab refuses each of these calls with the same error', async () => {
+    const [[, follower], alone] = [await twoTabs(), await startPeer()]
+    await follower.put('k', undefined, 'kept')
+    // Only the leader can parse an address, so a follower learns of a bad one by an `error` event.
+    for (const [, input, code, call] of calls.filter(([, , code]) => code !== 'ERR_BOOTSTRAP_ADDR')) {
+      const words = async (peer: Peer): Promise<unknown> => {
+        const { code, message, outcome } = await errorOf(() => call(peer))
+        return { code, outcome, message: message.replaceAll(peer.peerId, 'itself') }
+      }
+      expect(await words(follower), `${input}: ${code}`).toEqual(await words(alone))
+    }
+    expect(await keyTexts(follower)).toEqual(['k'])
   })
 
   test('B013: the error of a value that is too large has both numbers', async () => {

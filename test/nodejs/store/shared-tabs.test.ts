@@ -1,50 +1,11 @@
-/** Tabs that share a peer, in one process: Node.js has Web Locks and BroadcastChannel too. */
-import { afterEach, expect, test, vi } from 'vitest'
-import { createSecret, json, memoryStorage, nodejsPlatform, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
-import { checkPeerOptions } from '../../../src/store/input/options.ts'
+/** Tabs that share a peer, and what happens to their calls when the leader goes away. `calls.test.ts` tries each call while it stays. */
+import { expect, test, vi } from 'vitest'
+import { createSecret, json, type Peer } from '../../../src/entry/nodejs.ts'
 import { compareVersions, libraryVersion } from '../../../src/store/tabs/channel.ts'
-import { lead, type Term } from '../../../src/store/tabs/leader.ts'
-import { TabPeer } from '../../../src/store/tabs/tab-peer.ts'
-import { Tab } from '../../../src/store/tabs/tab.ts'
 import { readText } from '../../setup/project.ts'
 import { errorOf, keyTexts, nextEvent } from '../../setup/peers.ts'
-
-const peers: Peer[] = []
-afterEach(async () => {
-  for (const peer of peers.splice(0).toReversed()) await peer.stop()
-})
-
-/** Each freezes a tab, and returns a function that wakes it so many milliseconds later by its wall clock. */
-const freezers = new WeakMap<Peer, () => (afterMs: number) => void>()
-
-/** Returns a function that opens a tab of a new origin. */
-function origin(): (more?: Partial<PeerOptions>, version?: string) => Promise<Peer> {
-  const [name, storage, platform] = [crypto.randomUUID(), memoryStorage(), nodejsPlatform()]
-  return async (more, version = libraryVersion) => {
-    const options = { cluster: 'tabs', storage: 'tabs', durable: false, listen: [], partitions: 64, ...more }
-    const load = async () => (term: Term) => lead({ ...platform, storage: () => storage }, options, term)
-    const page = { sleptMs: 0, away: (): void => undefined, back: (): void => undefined }
-    const clock = { ...platform.clock, wallMs: () => platform.clock.wallMs() + page.sleptMs }
-    const onLifecycle = (away: () => void, back: () => void): (() => void) => {
-      Object.assign(page, { away, back })
-      return () => undefined
-    }
-    const tab = new Tab({ ...platform, clock, name, version, rows: storage, load, onLifecycle }, checkPeerOptions(platform, options))
-    await tab.start()
-    const peer = new TabPeer(tab)
-    peers.push(peer)
-    freezers.set(peer, () => {
-      page.away()
-      return sleptMs => Object.assign(page, { sleptMs }).back()
-    })
-    return peer
-  }
-}
-
-async function twoTabs(): Promise<readonly [leader: Peer, follower: Peer]> {
-  const open = origin()
-  return [await open(), await open()]
-}
+import { freezers, origin, twoTabs } from './origin.ts'
+import { Calls } from '../../../src/store/engine/calls.ts'
 
 /** Loses the next result between tabs that has this field. */
 function loseResult(field: string): Promise<void> {
@@ -178,4 +139,13 @@ test('leaving in one tab stops all', async () => {
   const tabs = [await open(), await open(), await open()]
   await tabs[1]?.leave()
   await expect.poll(() => tabs.map(tab => tab.status().state), { timeout: 20_000 }).toEqual(['stopped', 'stopped', 'stopped'])
+})
+
+test("a follower's request has the leader's default timeout, and keeps one that it names", async () => {
+  const open = origin()
+  const [, follower] = [await open({ timeoutMs: 1234 }), await open({ timeoutMs: 4321 })]
+  const started = vi.spyOn(Calls.prototype, 'run')
+  await follower.get('a')
+  await follower.get('a', { timeoutMs: 4321 })
+  expect(started.mock.calls.map(([{ timeoutMs }]) => timeoutMs)).toEqual([1234, 4321])
 })

@@ -755,7 +755,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'update-denied-after-it-was-made',
     breaks: 'an update whose merge fails is reported as if nothing had been written',
-    file: 'store/requests/requests.ts',
+    file: 'store/requests/update.ts',
     find: 'if (isStoreError(error)) return written',
     replace: 'if (!isStoreError(error)) return written',
     foundBy: 'simulated/scenarios/callers-habits.test.ts'

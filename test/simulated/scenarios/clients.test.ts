@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import { record, text } from '../../../src/store/collections/data-types/data-types.ts'
-import { partsOf } from '../../../src/store/operations/inspect.ts'
+import { runOf } from '../../../src/store/service/direct-link.ts'
 import { guardedCluster, own, type Terms } from './authority.ts'
 import { ada, ben, cutOff, cyd, hintsLeft } from '../../setup/cast.ts'
 
@@ -184,7 +184,7 @@ test('a device that is back online asks for a ticket as soon as a peer refuses i
   isOnline = true
   cluster.heal()
   // The simulated network does not report refusals.
-  await cluster.code(client, async peer => partsOf(peer).tickets?.doubt())
+  await cluster.code(client, async peer => runOf(peer).tickets?.doubt())
   expect(await cluster.runUntil(() => cluster.network.isConnected(ada, client), 25_000)).toBe(true)
 })
 

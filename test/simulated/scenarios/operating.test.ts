@@ -9,7 +9,7 @@ import { HotKeys } from '../../../src/protocol/inspection/hot-keys.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { isWithheld } from '../../../src/simulation/run/healing.ts'
-import { partsOf } from '../../../src/store/operations/inspect.ts'
+import { runOf } from '../../../src/store/service/direct-link.ts'
 import { samplesOf } from '../../setup/scrape.ts'
 import { guardedCluster } from './authority.ts'
 import { ada, addTab, ben, clusterOf, cutOff, eve } from '../../setup/cast.ts'
@@ -146,7 +146,7 @@ test("metrics and health follow another peer's requests, an outage and a lost di
     partitions_with_all_owners: 64,
     ready: 1
   })
-  const { driver, ringPeer } = await cluster.ask(ada, async peer => partsOf(peer))
+  const { driver, ringPeer } = await cluster.ask(ada, async peer => runOf(peer))
   driver.step(() => ringPeer.witness.accuse('false-sums', ben, 'evidence'))
   expect(samplesOf(monitor.text())['misconduct_total']).toBe(1)
   cluster.peer(ada).storage.unplug(true)

@@ -1,15 +1,10 @@
-/** How a tab reaches the peer: calls by name, which may call back. The leader's link is direct; a follower's is a channel. */
+/** How a tab reaches the peer during one leader's term: calls by name, which may call back. A follower's route is a channel. */
 import type { RingMember, RingOptions } from '../../core/ring/ring.ts'
 import type { PeerStatus } from '../api/status.ts'
 import type { SyncState } from '../api/sync.ts'
 import type { MemberInfo } from '../api/members.ts'
-
-/** The calling tab, as a call sees it. */
-export interface Caller<Question = unknown, Answer = unknown> {
-  readonly signal: AbortSignal | undefined
-  /** Runs the caller's function in the caller's tab. */
-  readonly back: (question: Question) => Promise<Answer>
-}
+import type { CallName } from '../service/call-table.ts'
+import type { AskedCaller } from '../service/service.ts'
 
 /** What the synchronous calls of a peer answer from. */
 export interface Mirror {
@@ -23,10 +18,10 @@ export interface Mirror {
   readonly rings: { readonly options: RingOptions; readonly next: readonly RingMember[]; readonly serving: readonly RingMember[] }
 }
 
-export interface Link {
+export interface Route {
   readonly mirror: Mirror
-  /** May never settle if the leader goes away. */
-  call(name: string, input: readonly unknown[], caller: Caller): Promise<unknown>
+  /** A stream gives its items to `caller.back`. May never settle if the leader goes away. */
+  call(name: CallName, input: readonly unknown[], caller: AskedCaller): Promise<unknown>
 }
 
 /** Silence is counted in ticks, not in time: when the whole browser sleeps, nobody is suspected. */

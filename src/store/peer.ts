@@ -1,0 +1,309 @@
+/**
+ * The `Peer` that applications get, under Node.js and in every tab. It checks and copies the arguments of a call, and runs the
+ * application's functions: changes, codecs, merges, listeners. Everything else is a call of `service/service.ts`, made over a link.
+ *
+ * A page loads this file before the engine, so it must import nothing that runs the protocol.
+ */
+import { StoreError } from '../core/errors.ts'
+import type { RevokeOptions, RevokeResult } from './api/access.ts'
+import type {
+  CodecCollection,
+  CodecCollectionOptions,
+  DataTypeCollection,
+  DataTypeCollectionOptions,
+  Collection,
+  CollectionOptions
+} from './api/collections.ts'
+import type { ContextInput, KeyInput, KeyPart, ValueInput } from './api/keys.ts'
+import type { Peer } from './api/peer.ts'
+import type { Presence } from './api/presence.ts'
+import type {
+  DeleteOptions,
+  DeleteResult,
+  GetOptions,
+  GetResult,
+  PutOptions,
+  PutResult,
+  RangeChange,
+  RangeOptions,
+  RangeResult,
+  SiblingInfo,
+  UpdateChange,
+  UpdateOptions,
+  WatchChange,
+  WatchOptions,
+  WatchRangeOptions
+} from './api/requests.ts'
+import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from './api/status.ts'
+import type { SyncScope, SyncState } from './api/sync.ts'
+import type { BackupSource, ForgetOptions, ForgetResult, ImportOptions, ImportResult } from './api/device.ts'
+import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from './api/members.ts'
+import { planChange } from './cluster/change-plan.ts'
+import { placement, ringInfo } from './cluster/peer-view.ts'
+import { Collections } from './collections/collection.ts'
+import { presenceOf } from './collections/presence.ts'
+import { chunksOf } from './device/backup-source.ts'
+import { checkEviction, checkForgetting, checkImport, checkListing, checkRevocation, checkScope, checkSignal } from './input/call-input.ts'
+import { contextInput, keyBytes, valueBytes } from './input/key-input.ts'
+import { checkJoinList, checkRange, checkRequestOptions, type CheckedRequestOptions, type requestOptions } from './input/options.ts'
+import type { PlannedWrite, UpdateRound } from './requests/update.ts'
+import type { Live } from './runtime/live.ts'
+import { kindOf } from './runtime/text.ts'
+import type { Link } from './service/link.ts'
+
+/** Makes the bytes that an update writes; `undefined` deletes. */
+type Change = (siblings: readonly SiblingInfo[]) => Uint8Array | undefined | Promise<Uint8Array | undefined>
+
+export class PublicPeer extends EventTarget implements Peer {
+  readonly #link: Link
+  readonly #collections: Collections
+
+  constructor(link: Link) {
+    super()
+    this.#link = link
+    this.#collections = new Collections({
+      peer: this,
+      clock: link.clock,
+      random: link.random,
+      update: (key, change, options, mayBeBlind) => rejecting(() => this.#update(keyBytes(key), change, options, mayBeBlind)),
+      nextDot: (key, seen) => link.call('nextDot', {}, keyBytes(key), seen)
+    })
+    link.attach(this)
+  }
+
+  get peerId(): string {
+    return this.#link.peerId
+  }
+
+  get replicaId(): string {
+    return this.#link.replicaId
+  }
+
+  get cluster(): string {
+    return this.#link.options.cluster
+  }
+
+  get(key: KeyInput, options?: GetOptions): Promise<GetResult> {
+    return rejecting(() => {
+      const bytes = keyBytes(key)
+      const request = this.#request('get', options)
+      return this.#link.call('get', request, bytes, request)
+    })
+  }
+
+  range(list: KeyPart, options?: RangeOptions): Promise<RangeResult> {
+    return rejecting(() => {
+      const range = checkRange(list, options)
+      const request = this.#request('range', options)
+      return this.#link.call('range', request, range, request)
+    })
+  }
+
+  put(key: KeyInput, context: ContextInput, value: ValueInput, options?: PutOptions): Promise<PutResult> {
+    return rejecting(() => {
+      const bytes = keyBytes(key)
+      const stored = valueBytes(value)
+      const request = this.#request('put', options)
+      return this.#link.call('put', request, bytes, contextInput(context), stored, request)
+    })
+  }
+
+  delete(key: KeyInput, context: ContextInput, options?: DeleteOptions): Promise<DeleteResult> {
+    return rejecting(() => {
+      const bytes = keyBytes(key)
+      const request = this.#request('delete', options)
+      return this.#link.call('delete', request, bytes, contextInput(context), request)
+    })
+  }
+
+  update(key: KeyInput, change: UpdateChange, options?: UpdateOptions): Promise<PutResult> {
+    return rejecting(() => {
+      const bytes = keyBytes(key)
+      if (typeof change !== 'function')
+        throw new StoreError('ERR_OPTIONS', `update needs a function that makes the new value of the old ones, got ${kindOf(change)}.`)
+      const changed: Change = siblings => {
+        const values = siblings.flatMap(({ value }) => (value === undefined ? [] : [value]))
+        const value = change(values, siblings)
+        return value === undefined ? undefined : valueBytes(value)
+      }
+      return this.#update(bytes, changed, options, false)
+    })
+  }
+
+  watch(key: KeyInput, options?: WatchOptions): AsyncIterable<WatchChange> {
+    this.#link.mustRun()
+    const bytes = keyBytes(key)
+    return this.#link.call('watch', { signal: checkSignal('watch', options) }, bytes)
+  }
+
+  watchRange(list: KeyPart, options?: WatchRangeOptions): AsyncIterable<RangeChange> {
+    this.#link.mustRun()
+    const signal = checkSignal('watchRange', options, ['from', 'to', 'limit', 'reverse'])
+    const range = checkRange(list, options)
+    // Throws for a name that leaves no room for an item.
+    keyBytes([range.list, Uint8Array.of(0)])
+    return this.#link.call('watchRange', { signal }, range)
+  }
+
+  keys(options?: Parameters<Peer['keys']>[0]): AsyncIterable<KeyInfo> {
+    try {
+      return this.#link.call('keys', {}, checkListing(options))
+    } catch (error) {
+      return failing(error)
+    }
+  }
+
+  collection<Value>(name: string, options: CodecCollectionOptions<Value>): CodecCollection<Value>
+  collection<Value>(name: string, options: DataTypeCollectionOptions<Value>): DataTypeCollection<Value>
+  collection<Value>(name: string, options: CollectionOptions<Value>): Collection<Value>
+  collection<Value>(name: string, options: CollectionOptions<Value>): unknown {
+    // Writes are followed from the first sync state on, and a collection may be asked for its state later.
+    this.#link.sync({})
+    return this.#collections.open(name, options)
+  }
+
+  presence<State>(room: string): Presence<State> {
+    const { clock, random } = this.#link
+    return presenceOf({ peer: this, clock, random }, room)
+  }
+
+  sync(scope?: SyncScope): Live<SyncState> {
+    return this.#link.sync(checkScope(scope))
+  }
+
+  members(): readonly MemberInfo[] {
+    return this.#link.members()
+  }
+
+  ring(): RingInfo {
+    return ringInfo(this.#link.ring())
+  }
+
+  place(key: KeyInput): KeyPlacement {
+    return placement(this.#link.ring(), keyBytes(key))
+  }
+
+  status(): PeerStatus {
+    return this.#link.status()
+  }
+
+  metrics(): Readonly<Record<string, number>> {
+    return this.#link.metrics()
+  }
+
+  join(addresses: string | readonly string[]): void {
+    this.#link.mustRun()
+    this.#link.call('join', {}, checkJoinList(addresses))
+  }
+
+  cutNetwork(isCut: boolean): void {
+    this.#link.mustRun()
+    if (typeof isCut !== 'boolean') throw new StoreError('ERR_OPTIONS', `cutNetwork needs true or false, got ${kindOf(isCut)}.`)
+    this.#link.call('cutNetwork', {}, isCut)
+  }
+
+  planChange(change: MembershipChange): ChangePlan {
+    this.#link.mustRun()
+    return planChange(this.#link.planner(), change)
+  }
+
+  async evict(peer: string, options?: EvictOptions): Promise<EvictResult> {
+    this.#link.mustRun()
+    const { name, isForced, signal } = checkEviction(peer, options)
+    return this.#link.call('evict', { signal }, name, isForced)
+  }
+
+  async revoke(peer: string, options?: RevokeOptions): Promise<RevokeResult> {
+    this.#link.mustRun()
+    const { name, onlyClient, signal } = checkRevocation(peer, options)
+    return this.#link.call('revoke', { signal }, name, onlyClient)
+  }
+
+  renewTicket(): Promise<void> {
+    return this.#link.call('renewTicket', {})
+  }
+
+  leave(options?: Parameters<Peer['leave']>[0]): Promise<void> {
+    return rejecting(() => {
+      this.#link.mustRun()
+      return this.#link.call('leave', { signal: checkSignal('leave', options) })
+    })
+  }
+
+  export(): AsyncIterable<Uint8Array<ArrayBuffer>> {
+    return this.#link.call('export', {})
+  }
+
+  async import(backup: BackupSource, options?: ImportOptions): Promise<ImportResult> {
+    this.#link.mustRun()
+    const { stale, signal } = checkImport(options)
+    const chunks = chunksOf(backup)
+    let isReading = false
+    const back = async (): Promise<Uint8Array | undefined> => {
+      isReading = true
+      return (await chunks.next().finally(() => (isReading = false))).value ?? undefined
+    }
+    try {
+      return await this.#link.call('import', { signal, back }, stale)
+    } finally {
+      const closed = chunks.return().catch(() => undefined)
+      // A source closes only after the chunk that it is reading, which may never come.
+      if (!isReading) await closed
+    }
+  }
+
+  forget(options?: ForgetOptions): Promise<ForgetResult> {
+    return rejecting(() => this.#link.call('forget', {}, checkForgetting(options)))
+  }
+
+  stop(): Promise<void> {
+    return this.#link.stop()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop()
+  }
+
+  override addEventListener(name: string, listener: unknown, options?: unknown): void {
+    this.#link.events.add(name, listener, options)
+    this.#link.listen(name)
+  }
+
+  override removeEventListener(name: string, listener: unknown): void {
+    this.#link.events.removeEventListener(name, listener)
+  }
+
+  override dispatchEvent(event: Event): boolean {
+    this.#link.events.dispatch(event)
+    return !event.defaultPrevented
+  }
+
+  #request(kind: keyof typeof requestOptions, options: unknown): CheckedRequestOptions {
+    this.#link.mustRun()
+    return checkRequestOptions(this.#link.options, kind, options)
+  }
+
+  #update(key: Uint8Array, change: Change, options: UpdateOptions | undefined, mayBeBlind: boolean): Promise<PutResult> {
+    const request = this.#request('update', options)
+    const back = async ({ siblings, plan }: UpdateRound): Promise<PlannedWrite> => ({ ...plan, value: await change(siblings) })
+    return this.#link.call('update', { signal: request.signal, back }, key, mayBeBlind, request)
+  }
+}
+
+/** Turns what `call` throws into a rejection. An async function would do that too, but with a further promise for every request. */
+function rejecting<Result>(call: () => Promise<Result>): Promise<Result> {
+  try {
+    return call()
+  } catch (error) {
+    return rejected(error)
+  }
+}
+
+async function rejected(reason: unknown): Promise<never> {
+  throw reason
+}
+
+/** Bad options of a listing fail its loop, not the call that makes it. */
+async function* failing(reason: unknown): AsyncGenerator<never> {
+  yield await rejected(reason)
+}

@@ -1,0 +1,44 @@
+/** The results of a running peer. Each has a context that is sealed for its key, so that a caller cannot forge one or use it for another. */
+import { sealContext } from '../../core/versions/context-token.ts'
+import { seenAfterPut, seenOf, type Seen } from '../../core/versions/record.ts'
+import type { PutOutcome } from '../../protocol/machine/effect.ts'
+import type { GetResult, PutResult, RangeChange, RangeEntry, WatchChange } from '../api/requests.ts'
+import type { Run } from '../engine/run.ts'
+import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
+import { textOf } from '../runtime/text.ts'
+import type { RangeReading } from './ranges.ts'
+import type { Reading } from './reads.ts'
+import { getError, getResult, putError, putResult, watchChange } from './results.ts'
+
+type Sealer = Pick<Run, 'protocol' | 'seal'>
+
+/** What a read has found, whether or not it met its quorum. */
+export function resultOf({ protocol, seal }: Sealer, key: Uint8Array, reading: Reading): GetResult {
+  return getResult(reading, protocol.members, () => sealContext(seal, key, seenOf(reading.record)))
+}
+
+/** The result of a read that met its quorum. Otherwise throws its error. */
+export function readResult(run: Sealer, key: Uint8Array, reading: Reading, request: CheckedRequestOptions): GetResult {
+  const result = resultOf(run, key, reading)
+  if (reading.status !== 'ok') throw getError(reading, result, mustBeMet(request, 'r'))
+  return result
+}
+
+/** The result of an acknowledged write that had `seen` this much. */
+export function writeResult({ seal }: Sealer, key: Uint8Array, seen: Seen, outcome: PutOutcome): PutResult {
+  const { dot, stamp, request } = outcome
+  if (dot === undefined) throw putError(outcome)
+  return putResult(outcome, () => sealContext(seal, key, seenAfterPut(seen, { request, dot }, stamp)))
+}
+
+export function keyChange({ protocol, seal }: Sealer, key: Uint8Array, reading: Reading): WatchChange {
+  return watchChange(key, reading, protocol.members, () => sealContext(seal, key, seenOf(reading.record)))
+}
+
+export function rangeChange(run: Sealer, { items, next, from }: RangeReading): RangeChange {
+  const entries = items.map(({ key, item, reading }): RangeEntry => {
+    const { values, texts, siblings, context } = resultOf(run, key, reading)
+    return { key: key.slice(), item: item.slice(), itemText: textOf(item), values, texts, siblings, context }
+  })
+  return { entries, next, from }
+}

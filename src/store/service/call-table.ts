@@ -1,0 +1,47 @@
+/**
+ * The list of calls, with what a link must know to carry each. A new call is a method in `peer.ts` that checks its arguments, a function
+ * in `service.ts` that does its work, and a row here, which the compiler asks for. It then works in every tab.
+ */
+import type { Service } from './service.ts'
+
+export type CallName = keyof Service
+export type CallerOf<Name extends CallName> = Parameters<Service[Name]>[0]
+export type InputOf<Name extends CallName> = Parameters<Service[Name]> extends [unknown, ...infer Input] ? Input : never
+export type AnswerOf<Name extends CallName> = ReturnType<Service[Name]>
+
+interface Traits<Answer> {
+  /** A `result` is a promise, and a `stream` an async iterable. A call that answers `nothing` is not awaited. */
+  readonly answer: Answer extends AsyncIterable<unknown> ? 'stream' : Answer extends Promise<unknown> ? 'result' : 'nothing'
+  /** After any other call, the leader first tells a follower its new status. */
+  readonly isFrequent: boolean
+  /** It counts towards the limit of requests that a tab has in flight. */
+  readonly isCounted: boolean
+  /** It lasts until its caller ends it. So it waits for a leader without a timeout, and `stop` does not wait for it. */
+  readonly isEndless: boolean
+}
+
+export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } = {
+  get: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
+  range: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
+  put: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
+  delete: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
+  update: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
+  nextDot: { answer: 'result', isFrequent: true, isCounted: false, isEndless: false },
+  watch: { answer: 'stream', isFrequent: true, isCounted: false, isEndless: true },
+  watchRange: { answer: 'stream', isFrequent: true, isCounted: false, isEndless: true },
+  keys: { answer: 'stream', isFrequent: true, isCounted: true, isEndless: false },
+  listen: { answer: 'result', isFrequent: false, isCounted: false, isEndless: true },
+  sync: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },
+  export: { answer: 'stream', isFrequent: true, isCounted: true, isEndless: false },
+  import: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
+  forget: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
+  join: { answer: 'nothing', isFrequent: false, isCounted: true, isEndless: false },
+  cutNetwork: { answer: 'nothing', isFrequent: false, isCounted: true, isEndless: false },
+  revoke: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
+  renewTicket: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
+  evict: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
+  leave: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false }
+}
+
+/** The events for which `listen` is frequent. */
+export const frequentEvents = /^(key|hint|repair):/

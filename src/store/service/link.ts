@@ -1,0 +1,41 @@
+/** How `peer.ts` reaches a running peer: directly (`direct-link.ts`), or through whichever tab leads (`tabs/tab-link.ts`). */
+import type { Ring } from '../../core/ring/ring.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Random } from '../../ports/random.ts'
+import type { MemberInfo } from '../api/members.ts'
+import type { Peer } from '../api/peer.ts'
+import type { PeerStatus } from '../api/status.ts'
+import type { SyncState } from '../api/sync.ts'
+import type { PlanParts } from '../cluster/change-plan.ts'
+import type { PeerEventEmitter } from '../engine/peer-events.ts'
+import type { CheckedScope } from '../input/call-input.ts'
+import type { CheckedPeerOptions } from '../input/options.ts'
+import type { Live } from '../runtime/live.ts'
+import type { AnswerOf, CallerOf, CallName, InputOf } from './call-table.ts'
+
+export interface Link {
+  readonly options: CheckedPeerOptions
+  readonly clock: Clock
+  readonly random: Random
+  /** The application's listeners. */
+  readonly events: PeerEventEmitter
+
+  /** Makes `peer` the one that uses this link. */
+  attach(peer: Peer): void
+  /** Throws if the link takes no calls. */
+  mustRun(): void
+  call<Name extends CallName>(name: Name, caller: CallerOf<Name>, ...input: InputOf<Name>): AnswerOf<Name>
+  /** Makes sure that the events of this name reach `events`. */
+  listen(name: string): void
+  sync(scope: CheckedScope): Live<SyncState>
+  stop(): Promise<void>
+
+  // These answer at once. In a follower they may be a second old.
+  readonly peerId: string
+  readonly replicaId: string
+  status(): PeerStatus
+  members(): readonly MemberInfo[]
+  metrics(): Readonly<Record<string, number>>
+  ring(): Ring
+  planner(): PlanParts
+}

@@ -1,0 +1,183 @@
+/**
+ * Carries a tab's calls to the leader. Each new leader gets the open ones again, and most calls need nothing but their row in the call
+ * table for that. This file has the care that the others need: a write must count once, a listing must go on where it was, and a read
+ * may be answered from the database before any tab leads.
+ */
+import { toHex } from '../../core/bytes.ts'
+import { isStoreError, StoreError, type WriteOutcome } from '../../core/errors.ts'
+import type { RequestId } from '../../core/identifiers.ts'
+import { joinAddressesMax } from '../../core/limits.ts'
+import { numberedRequest } from '../../core/request-names.ts'
+import type { KeyInfo } from '../api/status.ts'
+import { waitOf } from '../input/call-input.ts'
+import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
+import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
+import { callTable, type AnswerOf, type CallerOf, type CallName, type InputOf } from '../service/call-table.ts'
+import type { Link } from '../service/link.ts'
+import type { AskedCaller } from '../service/service.ts'
+import type { EarlyReads } from './early-reads.ts'
+import { pulled, type Push } from './pulled.ts'
+import type { Tab } from './tab.ts'
+import type { RangeChange } from '../api/requests.ts'
+
+type Carry<Name extends CallName> = (
+  caller: CallerOf<Name>,
+  ...input: InputOf<Name>
+) => AnswerOf<Name> extends AsyncIterable<infer Item> ? AsyncIterable<Item> : AnswerOf<Name>
+
+type EarlyRead<Result> = (reads: EarlyReads) => Promise<Result | undefined>
+
+export function carrier(tab: Tab): Link['call'] {
+  const careful = { ...reads(tab), ...writes(tab), ...others(tab) }
+  return (name, caller, ...input) => {
+    const carry = careful[name] as ((caller: unknown, ...input: readonly unknown[]) => unknown) | undefined
+    return (carry === undefined ? plainly(tab, name, caller, input) : carry(caller, ...input)) as AnswerOf<typeof name>
+  }
+}
+
+/** A stream cannot be rewound, so one that has begun fails at a takeover. */
+function plainly(tab: Tab, name: CallName, caller: Partial<AskedCaller<never>>, input: readonly unknown[]): unknown {
+  const run = ({ signal, back }: typeof caller, outcome: WriteOutcome): Promise<unknown> =>
+    tab.calls.run(name, input as [], { signal, ...(back && { attempt: oneAttempt(back, outcome) as () => never }) })
+  switch (callTable[name].answer) {
+    case 'stream':
+      return pulled(caller.signal, async (back, signal) => void (await run({ signal, back }, 'none')))
+    case 'nothing':
+      return tab.unawaited(run(caller, 'indeterminate'))
+    case 'result':
+      return run(caller, 'indeterminate')
+  }
+}
+
+/** Lets only the first attempt that calls `back` use it. */
+function oneAttempt<Question, Answer>(back: (question: Question) => Promise<Answer>, outcome: WriteOutcome): () => typeof back {
+  let first: unknown
+  return () => {
+    const attempt: typeof back = async question => {
+      if ((first ??= attempt) === attempt) return back(question)
+      throw new StoreError('ERR_ABORTED', 'The tab that ran the peer went away in the middle of the backup. Start again.', { outcome })
+    }
+    return attempt
+  }
+}
+
+type Careful = { readonly [Name in CallName]?: Carry<Name> }
+
+function reads(tab: Tab): Careful {
+  const early = async <Result>(request: CheckedRequestOptions, read: EarlyRead<Result>): Promise<Result | undefined> => {
+    const mayBeKept = !mustBeMet(request, 'r') && (await tab.isLoadingSlowly()) && request.signal?.aborted !== true
+    return mayBeKept ? tab.readEarly(read) : undefined
+  }
+  const watching = <Item>(
+    signal: AbortSignal | undefined,
+    read: EarlyRead<Item>,
+    follow: (options: { signal: AbortSignal; attempt: () => Push<Item> }) => Promise<void>
+  ): AsyncIterable<Item> =>
+    pulled<Item>(signal, async (push, signal) => {
+      const kept = await tab.readEarly(read)
+      if (kept !== undefined) void push(kept)
+      try {
+        await follow({ signal, attempt: () => push })
+      } catch (error) {
+        // A watch ends when its peer stops.
+        if (!isStoreError(error) || error.code !== 'ERR_CLOSED') throw error
+      }
+    })
+  return {
+    get: async (_, key, request) =>
+      (tab.isEarly ? await early(request, rows => rows.get(key)) : undefined) ??
+      tab.calls.run('get', [key, sent(request)], waitOf(request)),
+    range: async (_, range, request) =>
+      (tab.isEarly ? await early(request, rows => rows.range(range)) : undefined) ??
+      tab.calls.run('range', [range, sent(request)], waitOf(request)),
+    watch: ({ signal }, key) =>
+      watching(
+        signal,
+        rows => rows.get(key).then(found => found && { ...found, key: key.slice() }),
+        options => tab.calls.run('watch', [key], options)
+      ),
+    watchRange: ({ signal }, range) =>
+      watching<RangeChange>(
+        signal,
+        rows => rows.range(range),
+        options => tab.calls.run('watchRange', [range], options)
+      ),
+    keys: (_, listing) =>
+      pulled<KeyInfo>(undefined, async (push, signal) => {
+        // The next leader goes on after the last key.
+        const rest = { ...listing }
+        let left = listing.limit ?? Infinity
+        let taken = Promise.resolve()
+        const next = (info: KeyInfo): Promise<void> => {
+          rest.after = info.key.slice()
+          if (left-- > 0) taken = taken.then(() => push(info))
+          return taken
+        }
+        await tab.calls.run('keys', [rest], { signal, attempt: () => next })
+        await taken
+      })
+  }
+}
+
+function writes(tab: Tab): Careful {
+  let count = Number.parseInt(toHex(tab.platform.random.bytes(4)), 16)
+  /** The tab makes the id, so that it outlives the leader. */
+  const idOf = ({ requestId }: CheckedRequestOptions): RequestId =>
+    requestId ?? numberedRequest(tab.mirror.replicaId, (count = (count + 1) >>> 0))
+  return {
+    put: (_, key, context, value, request) => {
+      const requestId = idOf(request)
+      return tab.calls.run('put', [key, context, value, { ...sent(request), requestId }], {
+        ...waitOf(request),
+        bytes: value.length,
+        requestId: () => requestId
+      })
+    },
+    delete: (_, key, context, request) => {
+      const requestId = idOf(request)
+      return tab.calls.run('delete', [key, context, { ...sent(request), requestId }], { ...waitOf(request), requestId: () => requestId })
+    },
+    // The next leader gets the same write again: the same request id, context and value. So the change does not count twice.
+    update: ({ back }, key, mayBeBlind, request) => {
+      let first: Promise<PlannedWrite> | undefined
+      let requestId: string | undefined
+      const decide = async (round: UpdateRound): Promise<PlannedWrite> => {
+        const write = await back(round)
+        requestId ??= write.requestId
+        return write
+      }
+      const attempt = (): typeof decide => {
+        let rounds = 0
+        return round => (rounds++ === 0 ? (first ??= decide(round)) : decide(round))
+      }
+      return tab.calls.run('update', [key, mayBeBlind, sent(request)], { ...waitOf(request), attempt, requestId: () => requestId })
+    }
+  }
+}
+
+/** The calls that change the tab too. */
+function others(tab: Tab): Careful {
+  return {
+    join: (caller, addresses) => {
+      const remember = (): void => void (tab.join = [...new Set([...tab.join, ...addresses])].slice(-joinAddressesMax))
+      if (tab.direct === undefined) return tab.unawaited(tab.calls.run('join', [addresses]).then(remember))
+      // The leader's caller learns of a bad address at once.
+      tab.direct.call('join', caller, addresses)
+      remember()
+    },
+    leave: async ({ signal }) => {
+      await tab.calls.run('leave', [], { signal })
+      await tab.stop()
+    },
+    forget: async (_, options) => {
+      const result = await tab.calls.run('forget', [options])
+      await tab.forgotten()
+      return result
+    }
+  }
+}
+
+/** A signal cannot cross to another tab. It travels beside the input, and the service puts it back. */
+function sent(request: CheckedRequestOptions): CheckedRequestOptions {
+  return request.signal === undefined ? request : { ...request, signal: undefined }
+}

@@ -1,0 +1,118 @@
+/** The link of a tab, whether or not that tab runs the peer. Calls go to whichever tab leads, and the rest is answered from the mirror. */
+import { createRing, type Ring } from '../../core/ring/ring.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Random } from '../../ports/random.ts'
+import type { PeerEvents } from '../api/events.ts'
+import type { MemberInfo } from '../api/members.ts'
+import type { Peer } from '../api/peer.ts'
+import type { PeerStatus } from '../api/status.ts'
+import type { SyncState } from '../api/sync.ts'
+import type { PlanParts } from '../cluster/change-plan.ts'
+import type { PeerEventEmitter } from '../engine/peer-events.ts'
+import type { CheckedScope } from '../input/call-input.ts'
+import type { CheckedPeerOptions } from '../input/options.ts'
+import { live, type Live } from '../runtime/live.ts'
+import type { AnswerOf, CallerOf, CallName, InputOf } from '../service/call-table.ts'
+import type { Link } from '../service/link.ts'
+import { carrier } from './carrier.ts'
+import type { Tab } from './tab.ts'
+
+export class TabLink implements Link {
+  readonly options: CheckedPeerOptions
+  readonly clock: Clock
+  readonly random: Random
+  readonly events: PeerEventEmitter
+  readonly call: <Name extends CallName>(name: Name, caller: CallerOf<Name>, ...input: InputOf<Name>) => AnswerOf<Name>
+  readonly #tab: Tab
+  /** The events that the leader sends to this tab. */
+  readonly #listening = new Set<string>()
+  #ring: Ring | undefined
+
+  constructor(tab: Tab) {
+    this.options = tab.options
+    this.clock = tab.platform.clock
+    this.random = tab.platform.random
+    this.events = tab.events
+    this.call = carrier(tab)
+    this.#tab = tab
+  }
+
+  get peerId(): string {
+    return this.#tab.mirror.peerId
+  }
+
+  get replicaId(): string {
+    return this.#tab.mirror.replicaId
+  }
+
+  attach(peer: Peer): void {
+    this.events.target = peer
+  }
+
+  mustRun(): void {
+    this.#tab.calls.mustBeOpen()
+  }
+
+  listen(name: string): void {
+    // That event must reach tabs without a leader too, so the tab emits it itself.
+    if (this.#listening.has(name) || name === 'storage:forgotten') return
+    this.#listening.add(name)
+    const unheard = new AbortController()
+    const tell = async (detail: unknown): Promise<void> => {
+      this.events.dispatch(new CustomEvent(name, { detail }))
+      if (this.events.hears(name as keyof PeerEvents)) return
+      this.#listening.delete(name)
+      unheard.abort()
+    }
+    this.#tab.unawaited(this.#tab.calls.run('listen', [name], { signal: unheard.signal, attempt: () => tell }))
+  }
+
+  sync(scope: CheckedScope): Live<SyncState> {
+    const tab = this.#tab
+    let told: SyncState | undefined
+    const snapshot = (): SyncState => tab.direct?.sync(scope).snapshot() ?? told ?? tab.mirror.sync
+    const { subscribe } = live<SyncState>('saving', (set, signal) => {
+      set(snapshot())
+      signal.addEventListener('abort', () => (told = undefined))
+      tab.unawaited(tab.calls.run('sync', [scope], { signal, attempt: () => async state => set((told = state)) }))
+    })
+    return { subscribe, snapshot }
+  }
+
+  stop(): Promise<void> {
+    return this.#tab.stop()
+  }
+
+  status(): PeerStatus {
+    const { mirror, isStopped, direct } = this.#tab
+    return { ...mirror.status, tab: direct === undefined ? 'follower' : 'leader', ...(isStopped && { state: 'stopped' }) }
+  }
+
+  members(): readonly MemberInfo[] {
+    return this.#tab.mirror.members
+  }
+
+  metrics(): Readonly<Record<string, number>> {
+    return this.#tab.mirror.metrics
+  }
+
+  ring(): Ring {
+    const { direct, mirror } = this.#tab
+    if (direct !== undefined) return direct.ring()
+    if (this.#ring?.digest !== mirror.status.ringDigest) this.#ring = createRing(mirror.rings.next, mirror.rings.options)
+    return this.#ring
+  }
+
+  /** A follower does not know the size of each partition, so it takes their mean. */
+  planner(): PlanParts {
+    const { direct, mirror } = this.#tab
+    if (direct !== undefined) return direct.planner()
+    const { members, rings, status } = mirror
+    const [ring, serving] = [this.ring(), createRing(rings.serving, rings.options)]
+    const self = this.peerId as PeerId
+    const index = { keys: status.keys, isComplete: false, sizeOf: () => status.keys / ring.partitionsOf(self).length }
+    const ringPeer = { self, index, view: { all: () => members }, ring: () => ring, rings: () => ({ serving }) }
+    return { ringPeer, cluster: this.options.cluster, bytes: status.storage.bytes }
+  }
+}

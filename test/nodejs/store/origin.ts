@@ -1,0 +1,54 @@
+/** Tabs that share a peer, in one process: Node.js has Web Locks and BroadcastChannel too. */
+import { afterEach } from 'vitest'
+import { memoryStorage, nodejsPlatform, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import { checkPeerOptions } from '../../../src/store/input/options.ts'
+import { libraryVersion } from '../../../src/store/tabs/channel.ts'
+import { lead, type Term } from '../../../src/store/tabs/leader.ts'
+import { PublicPeer } from '../../../src/store/peer.ts'
+import { TabLink } from '../../../src/store/tabs/tab-link.ts'
+import { Tab } from '../../../src/store/tabs/tab.ts'
+import { startPeer } from '../../setup/peers.ts'
+
+const peers: Peer[] = []
+afterEach(async () => {
+  for (const peer of peers.splice(0).toReversed()) await peer.stop()
+})
+
+/** Each freezes a tab, and returns a function that wakes it so many milliseconds later by its wall clock. */
+export const freezers = new WeakMap<Peer, () => (afterMs: number) => void>()
+
+/** Returns a function that opens a tab of a new origin. */
+export function origin(): (more?: Partial<PeerOptions>, version?: string) => Promise<Peer> {
+  const [name, storage, platform] = [crypto.randomUUID(), memoryStorage(), nodejsPlatform()]
+  return async (more, version = libraryVersion) => {
+    const options = { cluster: 'tabs', storage: 'tabs', durable: false, listen: [], partitions: 64, ...more }
+    const load = async () => (term: Term) => lead({ ...platform, storage: () => storage }, options, term)
+    const page = { sleptMs: 0, away: (): void => undefined, back: (): void => undefined }
+    const clock = { ...platform.clock, wallMs: () => platform.clock.wallMs() + page.sleptMs }
+    const onLifecycle = (away: () => void, back: () => void): (() => void) => {
+      Object.assign(page, { away, back })
+      return () => undefined
+    }
+    const tab = new Tab({ ...platform, clock, name, version, rows: storage, load, onLifecycle }, checkPeerOptions(platform, options))
+    await tab.start()
+    const peer = new PublicPeer(new TabLink(tab))
+    peers.push(peer)
+    freezers.set(peer, () => {
+      page.away()
+      return sleptMs => Object.assign(page, { sleptMs }).back()
+    })
+    return peer
+  }
+}
+
+export async function twoTabs(): Promise<readonly [leader: Peer, follower: Peer]> {
+  const open = origin()
+  return [await open(), await open()]
+}
+
+/** Each way in which a `Peer` reaches the running peer. */
+export const links: readonly { readonly link: string; readonly open: () => Promise<Peer> }[] = [
+  { link: 'under Node.js', open: () => startPeer({ durable: false, listen: [], partitions: 64 }) },
+  { link: 'in the leading tab', open: () => origin()() },
+  { link: 'in a following tab', open: async () => (await twoTabs())[1] }
+]
