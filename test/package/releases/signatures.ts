@@ -167,9 +167,11 @@ class Comparison {
     const [old, now] = pair.flow === 'out' ? [call, served] : [served, call]
     const isNeeded = ({ valueDeclaration: node }: ts.Symbol): boolean =>
       node !== undefined && ts.isParameter(node) && node.dotDotDotToken === undefined && !this.#checker.isOptionalParameter(node)
+    const last = now.parameters.at(-1)?.valueDeclaration
+    const takesRest = last !== undefined && ts.isParameter(last) && last.dotDotDotToken !== undefined
     const parameters = old.parameters.flatMap(({ name }, at) => {
       const [flow, path] = [pair.flow === 'out' ? 'in' : 'out', `${pair.path}(${name})`] as const
-      if (at >= now.parameters.length) return [`${path} is gone`]
+      if (at >= now.parameters.length && !takesRest) return [`${path} is gone`]
       return this.breaks({ old: old.getTypeParameterAtPosition(at), now: now.getTypeParameterAtPosition(at), flow, path })
     })
     const added = pair.flow === 'out' ? now.parameters.filter(isNeeded).slice(old.parameters.filter(isNeeded).length) : []
