@@ -37,7 +37,7 @@ afterAll(() => installed?.dispose())
 describe('the tarball', () => {
   test('holds what is needed and nothing else', () => {
     const strangers = project.packed.filter(
-      path => !/^(dist\/|src\/cli\/deploy\/|package\.json$|CHANGELOG\.md$|LICENSE$)/.test(path) && !pages.includes(path)
+      path => !/^(dist\/|docs\/|src\/cli\/deploy\/|package\.json$|CHANGELOG\.md$|LICENSE$)/.test(path) && !pages.includes(path)
     )
     expect(strangers).toEqual([])
     for (const path of [
