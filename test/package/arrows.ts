@@ -143,6 +143,16 @@ function keepsOrder(folders: readonly string[] | undefined, file: string, target
   return rank(target) !== -1 && rank(target) <= rank(file)
 }
 
+/** The parts of the store that may read the fields of a `RingPeer`. */
+const protocolReaders = /^src\/store\/(engine\/|cluster\/|operations\/|local\/unsent\.ts$)/
+
+/** A sentence for each line by which another part of the store reaches into the protocol, past `engine/protocol.ts`. */
+export function reachesIntoProtocol(file: string, text: string): readonly string[] {
+  if (!file.startsWith('src/store/') || protocolReaders.test(file)) return []
+  const reaches = /\bringPeer\??[.[]|\.ringPeer\b|= ringPeer\b|\bringPeer: \{/
+  return text.split('\n').flatMap(line => (reaches.test(line) ? [`${file}: ${line.trim()}`] : []))
+}
+
 /** One sentence for each file that closes an import cycle. */
 export function circles(texts: ReadonlyMap<string, string>): readonly string[] {
   const found: string[] = []

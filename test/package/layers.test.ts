@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } fr
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { againstArrows, circles } from './arrows.ts'
+import { againstArrows, circles, reachesIntoProtocol } from './arrows.ts'
 import { projectFolder, readText, sourceFiles } from '../setup/project.ts'
 
 describe('the source as it is', () => {
@@ -15,6 +15,20 @@ describe('the source as it is', () => {
   test('the page uses the library as any user would', () => {
     expect(sourceFiles('web').flatMap(file => againstArrows(file, readText(file)))).toEqual([])
   })
+})
+
+describe('the fields of the protocol', () => {
+  test('only the named parts of the store read the fields of a RingPeer', () => {
+    expect(sourceFiles('src').flatMap(file => reachesIntoProtocol(file, readText(file)))).toEqual([])
+  })
+
+  test.each(['ringPeer.hints.holds(key)', 'const { hints } = ringPeer', 'ownersOf(this.#run.ringPeer, key)'])(
+    'a planted read of a field is found: %s',
+    line => {
+      expect(reachesIntoProtocol('src/store/requests/planted.ts', line)).toHaveLength(1)
+      expect(reachesIntoProtocol('src/store/engine/planted.ts', line)).toEqual([])
+    }
+  )
 })
 
 describe('import cycles', () => {

@@ -43,6 +43,11 @@ export class Protocol {
     return this.#peer.view
   }
 
+  /** True for a peer with a client's ticket. */
+  get isClient(): boolean {
+    return this.#peer.gate.isClient
+  }
+
   /** True once this peer has exchanged views with a member. */
   get knowsMembers(): boolean {
     return this.#peer.membership.knowsMembers
