@@ -147,3 +147,15 @@ test('a damaged row is left out, and the loss is reported until the next write',
     await storage.close()
   }
 })
+
+test('the rows are read one by one where the browser cannot read them together', async () => {
+  ;(await firstDatabase()).close()
+  const { getAll } = IDBObjectStore.prototype
+  vi.spyOn(IDBObjectStore.prototype, 'getAll').mockImplementation(function (this: IDBObjectStore, ...input) {
+    if (this.name !== 'rows') return getAll.apply(this, input)
+    const failing = { error: new DOMException('A value cannot be read.', 'NotReadableError') } as IDBRequest
+    queueMicrotask(() => failing.onerror?.(new Event('error')))
+    return failing
+  })
+  expect(await contents()).toEqual(expected)
+})

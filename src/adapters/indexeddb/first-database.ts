@@ -15,7 +15,7 @@ import { decodeRow } from '../rows/row-checksum.ts'
 import { connectIfThere, copyNameOf, deleteDatabase, withTimeout, writing } from './connection.ts'
 import { isQuotaExceeded } from './indexeddb-error.ts'
 import { reading, resultOf } from './requests.ts'
-import { recordOf } from './stored-rows.ts'
+import { recordOf, unreadableRow } from './stored-rows.ts'
 
 /** A row may have megabytes, so the first page is small, and pages grow only while their rows are. */
 const PAGE_ROWS = { first: 4, max: 128 } as const
@@ -53,8 +53,8 @@ export async function setAside(old: IDBPDatabase, logger: Logger | undefined): P
 
 /** The new database, as it is filled. */
 export interface Rebuilt extends Pick<Storage, 'write'> {
-  /** For each key, whether it has a row. */
-  has(keys: readonly Uint8Array[]): Promise<readonly boolean[]>
+  /** Those of `keys` that have a row. */
+  existing(keys: readonly Uint8Array[]): Promise<readonly Uint8Array[]>
   /** Records durably that rows were damaged, and so left out. */
   noteLoss(): Promise<void>
 }
@@ -67,9 +67,9 @@ export async function takeBack(storage: Rebuilt, location: string, logger: Logge
   try {
     let isWhole = true
     for await (const rows of pagesOf(copy, percent => logger?.warn('the rows of an earlier database are being restored', { percent }))) {
-      const isThere = await storage.has(rows.map(([key]) => key))
+      const existing = new Set(await storage.existing(rows.map(([key]) => key)))
       const batch: StorageOperation[] = []
-      for (const [key, row] of rows.filter((_row, index) => isThere[index] !== true)) {
+      for (const [key, row] of rows.filter(([each]) => !existing.has(each))) {
         const value = decodeRow(key, row)
         if (value === undefined) isWhole = false
         else batch.push({ type: 'put', key, value })
@@ -95,24 +95,34 @@ function takeOver(old: IDBPDatabase): Promise<number> {
   })
 }
 
-/** All records of `rows`. Each has a request of its own, so that one which cannot be read hides no other. `tell` gets each tenth. */
+/** All records of `rows`. `tell` gets each tenth. */
 async function* pagesOf(database: IDBPDatabase, tell: (percent: number) => void): AsyncGenerator<readonly StoredRow[], void, undefined> {
-  const connection = unwrap(database)
   const total = await database.count('rows')
   let [done, toldPercent, rowsMax]: [number, number, number] = [0, Number.NEGATIVE_INFINITY, PAGE_ROWS.first]
   for (let ahead: IDBKeyRange | undefined; ;) {
-    const found = await reading(connection, 'rows', of => resultOf(of.objectStore('rows').getAllKeys(ahead, rowsMax)))
-    const keys = found.map(key => new Uint8Array(key as ArrayBuffer))
-    if (keys.length === 0) return
+    const rows = await pageOf(unwrap(database), ahead, rowsMax)
+    const last = rows.at(-1)
+    if (last === undefined) return
     const percent = Math.floor((done / total) * 10) * 10
     if (percent > toldPercent) tell((toldPercent = percent))
-    const rows = await reading(connection, 'rows', of =>
-      Promise.all(keys.map(async (key): Promise<StoredRow> => [key, (await recordOf(of.objectStore('rows'), key)) ?? new Uint8Array(0)]))
-    )
     yield rows
     const bytes = rows.reduce((sum, [, row]) => sum + row.length, 1)
     rowsMax = Math.max(1, Math.min(rowsMax * 4, PAGE_ROWS.max, Math.floor((scanPageBytes * rows.length) / bytes)))
     done += rows.length
-    ahead = IDBKeyRange.lowerBound(keys.at(-1), true)
+    ahead = IDBKeyRange.lowerBound(last[0], true)
   }
+}
+
+/** One record that the browser cannot read fails the request for all. Then each gets a request of its own, so that it hides no other. */
+async function pageOf(connection: IDBDatabase, ahead: IDBKeyRange | undefined, rowsMax: number): Promise<readonly StoredRow[]> {
+  const ask = <Result>(question: (rows: IDBObjectStore) => Promise<Result>): Promise<Result> =>
+    reading(connection, 'rows', transaction => question(transaction.objectStore('rows')))
+  const [keys, together] = await ask(rows =>
+    Promise.all([resultOf(rows.getAllKeys(ahead, rowsMax)), resultOf<unknown[]>(rows.getAll(ahead, rowsMax)).catch(() => undefined)])
+  )
+  const records = together ?? (await ask(rows => Promise.all(keys.map(key => recordOf(rows, key)))))
+  return keys.map((key, index) => {
+    const record = records[index]
+    return [new Uint8Array(key as ArrayBuffer), record instanceof Uint8Array ? record : unreadableRow]
+  })
 }

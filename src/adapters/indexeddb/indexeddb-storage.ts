@@ -197,7 +197,11 @@ class IndexedDbStorage implements Storage {
   async #takeBack(logger: Logger | undefined): Promise<void> {
     const { takeBack } = await loadRebuilding(this.#location)
     const rebuilt: Parameters<typeof takeBack>[0] = {
-      has: async keys => (await this.#readRows(keys)).map(row => row !== undefined),
+      existing: async keys => {
+        const unknown = keys.filter(key => !this.#absent.has(key))
+        const rows = await this.#readRows(unknown)
+        return unknown.filter((_key, index) => rows[index] !== undefined)
+      },
       write: batch => this.#commits.write(batch),
       noteLoss: async () => {
         await this.#whileOpen('write', database => database.noteLoss())

@@ -1,7 +1,10 @@
 /** What the migration needs to know about one earlier format, and how it reads many rows with little memory. */
-import { scanPageBytes, scanPageRows } from '../../../core/limits.ts'
+import { scanPageBytes } from '../../../core/limits.ts'
 import type { ScanRange, Storage, StorageOperation, StorageRow } from '../../../ports/storage.ts'
 import { intactRows } from '../intact-rows.ts'
+
+/** A browser converts and writes this many rows without holding its main thread for long. */
+const pageRowsMax = 128
 
 /** The way from one format to the next. It only reads: `migration.ts` does the writing. */
 export interface MigrationStep {
@@ -29,7 +32,7 @@ export async function* pagesOf(
   let bytes = 0
   for await (const row of intactRows(storage, range, damaged)) {
     bytes += row.key.length + row.value.length
-    if (page.push(row) < scanPageRows / 2 && bytes < scanPageBytes) continue
+    if (page.push(row) < pageRowsMax && bytes < scanPageBytes) continue
     yield page
     page = []
     bytes = 0
