@@ -161,6 +161,6 @@ function noRoomError(location: string, bytes: number, cause: StoreError): StoreE
   const neededBytes = 2 * bytes
   const message =
     `The storage ${location} has an earlier format, and there is no room to migrate it: that takes up to ${Math.ceil(neededBytes / 1e6)} MB more. ` +
-    'Free some space and start again. Nothing is lost, and the release that wrote it still opens it.'
+    'Free some space and start again. Nothing is lost.'
   return new StoreError('ERR_QUOTA', message, { cause, details: { location, neededBytes } })
 }
