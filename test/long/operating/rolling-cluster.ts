@@ -113,8 +113,16 @@ export class RollingCluster {
     // A new peer remembers no write of its own.
     const reader = await createPeer(this.clientOptions)
     const read = async (key: string): Promise<readonly string[]> => itemsOf((await this.#retried(() => reader.get(key, { r: 2 }))).values)
-    for (const item of this.#acknowledged.flat())
-      for (const key of [item, setOf(item)]) assert.ok((await read(key)).includes(item), `${key} has lost ${item}`)
+    const items = this.#acknowledged.flat()
+    // Each set is read once, together with the keys of its items.
+    for (const set of new Set(items.map(setOf))) {
+      const held = new Set(await read(set))
+      const check = async (item: string): Promise<void> => {
+        assert.ok(held.has(item), `${set} has lost ${item}`)
+        assert.ok((await read(item)).includes(item), `the key ${item} is lost`)
+      }
+      await Promise.all(items.filter(item => setOf(item) === set).map(check))
+    }
     await reader.stop()
     return `0 of ${this.writes} acknowledged writes lost, ${this.#retries} retries, equal records on all servers`
   }
