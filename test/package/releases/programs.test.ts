@@ -71,5 +71,6 @@ test('no signature of the newest release has changed in a way that stops a progr
 
 test('the page on upgrading explains every contradiction between the releases', () => {
   const page = readText('docs/upgrading.md')
-  expect(contradictions.filter(({ explainedBy }) => !page.includes(explainedBy))).toEqual([])
+  const unexplained = Object.values(contradictions).flatMap(cases => cases.filter(({ advice }) => !advice.test(page)))
+  expect(unexplained, 'say on the page what the reader must change').toEqual([])
 })
