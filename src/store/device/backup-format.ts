@@ -101,13 +101,15 @@ const FOREIGN_STARTS: readonly (readonly [RegExp, string])[] = [
   [
     /^(\xff\xfe|\xfe\xff|\xef\xbb\xbf|\0?d\0y\0)/,
     'The backup was saved as text (UTF-16, or with a byte order mark), which damaged it. An editor does that, and so does ">" in PowerShell. Use the original, or take a new one straight into a file.'
-  ],
-  [/^dynamesh backup \d/, 'The backup is in a format that this version does not read. Restore it with the version that wrote it.']
+  ]
 ]
 
 function foreignStart(start: Uint8Array): string {
   const text = String.fromCharCode(...start)
   const found = FOREIGN_STARTS.find(([pattern]) => pattern.test(text))
+  const format = /^dynamesh backup (\d+)/.exec(text)?.[1]
+  if (found === undefined && format !== undefined)
+    return `The backup has format ${format}, which this version does not read. Restore it with the version that wrote it.`
   return found?.[1] ?? 'This is not a backup, or its start is damaged: it does not begin with "dynamesh backup". Use another copy.'
 }
 
