@@ -122,8 +122,9 @@ export interface ErrorTable {
    */
   ERR_CONFLICT: 'QuorumError'
   /**
-   * The call was given up: its `signal` aborted, a command was interrupted, or a tab's write was too old to be repeated.
-   * @remedy Look at `outcome`. An `indeterminate` write may still become visible.
+   * The call was given up. Its `signal` aborted, a command was interrupted, or the leading tab went away and the call could not be
+   * repeated.
+   * @remedy Look at `outcome`, and call again if you still want to. An `indeterminate` write may still become visible.
    */
   ERR_ABORTED: 'AbortError'
   /**
@@ -137,7 +138,8 @@ export interface ErrorTable {
    */
   ERR_CLOSED: 'ClosedError'
   /**
-   * No reachable peer has room for the write: `storageBytesMax`, the disk or the browser's quota is used up.
+   * No reachable peer has room for the write, or a storage has no room for its migration: `storageBytesMax`, the disk or the browser's
+   * quota is used up.
    * @remedy Delete something, free some space, or raise `storageBytesMax`.
    */
   ERR_QUOTA: 'QuotaError'
@@ -203,7 +205,7 @@ export interface ErrorTable {
    */
   ERR_UNSENT_WRITES: 'QuorumError'
   /**
-   * The browser has no IndexedDB, or denies it to this page.
+   * The browser has no IndexedDB or no Web Locks, or denies them to this page.
    * @remedy Allow site data, or pass `storage: 'memory'` to run without keeping data.
    */
   ERR_IDB_UNAVAILABLE: 'StorageError'
@@ -233,8 +235,9 @@ export interface ErrorTable {
    */
   ERR_WIRE_TRAILING_BYTES: 'ProtocolError'
   /**
-   * The other peer shares no wire version with this one, or does not know a message or a command.
-   * @remedy Upgrade the older of the two.
+   * The other peer shares no wire version with this one, for example because it runs ab2b810. Or it does not know a message or a
+   * command.
+   * @remedy Upgrade the older of the two. Both keep their data.
    */
   ERR_WIRE_UNSUPPORTED: 'ProtocolError'
   /**
@@ -308,7 +311,8 @@ export interface ErrorTable {
    */
   ERR_CLUSTER_CONFIG_MISMATCH: 'ConfigError'
   /**
-   * A configuration file, a data folder or this platform cannot be used as it is.
+   * A configuration file, a data folder or this platform cannot be used as it is. The installed libp2p may lack a part that dynamesh
+   * needs, or `join` was given under jsdom.
    * @remedy Correct what the message names.
    */
   ERR_CONFIG: 'ConfigError'
@@ -333,23 +337,24 @@ export interface ErrorTable {
    */
   ERR_INSECURE_CONTEXT: 'ConfigError'
   /**
-   * A peer without a secret or an authority was to listen or join beyond its machine, to open a storage that had a secret, or to revoke a
-   * peer.
+   * A peer without a secret or an authority was to listen, announce or join beyond its machine, to open a storage that had a secret, or to
+   * revoke a peer.
    * @remedy Pass `secret` or `authority`. To let everybody in, pass `open: true`.
    */
   ERR_SECRET_REQUIRED: 'ConfigError'
   /**
-   * The secret is empty, is easy to guess, or is not one line of text.
-   * @remedy Make one with `createSecret()` or `dynamesh secret`.
+   * The secret is empty, is easy to guess, or is not one line of text. Or a file has something beside it, such as quotes, that may or may
+   * not belong to it.
+   * @remedy Make one with `createSecret()` or `dynamesh secret`, or take away what the message names.
    */
   ERR_SECRET_WEAK: 'ConfigError'
   /**
-   * A peer could not be reached, or a page could not load the engine's script.
+   * A peer could not be reached, or a page could not load one of the library's scripts.
    * @remedy Check the address and the connection, and try again.
    */
   ERR_NETWORK: 'NetworkError'
   /**
-   * A command was typed wrongly, or a simulated cluster was used in a way that cannot work.
+   * A command was typed wrongly, or a simulated cluster or another part of the library was used in a way that cannot work.
    * @remedy Follow the message. `dynamesh COMMAND --help` has examples.
    */
   ERR_USAGE: 'UsageError'

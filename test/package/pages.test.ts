@@ -1,22 +1,33 @@
-/** The documentation agrees with the sources and with itself. `package.test.ts` runs its code. */
+/** The manual agrees with the sources and with itself. `package.test.ts` runs its code, and `reference.test.ts` checks its generated parts. */
 import { existsSync } from 'node:fs'
-import { dirname, join, normalize } from 'node:path/posix'
+import { basename, dirname, join, normalize } from 'node:path/posix'
 import { describe, expect, test } from 'vitest'
 import { allCommands } from '../../src/cli/program.ts'
-import * as limits from '../../src/core/limits.ts'
-import { optionsPage, withTables } from './option-tables.ts'
-import { protoFile, withMessages } from './wire-proto.ts'
-import { projectFolder, readText } from '../setup/project.ts'
+import { errorCodes } from '../../src/core/errors.ts'
+import { projectFiles, projectFolder, readText, sourceFiles } from '../setup/project.ts'
 import { pages } from '../setup/readme-blocks.ts'
+import { protoFile, withMessages } from './wire-proto.ts'
 
 const commands = await allCommands()
 
-/** `page: what` for everything in a page that matches, by its first group. */
-const matchesIn = (page: string, pattern: RegExp): readonly string[] => [...readText(page).matchAll(pattern)].map(match => match[1] ?? '')
+/** The first group of every match in a text. */
+const matchesIn = (text: string, pattern: RegExp): readonly string[] => [...text.matchAll(pattern)].map(match => match[1] ?? '')
+
+/** `page: name` for every match of `pattern`, in any page, that is not `isRight`. */
+function wrongNames(pattern: RegExp, isRight: (name: string, page: string) => boolean): readonly string[] {
+  const names = pages.flatMap(page => matchesIn(readText(page), pattern).map(name => ({ page, name })))
+  expect(names.length).toBeGreaterThan(5)
+  return names.filter(({ name, page }) => !isRight(name, page)).map(({ name, page }) => `${page}: ${name}`)
+}
+
+const exists = (...path: readonly string[]): boolean => existsSync(join(projectFolder, ...path))
+
+/** In a block of code, a line that begins with `#` is no heading, and brackets are no link. */
+const proseOf = (page: string): string => readText(page).replace(/^```[\s\S]*?^```$/gm, '')
 
 /** The anchors that a page's headings get: lower case, without punctuation, with hyphens for spaces. */
 function anchorsOf(page: string): readonly string[] {
-  return matchesIn(page, /^#+ (.+)$/gm).map(heading =>
+  return matchesIn(proseOf(page), /^#+ (.+)$/gm).map(heading =>
     heading
       .toLowerCase()
       .replace(/[^\p{L}\p{N} _-]/gu, '')
@@ -24,80 +35,92 @@ function anchorsOf(page: string): readonly string[] {
   )
 }
 
+function linksOf(page: string): readonly { readonly to: string; readonly anchor: string | undefined }[] {
+  return matchesIn(proseOf(page), /\]\((?!https?:)([^)]+)\)/g).map(target => {
+    const [path = '', anchor] = target.split('#')
+    return { to: path === '' ? page : normalize(join(dirname(page), path)), anchor }
+  })
+}
+
 test('README.md is read in a few minutes', () => {
-  expect(readText('README.md').split('\n').length - 1, 'move what is not for newcomers to the page of its folder').toBeLessThanOrEqual(165)
+  expect(readText('README.md').split('\n').length - 1, 'move what is not for newcomers to a page in docs/').toBeLessThanOrEqual(165)
 })
 
 describe('links', () => {
-  const links = pages.flatMap(page => matchesIn(page, /\]\((?!https?:)([^)]+)\)/g).map(target => ({ page, target })))
-
-  test('lead to a page that is published too, and to a heading that it has', () => {
-    expect(links.length).toBeGreaterThan(10)
-    const broken = links.filter(({ page, target }) => {
-      const [path = '', anchor] = target.split('#')
-      const to = path === '' ? page : normalize(join(dirname(page), path))
-      return !pages.includes(to) || (anchor !== undefined && !anchorsOf(to).includes(anchor))
-    })
-    expect(broken).toEqual([])
+  test('every link leads to a file that is published too, and to a heading that it has', () => {
+    const published = [...pages, ...projectFiles('docs/**/*.png')]
+    const links = pages.flatMap(page => linksOf(page).map(link => ({ page, ...link })))
+    expect(links.length).toBeGreaterThan(100)
+    expect(links.filter(({ to, anchor }) => !published.includes(to) || (anchor !== undefined && !anchorsOf(to).includes(anchor)))).toEqual(
+      []
+    )
   })
 
-  test('lead from README.md to every other page, in two steps at most', () => {
-    const reachedFrom = (from: readonly string[]): readonly string[] =>
-      links.filter(({ page }) => from.includes(page)).map(({ page, target }) => normalize(join(dirname(page), target.split('#')[0] || '.')))
-    const near = reachedFrom(['README.md'])
-    expect(pages.filter(page => ![...near, ...reachedFrom(near)].includes(page))).toEqual(['README.md'])
+  test('README.md links to every page in docs/, and these link to the pages beside the code', () => {
+    const near = linksOf('README.md').map(({ to }) => to)
+    const far = pages.filter(page => near.includes(page)).flatMap(page => linksOf(page).map(({ to }) => to))
+    expect(pages.filter(page => !(page.startsWith('src/') ? far : near).includes(page))).toEqual(['README.md'])
+  })
+
+  test.each([
+    ['the tutorial', 'Tutorial', /^# Tutorial/],
+    ['what ERR_NOT_KNOWN_YET means', 'Errors', /^### ERR_NOT_KNOWN_YET\n\n.+\n\n\*\*Remedy/m],
+    ['how many grants a ticket holds', 'Limits', /^\| `grantsMax` \| \d+ \|/m],
+    ['how to replace a dead server', 'Recovery', /^## Replacing a dead server/m],
+    ['how fast it is', 'Performance', /^\| puts a second \| \d/m],
+    ['where a new test goes', 'Contributing', /^## Where a new test goes/m]
+  ])('a newcomer finds %s by the link "%s" in README.md', (_question, label, answer) => {
+    const [page = 'no such link'] = matchesIn(readText('README.md'), new RegExp(String.raw`\[${label}\]\(([^)#]+)`, 'g'))
+    expect(readText(page)).toMatch(answer)
+  })
+
+  test('every page that the sources name exists', () => {
+    const files = [...sourceFiles('src'), ...projectFiles('src/cli/deploy/*')]
+    const named = files.flatMap(file => matchesIn(readText(file), /\b(docs\/[\w/-]+\.md)/g))
+    expect(named.length).toBeGreaterThan(10)
+    expect(named.filter(page => !pages.includes(page))).toEqual([])
   })
 })
 
-describe('the documentation', () => {
-  test('of options, events and errors matches the sources', () => {
-    const page = readText(optionsPage)
-    expect(page, 'run npm run tables').toBe(withTables(page))
-    for (const option of ['cluster', 'zone', 'requestId', 'storage:full', 'ERR_IO']) expect(page).toContain(`\`${option}\``)
+describe('names', () => {
+  test('every source file and test folder that a page names exists', () => {
+    const fileNames = new Set(sourceFiles('src').map(file => basename(file)))
+    const isThere = (name: string, page: string): boolean =>
+      ['', 'src', 'test', dirname(page)].some(folder => exists(folder, name)) || fileNames.has(name)
+    expect(wrongNames(/`([\w./-]+\.(?:ts|tsx|proto))`/g, isThere)).toEqual([])
+    expect(wrongNames(/[` ](test\/[\w./-]+)/g, isThere)).toEqual([])
   })
 
-  test('of messages in wire.proto matches the message table', () => {
-    const text = readText(protoFile)
-    expect(text, 'run npm run tables').toBe(withMessages(text))
+  test('every error code that a page names exists', () => {
+    const codes = new Set<string>(errorCodes().map(({ code }) => code))
+    expect(wrongNames(/`(ERR_(?!PNPM_)\w+)`/g, code => codes.has(code))).toEqual([])
   })
 
-  test('of commands has all of them, and only flags that they take', () => {
-    const text = readText('src/cli/README.md')
-    const listed = commands.map(({ name }) => name).filter(name => new RegExp(`^\\| .*\`${name}[\` ].* \\|`, 'm').test(text))
-    expect(listed, 'add a row to the table').toEqual(commands.map(({ name }) => name))
-    const typed = pages.flatMap(page => [...readText(page).matchAll(/\b(?:npx )?dynamesh ([a-z]+)\b([^`\n]*)/g)])
-    const wrong = typed.filter(([, name, rest = '']) => {
-      const command = commands.find(each => each.name === name)
-      const flags = [...rest.matchAll(/--([a-z][\w-]*)/g)].map(match => match[1] ?? '')
-      return command !== undefined && flags.some(flag => !Object.hasOwn(command.flags, flag))
-    })
-    expect(typed.length).toBeGreaterThan(10)
-    expect(wrong.map(([line]) => line)).toEqual([])
-  })
-
-  test('of scripts and benchmarks names only those that exist, and all benchmarks', () => {
-    const { scripts } = JSON.parse(readText('package.json')) as { scripts: Record<string, string> }
-    expect(pages.flatMap(page => matchesIn(page, /npm run ([\w-]+)/g)).filter(name => scripts[name] === undefined)).toEqual([])
-    const benches = pages.flatMap(page => matchesIn(page, /npm run bench -- ([\w-]+)/g))
-    expect(benches.filter(name => !existsSync(join(projectFolder, 'test', 'bench', `${name}.ts`)))).toEqual([])
-  })
-
-  test('of limits has the actual values', () => {
-    const text = readText('src/protocol/README.md')
-    const number = (value: number): string => value.toLocaleString('en-US')
-    const mebibytes = (bytes: number): string => `${bytes / 1024 / 1024} MiB`
-    for (const row of [
-      `| key | 1 to ${number(limits.keyBytesMax)} bytes |`,
-      `| value | ${number(limits.valueBytesMax)} bytes |`,
-      `| siblings of a key that a \`put\` may leave | ${limits.siblingsMax}, of ${mebibytes(limits.recordBytesMax)} together |`,
-      `${number(limits.requestsInFlightMax)}, and ${mebibytes(limits.requestBytesInFlightMax)} of writes`,
-      `| members of a cluster | ${number(limits.membersMax)}, with the ${number(limits.goneMembersMax)} that left or were evicted last |`,
-      `| partitions (Q) | ${limits.partitionsMin} to ${number(limits.partitionsMax)} |`,
-      `| owners of a key (N) | ${limits.replicasMax} |`,
-      `| keys of a peer | ${number(limits.keysMaxDefault)} (\`keysMax\`) |`,
-      `| tabs of one browser and storage name | ${limits.browserTabsMax} |`
-    ]) {
-      expect(text).toContain(row)
+  test('every command in a page has only flags that it takes', () => {
+    const takesItsFlags = (line: string): boolean => {
+      const command = commands.find(({ name }) => name === line.split(' ')[0])
+      return command === undefined || matchesIn(line, /--([a-z][\w-]*)/g).every(flag => Object.hasOwn(command.flags, flag))
     }
+    expect(wrongNames(/\bdynamesh ([a-z]+\b[^`\n#]*)/g, takesItsFlags)).toEqual([])
   })
+
+  test('every script that a page names exists', () => {
+    const { scripts } = JSON.parse(readText('package.json')) as { scripts: Record<string, string> }
+    expect(wrongNames(/npm run ([\w:-]+)/g, name => Object.hasOwn(scripts, name))).toEqual([])
+  })
+
+  test('the pages name all benchmarks and long runs, and no others', () => {
+    const named = (script: string): ReadonlySet<string> =>
+      new Set(pages.flatMap(page => matchesIn(readText(page), new RegExp(String.raw`npm run ${script} -- ([a-z][\w-]*)`, 'g'))))
+    const benchmarks = projectFiles('test/bench/*.ts').map(file => basename(file, '.ts'))
+    expect(named('bench'), 'correct docs/performance.md').toEqual(new Set(benchmarks.filter(name => name !== 'run')))
+    expect(named('long'), 'correct docs/contributing.md').toEqual(
+      new Set(matchesIn(readText('test/long/run.ts'), /^ {2}'?([\w-]+)'?: \{/gm))
+    )
+  })
+})
+
+test('the messages in wire.proto match the message table', () => {
+  const text = readText(protoFile)
+  expect(text, 'run npm run tables').toBe(withMessages(text))
 })

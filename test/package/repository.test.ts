@@ -7,11 +7,10 @@ import { pages } from '../setup/readme-blocks.ts'
 
 const source = [...sourceFiles('src'), ...sourceFiles('web')]
 const tests = sourceFiles('test')
-const texts = [...pages, 'CHANGELOG.md']
 const everyText = [
   ...source,
   ...tests,
-  ...texts,
+  ...pages,
   'package.json',
   'tsconfig.json',
   'vite.config.ts',
@@ -30,14 +29,14 @@ function linesThatMatch(files: readonly string[], pattern: RegExp): readonly str
 
 describe('files', () => {
   test('the top level holds what is expected there, and nothing else', () => {
-    const ours = ['src', 'web', 'test', 'package.json', 'tsconfig.json', 'vite.config.ts', 'README.md', 'CHANGELOG.md', 'LICENSE']
+    const ours = ['src', 'web', 'test', 'docs', 'package.json', 'tsconfig.json', 'vite.config.ts', 'README.md', 'CHANGELOG.md', 'LICENSE']
     const forTools = ['build.ts', 'package-lock.json', '.ci', '.git', '.gitignore', '.oxlintrc.json', '.oxfmtrc.json']
     const ignored = readText('.gitignore')
       .split('\n')
       .map(line => line.replace(/\/$/, ''))
     const known = new Set([...ours, ...forTools, ...ignored])
     const strangers = readdirSync(projectFolder).filter(name => !known.has(name) && !name.endsWith('.tgz'))
-    expect(strangers, 'give these files a place inside src, web or test').toEqual([])
+    expect(strangers, 'give these files a place inside src, web, test or docs').toEqual([])
   })
 
   test('no folder is a catch-all', () => {
@@ -52,22 +51,12 @@ describe('files', () => {
     expect(silent, 'open the file with a comment: what it is, the intuition, what it does not guarantee').toEqual([])
   })
 
-  test('every folder of src is on the map in src/README.md', () => {
+  test('every folder of src is on the map in the manual', () => {
     const folders = new Set(sourceFiles('src').map(file => file.slice('src/'.length, file.lastIndexOf('/') + 1)))
-    const map = readText('src/README.md')
+    const map = readText('docs/design/architecture.md')
     expect(
       [...folders].filter(folder => folder !== '' && !map.includes(`\`${folder}\``)),
-      'add a line to src/README.md'
-    ).toEqual([])
-  })
-
-  test('every file that src/README.md names exists', () => {
-    const named = [...readText('src/README.md').matchAll(/`([\w./-]+\.(?:ts|tsx|proto|md))`/g)].map(match => match[1] ?? '')
-    expect(named.length).toBeGreaterThan(0)
-    const found = (name: string): boolean => ['', 'src'].some(folder => existsSync(join(projectFolder, folder, name)))
-    expect(
-      named.filter(name => !found(name)),
-      'correct the map'
+      'add a line to docs/design/architecture.md'
     ).toEqual([])
   })
 })
@@ -116,7 +105,7 @@ describe('texts', () => {
 
   test('no text sends the reader to a page that is not here', () => {
     const named = /\b(DESIG[N]|FACT[S]|EXAMPLE[S]|DEVELOPER[S])\.md\b/
-    expect(linesThatMatch(everyText, named), 'say it here, or refer to src/README.md').toEqual([])
+    expect(linesThatMatch(everyText, named), 'say it here, or refer to a page in docs/').toEqual([])
   })
 
   test('no type check is switched off', () => {
@@ -124,7 +113,7 @@ describe('texts', () => {
   })
 
   test('the runtime is called Node.js', () => {
-    expect(linesThatMatch([...source, ...texts], /\bNodeJS(?!\.)\b|\bNode\.JS\b|\bnode\.js\b(?!['"`/])/), 'write Node.js').toEqual([])
+    expect(linesThatMatch([...source, ...pages], /\bNodeJS(?!\.)\b|\bNode\.JS\b|\bnode\.js\b(?!['"`/])/), 'write Node.js').toEqual([])
   })
 })
 

@@ -2,7 +2,10 @@ import { expect, test } from 'vitest'
 import { readText } from '../setup/project.ts'
 
 test('each line about trust names a test that exists, and every kind of attacker has some', () => {
-  const section = readText('src/store/access/README.md').split('## Who is trusted with what')[1] ?? ''
+  const section =
+    readText('docs/design/threat-model.md')
+      .split('\n## ')
+      .find(text => text.startsWith('Who is trusted with what')) ?? ''
   const rows = [...section.matchAll(/^\| (.*) \|$/gm)].slice(2).map(([, row = '']) => row.split(' | '))
   for (const [, , file = '', name = '?'] of rows) {
     const names = [...readText(`test/${file.replaceAll('`', '')}`).matchAll(/(?:\btest|\))\(\s*(['"])(.*?)\1,/g)].map(

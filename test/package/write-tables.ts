@@ -1,9 +1,9 @@
-/** `npm run tables`: writes the tables of options, events and errors into the page that has them, and the messages into `wire.proto`. */
+/** `npm run tables`: writes the generated parts of `docs/reference/`, and the messages of `wire.proto`. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { optionsPage, withTables } from './option-tables.ts'
 import { projectFolder, readText } from '../setup/project.ts'
+import { referencePages, regenerated } from './reference/generated-parts.ts'
 import { protoFile, withMessages } from './wire-proto.ts'
 
-writeFileSync(join(projectFolder, optionsPage), withTables(readText(optionsPage)))
+for (const page of referencePages) writeFileSync(join(projectFolder, page), regenerated(readText(page)))
 writeFileSync(join(projectFolder, protoFile), withMessages(readText(protoFile)))

@@ -2,7 +2,10 @@
 import { projectFiles, readText } from './project.ts'
 
 /** Every page that is published with the package, README.md first. */
-export const pages: readonly string[] = ['README.md', ...projectFiles('{src,test}/**/README.md')]
+export const pages: readonly string[] = ['README.md', 'CHANGELOG.md', ...projectFiles('docs/**/*.md', 'src/**/README.md')]
+
+/** Matches each part of a page that `npm run tables` writes. Its group has the words that say which part it is. */
+export const generatedParts: RegExp = /<!-- generated: ([\w -]+?) -->\n[\s\S]*?<!-- end -->/g
 
 export interface Block {
   readonly page: string
@@ -14,11 +17,18 @@ export interface Block {
   readonly prints: readonly string[]
 }
 
+/** The code that was written by hand, without drawings and samples of files. `reference.test.ts` compiles the examples in the generated parts of the reference. */
 export function readmeBlocks(): readonly Block[] {
-  return pages.flatMap(page =>
-    [...readText(page).matchAll(/^```(\w+)(?: ([\w.-]+))?\n([\s\S]*?)^```$/gm)].map(match => {
-      const [, language = '', file = '', text = ''] = match
-      return { page, language, file, text, prints: [...text.matchAll(/\/\/ prints (.*)$/gm)].map(each => each[1] ?? '') }
-    })
-  )
+  return pages
+    .flatMap(page =>
+      [
+        ...readText(page)
+          .replace(generatedParts, '')
+          .matchAll(/^```(\w+)(?: ([\w.-]+))?\n([\s\S]*?)^```$/gm)
+      ].map(match => {
+        const [, language = '', file = '', text = ''] = match
+        return { page, language, file, text, prints: [...text.matchAll(/\/\/ prints (.*)$/gm)].map(each => each[1] ?? '') }
+      })
+    )
+    .filter(({ language }) => !['text', 'jsonc'].includes(language))
 }

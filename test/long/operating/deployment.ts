@@ -14,7 +14,7 @@ import { createSecret } from '../../../src/platforms/secret.ts'
 import { RunningPeer } from '../../setup/program-process.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 import { installProject, run, type InstalledProject } from '../../setup/installed.ts'
-import { projectFolder } from '../../setup/project.ts'
+import { projectFolder, readText } from '../../setup/project.ts'
 import { deployFile, poll, scrape, urlOf } from '../../setup/scrape.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'dynamesh-deployment-'))
@@ -111,7 +111,7 @@ async function service(): Promise<void> {
     text.replaceAll('/opt/dynamesh', installed).replaceAll('/etc/dynamesh', folder).replaceAll('/var/lib/dynamesh', state)
   const unit = moved(deployFile('dynamesh.service'))
   assert.deepEqual(run(folder, 'systemd-analyze', ['verify', saved('dynamesh.service', unit)]), { exitCode: 0, stdout: '', stderr: '' })
-  saved('config.json', moved(/^echo '(.*)'/m.exec(deployFile('README.md'))?.[1] ?? ''))
+  saved('config.json', moved(/^echo '(.*)'/m.exec(readText('docs/operating/servers.md'))?.[1] ?? ''))
   chownSync(saved('secret', createSecret()), user, user)
   chmodSync(join(folder, 'secret'), 0o400)
   cpSync(process.execPath, join(folder, 'node'))

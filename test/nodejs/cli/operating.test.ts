@@ -45,7 +45,9 @@ test('the dashboard and the alerts use only metrics that are served, and each al
   const used = (deployFile('alerts.yml') + deployFile('dashboard.json')).match(/dynamesh_\w+/g)
   expect(used?.filter(name => !new RegExp(`${name}[ {]`).test(text))).toEqual([])
   const alerts = deployFile('alerts.yml').match(/(?<=alert: )\w+/g) ?? []
-  expect(deployFile('README.md').match(/(?<=^### )\w+/gm)).toEqual(alerts)
+  expect(readText('docs/operating/monitoring.md').match(/(?<=^### )Dynamesh\w+/gm)).toEqual(alerts)
+  const runbooks = deployFile('alerts.yml').match(/(?<=runbook: ).*/g)
+  expect(runbooks).toEqual(alerts.map(name => `dynamesh/docs/operating/monitoring.md#${name.toLowerCase()}`))
   expect(readText('test/long/operating/alert-tests.yml').match(/Dynamesh\w+/g)).toEqual(alerts)
 })
 

@@ -1,0 +1,78 @@
+/** The reference agrees with the sources, leaves nothing without a meaning, and has examples that compile. */
+import { join } from 'node:path'
+import ts from 'typescript'
+import { expect, test } from 'vitest'
+import { allCommands } from '../../src/cli/program.ts'
+import { errorCodes } from '../../src/core/errors.ts'
+import * as limits from '../../src/core/limits.ts'
+import { projectFolder, readText } from '../setup/project.ts'
+import { compile } from './reference/compile.ts'
+import { allMembersOf, exportsOf, meaningOf, type Module, nameOf, requiredTagOf } from './reference/declarations.ts'
+import { referencePages, regenerated } from './reference/generated-parts.ts'
+
+test.each(referencePages)('%s says what the sources say', page => {
+  expect(readText(page), 'run npm run tables').toBe(regenerated(readText(page)))
+})
+
+test('every call, option, event, error code, limit and command is in the reference', async () => {
+  const missing = (page: string, texts: readonly string[]): readonly string[] => {
+    const written = readText(`docs/reference/${page}.md`)
+    expect(texts.length).toBeGreaterThan(10)
+    return texts.filter(text => !written.includes(text))
+  }
+  const methodsOf = (type: string): readonly string[] => allMembersOf(type).filter(ts.isMethodSignature).map(nameOf)
+  const rowsOf = (names: readonly string[]): readonly string[] => names.map(name => `| \`${name}\` |`)
+  const calls = [...methodsOf('Peer'), ...methodsOf('DataTypeCollection')].map(name => `${name}(`)
+  const codes = errorCodes().map(({ code }) => `### ${code}\n`)
+  const commands = (await allCommands()).map(({ name }) => `### dynamesh ${name}\n`)
+  expect([
+    ...missing('calls', [...calls, 'createPeer(', 'peer.forget(', 'useEntries(', 'syncDoc(']),
+    ...missing('options', rowsOf(allMembersOf('PeerOptions').map(nameOf))),
+    ...missing('events', rowsOf(allMembersOf('PeerEvents').map(nameOf))),
+    ...missing('errors', codes),
+    ...missing('limits', rowsOf(Object.keys(limits))),
+    ...missing('command-line', commands)
+  ]).toEqual([])
+})
+
+test('a declaration without a meaning, or an error code without a remedy, stops the reference from being made', () => {
+  const text = "interface Table {\n  ERR_SILENT: 'Some'\n  /** It broke. */\n  ERR_HOPELESS: 'Some'\n}"
+  const { statements } = ts.createSourceFile('table.ts', text, ts.ScriptTarget.Latest, true)
+  const members = statements.filter(ts.isInterfaceDeclaration).flatMap(table => [...table.members])
+  expect(() => members.map(meaningOf)).toThrow('ERR_SILENT in table.ts needs a comment')
+  expect(members.slice(1).map(meaningOf)).toEqual(['It broke.'])
+  expect(() => members.slice(1).map(member => requiredTagOf(member, 'remedy'))).toThrow('ERR_HOPELESS in table.ts needs the tag @remedy')
+})
+
+/** What the one-line examples take for granted. */
+const surroundings = `
+  import type { CodecCollection, CollectionOptions, Context, DataTypeCollection, Peer, Presence } from './entry/nodejs.ts'
+  declare const peer: Peer, other: Peer, lost: Peer, context: Context, room: Presence<{ typing: boolean }>
+  declare const items: DataTypeCollection<{ title: string; done: boolean }>, likes: DataTypeCollection<number>
+  declare const carts: CodecCollection<string[]>
+  declare const join: string, secret: string, typing: boolean, key: Uint8Array, error: unknown, form: { context: string; value: string }
+  declare const options: CollectionOptions<number>, doc: never, z: { enum(values: string[]): undefined }
+  declare const render: (value: unknown) => void, listener: () => void
+  declare function retry(): void
+  declare function writeFile(path: string, text: string, options?: object): Promise<void>
+  declare global { namespace JSX { interface IntrinsicElements { output: object } } }
+`
+
+test('the examples of the calls and data types compile', () => {
+  const examples = referencePages.flatMap(page => [...readText(page).matchAll(/^```tsx\n([\s\S]*?)^```$/gm)].map(([, text = '']) => text))
+  expect(examples.length).toBeGreaterThan(50)
+  const imported = new Map<string, Module>()
+  for (const module of ['entry/browser-split', 'entry/nodejs', 'entry/react', 'entry/yjs'] as const)
+    for (const [name, { flags }] of exportsOf(module)) if ((flags & ts.SymbolFlags.Function) !== 0) imported.set(name, module)
+  const text = [
+    ...[...imported].map(([name, module]) => `import { ${name} } from './${module}.ts'`),
+    surroundings,
+    ...examples.map(example => `{\n${example}}`)
+  ].join('\n')
+  const path = join(projectFolder, 'src', 'examples.tsx')
+  const program = compile([path], new Map([[path, text]]))
+  const file = program.getSourceFile(path)
+  const problems = [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)]
+  const lineAt = (start = 0): string => text.slice(start).split('\n', 1).join()
+  expect(problems.map(({ start, messageText }) => `${lineAt(start)}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`)).toEqual([])
+})

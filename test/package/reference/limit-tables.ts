@@ -1,0 +1,110 @@
+/** Every limit with its value and its comment. Those that applications meet come first, by subject; the rest of `limits.ts` follows. */
+import * as coreLimits from '../../../src/core/limits.ts'
+import { clockSkewMsMax, ticketBytesMax } from '../../../src/core/members/ticket.ts'
+import { secretLengthMax } from '../../../src/store/input/secret.ts'
+import { declarationsOf, exportsOf, meaningOf } from './declarations.ts'
+import { code, paragraphs, table } from './markdown.ts'
+
+const limits = { ...coreLimits, clockSkewMsMax, ticketBytesMax, secretLengthMax }
+type Limit = keyof typeof limits
+
+const subjects: Readonly<Record<string, readonly Limit[]>> = {
+  'Keys and values': [
+    'keyBytesMax',
+    'valueBytesMax',
+    'jsonDepthMax',
+    'siblingsMax',
+    'recordBytesMax',
+    'heldSiblingsMax',
+    'tombstoneSiblingsMax',
+    'readBytesMax',
+    'contextTokenBytesMax'
+  ],
+  Requests: [
+    'requestsInFlightMax',
+    'requestBytesInFlightMax',
+    'timeoutMsMax',
+    'rangeLimitMax',
+    'recentWritesMax',
+    'recentWriteBytesMax',
+    'watchersMax',
+    'visitorsMax',
+    'presenceBytesMax'
+  ],
+  'Tickets and secrets': [
+    'grantsMax',
+    'ticketBytesMax',
+    'clientTicketMsMax',
+    'clockSkewMsMax',
+    'clientsMax',
+    'revocationsMax',
+    'clusterKeysMax',
+    'secretLengthMax'
+  ],
+  'The cluster': ['membersMax', 'goneMembersMax', 'partitionsMin', 'partitionsMax', 'replicasMax', 'weightMax', 'nameBytesMax'],
+  Storage: [
+    'keysMaxDefault',
+    'browserStorageBytesMaxDefault',
+    'keptBytesMaxDefault',
+    'hintBytesPerTargetMax',
+    'diskReserveBytesDefault',
+    'browserTabsMax'
+  ],
+  Connections: [
+    'connectionsMaxNodejs',
+    'connectionsMaxBrowser',
+    'neighboursMaxNodejs',
+    'neighboursMaxBrowser',
+    'handshakesPerSecondMax',
+    'joinAddressesMax',
+    'iceServersMax',
+    'relayGrantsMax'
+  ]
+}
+
+const symbols = new Map([...exportsOf('core/limits'), ...exportsOf('core/members/ticket'), ...exportsOf('store/input/secret')])
+
+export function limitSections(): string {
+  return paragraphs(Object.entries(subjects).flatMap(([subject, names]) => [`## ${subject}`, limitTable(names)]))
+}
+
+export function internalBoundsTable(): string {
+  const shown = new Set<string>(Object.values(subjects).flat())
+  return limitTable([...symbols.keys()].filter(name => isLimit(name)).filter(name => !shown.has(name)))
+}
+
+const isLimit = (name: string): name is Limit => Object.hasOwn(limits, name)
+
+function limitTable(names: readonly Limit[]): string {
+  const meaning = (name: Limit): string => {
+    const symbol = symbols.get(name)
+    return symbol === undefined ? '' : declarationsOf(symbol).map(meaningOf).join(' ')
+  }
+  return table(
+    ['name', 'value', 'means'],
+    names.map(name => [code(name), valueText(name), meaning(name)])
+  )
+}
+
+/** The value in the largest unit that divides it. The name of a limit tells whether it counts bytes or milliseconds. */
+function valueText(name: Limit): string {
+  const value: number = limits[name]
+  if (value < 1) return `1/${1 / value}`
+  const units = name.includes('Bytes') ? byteUnits : /Ms(?![a-z])/.test(name) ? timeUnits : []
+  const [size, unit] = units.find(([each]) => value % each === 0) ?? [1, '']
+  return `${(value / size).toLocaleString('en-US')} ${unit}`.trim()
+}
+
+type Units = readonly (readonly [size: number, name: string])[]
+
+const byteUnits: Units = [
+  [1024 * 1024, 'MiB'],
+  [1024, 'KiB'],
+  [1, 'bytes']
+]
+const timeUnits: Units = [
+  [86_400_000, 'd'],
+  [60_000, 'min'],
+  [1000, 's'],
+  [1, 'ms']
+]

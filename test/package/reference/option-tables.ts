@@ -1,0 +1,51 @@
+/** Tables of the options, results and events, made from the public types and their comments. */
+import ts from 'typescript'
+import { allMembersOf, meaningOf, nameOf, ownMembersOf, tagOf } from './declarations.ts'
+import { code, oneLine, table } from './markdown.ts'
+
+export function optionsTable(type: string): string {
+  return table(
+    ['option', 'default', 'means'],
+    allMembersOf(type).map(option => [code(nameOf(option)), defaultOf(option), meaningOf(option)])
+  )
+}
+
+/** The calls that take the options of each type. */
+const requestOptions = {
+  RequestOptions: 'all',
+  GetOptions: '`get`, `range`, `update`',
+  RangeOptions: '`range`, `watchRange`',
+  WriteOptions: '`put`, `update`, `delete`',
+  PutOptions: '`put`, `update`',
+  DeleteOptions: '`delete`'
+}
+
+export function requestOptionsTable(): string {
+  return table(
+    ['option', 'of', 'default', 'means'],
+    Object.entries(requestOptions).flatMap(([type, calls]) =>
+      ownMembersOf(type).map(option => [code(nameOf(option)), calls, defaultOf(option), meaningOf(option)])
+    )
+  )
+}
+
+export function fieldsTable(type: string): string {
+  return table(
+    ['field', 'means'],
+    allMembersOf(type).map(field => [code(nameOf(field)), meaningOf(field)])
+  )
+}
+
+export function eventsTable(): string {
+  const detailOf = (event: ts.PropertySignature): string => oneLine(event.type?.getText() ?? '').replace(/\breadonly /g, '')
+  return table(
+    ['event', '`detail`', 'means'],
+    ownMembersOf('PeerEvents')
+      .filter(ts.isPropertySignature)
+      .map(event => [code(nameOf(event)), code(detailOf(event)), meaningOf(event)])
+  )
+}
+
+function defaultOf(option: ts.TypeElement): string {
+  return tagOf(option, 'default') ?? (option.questionToken === undefined ? 'required' : 'none')
+}
