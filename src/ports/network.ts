@@ -29,7 +29,7 @@ export interface IceServer {
   readonly credential?: string
 }
 
-/** Why a peer is not reached, or not directly. The README of `src/adapters/libp2p` explains each reason. */
+/** Why a peer is not reached, or not directly. `docs/operating/networking.md` explains each reason. */
 export interface Obstacle {
   readonly reason:
     | 'offline'

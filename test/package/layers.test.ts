@@ -1,4 +1,4 @@
-/** The layers of src/README.md hold: what may import what, and that core and protocol know no platform. */
+/** The layers of docs/design/architecture.md hold: what may import what, and that core and protocol know no platform. */
 import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

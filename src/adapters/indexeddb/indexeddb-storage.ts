@@ -5,7 +5,7 @@
  *   reads share one too.
  * - One opener per origin and name, by a Web Lock; each commit also checks the opener's epoch, in case the lock was stolen.
  * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and it is kept aside once the caller overwrites it.
- * - Where the browser has no room left, large rows can still be deleted. Small ones often cannot: see `README.md`.
+ * - Where the browser has no room left, large rows can still be deleted. Small ones often cannot: see `docs/design/browser-storage.md`.
  * - A database of the first format is rebuilt when it is opened (`first-database.ts`).
  * - When the browser closes the connection, the storage opens a new one and retries pending operations once.
  *

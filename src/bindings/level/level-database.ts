@@ -34,7 +34,7 @@ const manifest = {
 
 /**
  * A Level database whose entries are the items of one list. All peers that open the same list share it. Closing it does not stop the peer.
- * Calls reject with the peer's `StoreError`s. "LevelDB's interface" in the README of `src/store` says how it differs from LevelDB.
+ * Calls reject with the peer's `StoreError`s. `docs/guides/leveldb.md` says how it differs from LevelDB.
  *
  * @example
  * const db = new DynameshLevel<string, number>(peer, 'stock', { valueEncoding: 'json' })

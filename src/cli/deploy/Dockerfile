@@ -1,4 +1,4 @@
-# An edge peer. README.md beside this file shows how to build and run it.
+# An edge peer. docs/operating/servers.md in the package shows how to build and run it.
 ARG BASE=docker.io/library/node:24-slim
 FROM $BASE
 # Name a version for a build that can be repeated: dynamesh@0.1.0

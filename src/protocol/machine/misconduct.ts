@@ -1,4 +1,4 @@
-/** What a peer has seen another member do that the protocol rules out. `protocol/README.md` explains each kind. */
+/** What a peer has seen another member do that the protocol rules out. `docs/design/threat-model.md` explains each kind. */
 export interface Misconduct {
   readonly kind:
     | 'forged-context'

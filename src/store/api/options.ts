@@ -10,7 +10,7 @@ export interface PeerOptions {
   readonly cluster: string
   /**
    * The shared secret that admits peers to the cluster. `npx dynamesh secret` makes one. In a list, the first is the new secret and the
-   * others are still accepted; see "Who gets in" in the README of `src/store`.
+   * others are still accepted; `docs/operating/servers.md` says how to change it.
    * @default none: the cluster stays on this machine
    */
   readonly secret?: string | readonly string[] | undefined

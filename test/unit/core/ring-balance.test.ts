@@ -1,4 +1,4 @@
-/** How even the ring is, and how little moves when it changes: the figures that src/README.md states, checked for several sets of peer ids. */
+/** How even the ring is, and how little moves when it changes: the figures of docs/performance.md, checked for several sets of peer ids. */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { createRing, type Ring, type RingMember } from '../../../src/core/ring/ring.ts'
