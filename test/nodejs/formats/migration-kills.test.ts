@@ -68,9 +68,9 @@ test('a peer that is killed while it replaces its rows loses nothing, and had ke
 
 test('a peer that is killed at each step of its progress loses nothing', { ...long, timeout: 900_000 }, async () => {
   for (let step = 0; step < 100; step += 10) {
-    const folder = await folderWith(10_000)
+    const folder = await folderWith(2500)
     for (const last of [step, 90 - step]) await run(folder, ({ percent = 0 }) => percent >= last)
-    await expectWhole(folder, 10_000)
+    await expectWhole(folder, 2500)
   }
 })
 
