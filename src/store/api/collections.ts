@@ -51,8 +51,7 @@ export interface CodecCollectionOptions<Value> extends Pick<DataTypeCollectionOp
   readonly codec: Codec<Value> | Encrypted<Codec<Value>>
   /**
    * Merges one or more siblings into one value; must not depend on their order. `writes[i]` has the writer and time of `values[i]`.
-   * `'last-write-wins'` takes the sibling with the latest hybrid time and loses concurrent writes: 6 or 7 in 10 when five clients add to
-   * one set (`npm run bench -- experiments one-key-set`).
+   * `'last-write-wins'` takes the sibling with the latest hybrid time and loses concurrent writes. `docs/performance.md` says how many.
    */
   readonly merge: ((values: readonly Value[], writes: readonly SiblingInfo[]) => Value) | 'last-write-wins'
   /** Merges siblings in several orders, and reports `ERR_OPTIONS` if the results differ. @default true if NODE_ENV is 'development' */
@@ -105,49 +104,49 @@ export interface CollectionReads<Value> {
   /** An entry's key is `[list, id]`. An id that is empty, or just too long for that, has the plain key `list:id` and is not listed. */
   readonly list: string
   /**
-   * One entry. Fails with `ERR_VALUE_MALFORMED` or `ERR_DECRYPTION` if none of its values can be read.
+   * Reads one entry. Fails with `ERR_VALUE_MALFORMED` or `ERR_DECRYPTION` if none of its values can be read.
    *
    * @example const { value } = await items.get('milk')
    */
   get(id: string, options?: GetOptions): Promise<Item<Value>>
   /**
-   * All entries in order, whoever stores them.
+   * Reads all entries in order, whoever stores them.
    *
    * @example for (const { id, value } of (await items.entries()).entries) console.log(id, value)
    */
   entries(options?: EntriesOptions): Promise<Entries<Value>>
   /**
-   * The ids of {@link entries}.
+   * Reads the ids of all entries, in order.
    *
    * @example const ids = await items.keys()
    */
   keys(options?: EntriesOptions): Promise<readonly string[]>
   /**
-   * The entries now and after every change on any peer: at most 10,000, and `next` says if there are more.
+   * Yields the entries now and after every change on any peer. It gives at most 10,000, and `next` says if there are more.
    *
    * @example for await (const { entries } of items.watch()) render(entries)
    */
   watch(options?: WatchRangeOptions): AsyncIterable<Entries<Value>>
   /**
-   * One entry now and after every change on any peer.
+   * Yields one entry now and after every change on any peer.
    *
    * @example for await (const { value } of items.watch('milk')) render(value)
    */
   watch(id: string, options?: WatchOptions): AsyncIterable<Item<Value>>
   /**
-   * `watch()` as a store for a UI framework.
+   * Returns what `watch()` yields as a live value, to which a UI framework can subscribe.
    *
    * @example items.live().subscribe(({ entries }) => render(entries))
    */
   live(options?: Omit<WatchRangeOptions, 'signal'>): Live<LiveEntries<Value>>
   /**
-   * `watch(id)` as a store for a UI framework.
+   * Returns what `watch(id)` yields as a live value, to which a UI framework can subscribe.
    *
    * @example items.liveEntry('milk').subscribe(({ value }) => render(value))
    */
   liveEntry(id: string): Live<LiveEntry<Value>>
   /**
-   * {@link Peer.sync} for one entry, or for all.
+   * Returns a live value that says whether the writes of one entry, or of all, are on a server.
    *
    * @example items.sync('milk').subscribe(state => render(state))
    */
@@ -182,7 +181,7 @@ export interface Collection<Value> extends CollectionReads<Value> {
    */
   update(id: string, change: (value: Value | undefined) => Value, options?: UpdateOptions): Promise<PutResult>
   /**
-   * The same, where `change` may answer `undefined`. That leaves the entry as it is, and is then the result of the call.
+   * Here `change` may also answer `undefined`. That leaves the entry as it is, and is then the result of the call.
    *
    * @example await items.update('milk', item => item && { ...item, done: true })
    */
@@ -201,7 +200,7 @@ export interface Collection<Value> extends CollectionReads<Value> {
 /** Entries that merge by themselves. Writes fail like {@link Peer.put}, and with `ERR_VALUE_TYPE` for a value that does not fit. */
 export interface DataTypeCollection<Value> extends Omit<Collection<Value>, 'in' | 'put' | 'delete'> {
   /**
-   * A separate list of the same type. Each list has its own N owners, so groups spread a large collection over the cluster.
+   * Returns a separate list of the same type. Each list has its own N owners, so groups spread a large collection over the cluster.
    *
    * @example const groceries = items.in('groceries')
    */
@@ -223,19 +222,19 @@ export interface DataTypeCollection<Value> extends Omit<Collection<Value>, 'in' 
 /** Entries with your own codec and merge. `put` and `delete` take the context of a read. */
 export interface CodecCollection<Value> extends Omit<Collection<Value>, 'in' | 'put' | 'delete'> {
   /**
-   * See {@link DataTypeCollection.in}.
+   * Returns a separate list with the same codec and merge, like {@link DataTypeCollection.in}.
    *
    * @example const open = carts.in('open')
    */
   in(group: string): CodecCollection<Value>
   /**
-   * See {@link Peer.put}.
+   * Encodes the value and writes it, like {@link Peer.put}. It supersedes what `context` has seen.
    *
    * @example await carts.put('42', context, ['milk'])
    */
   put(id: string, context: ContextInput, value: Value, options?: PutOptions): Promise<PutResult>
   /**
-   * See {@link Peer.delete}.
+   * Deletes what `context` has seen of the entry, like {@link Peer.delete}.
    *
    * @example await carts.delete('42', context)
    */

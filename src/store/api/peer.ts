@@ -39,13 +39,14 @@ export interface Peer extends EventTarget, DeviceCalls {
   readonly replicaId: string
   readonly cluster: string
   /**
-   * The values of a key, and the context for the next write. Fails with `ERR_NOT_KNOWN_YET`, or `ERR_READ_QUORUM` for an explicit `r`.
+   * Reads the values of a key, and the context for the next write. Fails with `ERR_NOT_KNOWN_YET`, or `ERR_READ_QUORUM` for an explicit
+   * `r`.
    *
    * @example const { texts, context } = await peer.get('cart:42')
    */
   get(key: KeyInput, options?: GetOptions): Promise<GetResult>
   /**
-   * The items of a list, keys `[list, item]`, in order and with one quorum.
+   * Reads the items of a list in order, with one quorum. Their keys are `[list, item]`.
    *
    * @example const { entries, next } = await peer.range('chat:7', { reverse: true, limit: 20 })
    */
@@ -75,15 +76,15 @@ export interface Peer extends EventTarget, DeviceCalls {
    */
   delete(key: KeyInput, context: ContextInput, options?: DeleteOptions): Promise<DeleteResult>
   /**
-   * The key's siblings now, after every change that this peer learns of, and whenever `from` changes. If the owners do not answer, it
-   * starts with this peer's local copy, or yields nothing until the key is known.
+   * Yields the key's siblings now, after every change that this peer learns of, and whenever `from` changes. If the owners do not answer,
+   * it starts with this peer's local copy, or yields nothing until the key is known.
    *
    * @example for await (const { texts } of peer.watch('price')) console.log(texts)
    */
   watch(key: KeyInput, options?: WatchOptions): AsyncIterable<WatchChange>
   /**
-   * A range of a list now, and again whenever an item in it is added, changed or deleted, or `from` changes. Like {@link watch}, it starts
-   * with what this device keeps if the owners do not answer. Each change of the list reads the range again, up to `limit` items.
+   * Yields a range of a list now, and again whenever an item in it is added, changed or deleted, or `from` changes. Like {@link watch}, it
+   * starts with what this device keeps if the owners do not answer. Each change of the list reads the range again, up to `limit` items.
    *
    * @throws `ERR_OPTIONS`, `ERR_KEY_*` for the list and the bounds, `ERR_CLOSED`
    *
@@ -91,74 +92,75 @@ export interface Peer extends EventTarget, DeviceCalls {
    */
   watchRange(list: KeyPart, options?: WatchRangeOptions): AsyncIterable<RangeChange>
   /**
-   * Typed entries with your own codec and merge.
+   * Returns a collection of typed entries, with your own codec and merge.
    *
    * @example const best = peer.collection('scores', { codec: json<number>(), merge: scores => Math.max(...scores) })
    */
   collection<Value>(name: string, options: CodecCollectionOptions<Value>): CodecCollection<Value>
   /**
-   * Typed entries that merge by themselves. Throws `ERR_OPTIONS` for a name that is empty or has a colon.
+   * Returns a collection of typed entries that merge by themselves. Throws `ERR_OPTIONS` for a name that is empty or has a colon.
    *
    * @example const items = peer.collection('items', { of: record({ title: text(), done: flag() }) })
    */
   collection<Value>(name: string, options: DataTypeCollectionOptions<Value>): DataTypeCollection<Value>
   /**
-   * Either kind, for options that have the type `CollectionOptions`.
+   * Returns either kind of collection, for options that have the type `CollectionOptions`.
    *
    * @example const entries = peer.collection('entries', options)
    */
   collection<Value>(name: string, options: CollectionOptions<Value>): Collection<Value>
   /**
-   * Who is in a room. A visitor is gone when it unsubscribes, or seven seconds after its tab closed.
+   * Returns a live value of who is in a room. A visitor is gone when it unsubscribes, or seven seconds after its tab closed.
    *
    * @example peer.presence('kitchen').subscribe(visitors => render(visitors))
    */
   presence<State = undefined>(room: string): Presence<State>
   /**
-   * Whether this device's writes are on a server: all, or those in `scope`. Writes are followed from the first call of `sync` or
-   * `collection` on; of earlier ones, those made offline count too.
+   * Returns a live value that says whether this device's writes are on a server: all of them, or those in `scope`. Writes are followed from
+   * the first call of `sync` or `collection` on; of earlier ones, those made offline count too.
    *
    * @example peer.sync().subscribe(state => render(state))
    */
   sync(scope?: SyncScope): Live<SyncState>
   /**
-   * Keys that this peer stores, in byte order.
+   * Yields the keys that this peer stores, in byte order. The options are `prefix`, `limit`, and `after` for the last key of the page
+   * before.
    *
    * @example for await (const { text } of peer.keys({ prefix: 'cart:' })) console.log(text)
    */
   keys(options?: { readonly prefix?: KeyInput; readonly limit?: number; readonly after?: KeyInput }): AsyncIterable<KeyInfo>
   /**
-   * The members that this peer knows, itself included.
+   * Returns the members that this peer knows, itself included.
    *
    * @example const servers = peer.members().filter(({ durable }) => durable)
    */
   members(): readonly MemberInfo[]
   /**
-   * The owners of every partition.
+   * Returns the owners of every partition, and warnings about what the ring cannot do.
    *
    * @example console.log(peer.ring().warnings)
    */
   ring(): RingInfo
   /**
-   * Where a key is stored.
+   * Returns where a key is stored: its partition, its owners, and the peers that would stand in for them.
    *
    * @example const { owners } = peer.place('cart:42')
    */
   place(key: KeyInput): KeyPlacement
   /**
-   * The state of this peer, its connections and its storage.
+   * Returns the state of this peer, its connections and its storage.
    *
    * @example const isOffline = peer.status().state === 'isolated'
    */
   status(): PeerStatus
   /**
-   * Counters and gauges since the start, by name.
+   * Returns the counters and gauges since the start, by name.
    *
    * @example console.log(peer.metrics()['put.started'])
    */
   metrics(): Readonly<Record<string, number>>
   /**
-   * Adds addresses to join by.
+   * Adds addresses to join by, in the same forms as the option `join`.
    *
    * @example peer.join(other.status().addresses)
    */
@@ -170,7 +172,7 @@ export interface Peer extends EventTarget, DeviceCalls {
    */
   cutNetwork(isCut: boolean): void
   /**
-   * Dry run of a membership change.
+   * Says what would move if these members joined, left or were evicted. It changes nothing.
    *
    * @example const { size, warnings } = peer.planChange({ leave: [peer.peerId] })
    */
@@ -207,7 +209,7 @@ export interface Peer extends EventTarget, DeviceCalls {
    */
   renewTicket(): Promise<void>
   /**
-   * Stops; the data and the place in the ring stay. Calls in flight settle first. Stopping twice is fine.
+   * Stops the peer. The data and the place in the ring stay. Calls in flight settle first. Stopping twice is fine.
    *
    * @example await peer.stop()
    */

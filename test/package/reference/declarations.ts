@@ -34,22 +34,23 @@ export function exportsOf(module: Module): ReadonlyMap<string, ts.Symbol> {
 
 export const declarationsOf = (symbol: ts.Symbol): readonly ts.Declaration[] => symbol.declarations ?? []
 
-function exported(module: Module, name: string): ts.Symbol {
-  const symbol = exportsOf(module).get(name)
-  if (symbol === undefined) throw new Error(`src/${module}.ts does not export ${name}`)
+/** The export of this name in the first module that has one. */
+function exported(name: string): ts.Symbol {
+  const symbol = modules.map(module => exportsOf(module).get(name)).find(each => each !== undefined)
+  if (symbol === undefined) throw new Error(`no module of the reference exports ${name}`)
   return symbol
 }
 
 /** The members that an interface declares itself. */
-export function ownMembersOf(name: string, module: Module = 'entry/nodejs'): readonly ts.TypeElement[] {
-  return declarationsOf(exported(module, name))
+export function ownMembersOf(name: string): readonly ts.TypeElement[] {
+  return declarationsOf(exported(name))
     .filter(ts.isInterfaceDeclaration)
     .flatMap(({ members }) => [...members])
 }
 
 /** The members of an interface, with those that it inherits from other interfaces of the sources. */
 export function allMembersOf(name: string): readonly ts.TypeElement[] {
-  const type = checker.getDeclaredTypeOfSymbol(exported('entry/nodejs', name))
+  const type = checker.getDeclaredTypeOfSymbol(exported(name))
   const inherited = type.getProperties().flatMap(declarationsOf).filter(ts.isTypeElement)
   const isOurs = (member: ts.Node): boolean => !member.getSourceFile().fileName.includes('/node_modules/')
   return [...new Set([...ownMembersOf(name), ...inherited.filter(isOurs)])]

@@ -10,7 +10,7 @@ export function errorSections(): string {
 }
 
 function errorSection({ code, retryable }: { readonly code: string; readonly retryable: boolean }): readonly string[] {
-  const declaration = ownMembersOf('ErrorTable', 'core/error-table').find(member => nameOf(member) === code)
+  const declaration = ownMembersOf('ErrorTable').find(member => nameOf(member) === code)
   if (declaration === undefined) throw new Error(`${code} is not in src/core/error-table.ts`)
   return [
     `### ${code}`,
