@@ -1,10 +1,10 @@
 # An edge peer. docs/operating/servers.md in the package shows how to build and run it.
 ARG BASE=docker.io/library/node:24-slim
 FROM $BASE
-# Name a version for a build that can be repeated: dynamesh@0.1.0
-ARG PACKAGE=dynamesh
+# The address of a packed tarball. There is no default, because dynamesh has no release on npm.
+ARG PACKAGE
 WORKDIR /opt/dynamesh
-RUN npm install --no-audit --no-fund "$PACKAGE" && mkdir /data && chown node:node /data
+RUN npm install --no-audit --no-fund "${PACKAGE:?give --build-arg PACKAGE=the address of a tarball}" && mkdir /data && chown node:node /data
 ENV PATH=/opt/dynamesh/node_modules/.bin:$PATH
 USER node
 # The default data folder is below this one, so `dynamesh status` in the container needs no flag.
