@@ -30,7 +30,7 @@ function linesThatMatch(files: readonly string[], pattern: RegExp): readonly str
 describe('files', () => {
   test('the top level holds what is expected there, and nothing else', () => {
     const ours = ['src', 'web', 'test', 'docs', 'package.json', 'tsconfig.json', 'vite.config.ts', 'README.md', 'CHANGELOG.md', 'LICENSE']
-    const forTools = ['build.ts', 'package-lock.json', '.ci', '.git', '.gitignore', '.oxlintrc.json', '.oxfmtrc.json']
+    const forTools = ['package-lock.json', '.ci', '.git', '.gitignore', '.oxlintrc.json', '.oxfmtrc.json']
     const ignored = readText('.gitignore')
       .split('\n')
       .map(line => line.replace(/\/$/, ''))
