@@ -40,7 +40,7 @@ describe('what happens to a database in a browser', () => {
     await removeDatabase(name)
   })
 
-  test('B089: a connection that the browser closed is opened again, and nothing is lost', async () => {
+  test('a connection that the browser closed is opened again, and nothing is lost', async () => {
     await storage.write([put('before', '1')])
     await storage.close()
     const connections = await connectionsOf(async () => storage.open())
@@ -104,7 +104,7 @@ describe('a database that cannot be a storage is refused', () => {
     await removeDatabase(name)
   })
 
-  test('B083: a database of a newer format, naming the release to install', async () => {
+  test('a database of a newer format, naming the release to install', async () => {
     const name = crypto.randomUUID()
     const storage = indexedDbStorage(name)
     await storage.open()

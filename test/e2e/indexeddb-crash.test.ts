@@ -196,7 +196,7 @@ test('a page that is reloaded while it writes opens its storage again and finds 
   await kill(reloading)
 }, 60_000)
 
-test('B085: an exhausted quota refuses a write entirely; reads and deletes continue, and writes resume once there is room', async () => {
+test('an exhausted quota refuses a write entirely; reads and deletes continue, and writes resume once there is room', async () => {
   const started = await start(join(place, 'quota'))
   const { page } = started
   const session = await page.context().newCDPSession(page)
@@ -211,7 +211,7 @@ test('B085: an exhausted quota refuses a write entirely; reads and deletes conti
   await kill(started)
 }, 60_000)
 
-test('B085: at the quota, the reserve makes room to delete small rows', async () => {
+test('at the quota, the reserve makes room to delete small rows', async () => {
   const started = await start(join(place, 'quota of small rows'))
   const session = await started.page.context().newCDPSession(started.page)
   await session.send('Storage.overrideQuotaForOrigin', { origin: new URL(address).origin, quotaSize: 2 * 1024 * 1024 })

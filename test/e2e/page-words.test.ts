@@ -53,12 +53,12 @@ describe('an invite link', () => {
     [`#cluster=shop&join=${encodeURIComponent(address.slice(0, -9))}`, 'whole peer id'],
     [`#cluster=shop&join=${encodeURIComponent('/ip4/127.0.0.1/tcp/4001/ws')}`, 'whole peer id'],
     ['#cluster=shop&join=javascript:alert(1)', 'not an address']
-  ])('B118: %s is refused, saying why', (fragment, why) => {
+  ])('%s is refused, saying why', (fragment, why) => {
     expect(() => parseInvite(fragment)).toThrow(expect.objectContaining({ code: 'ERR_INVITE' }))
     expect(() => parseInvite(fragment)).toThrow(why)
   })
 
-  test('B118: is refused wherever it was cut', () => {
+  test('is refused wherever it was cut', () => {
     const { hash } = new URL(inviteLink('http://localhost/', { cluster: 'shop', join: [address], peers: [] }))
     for (let length = '#cluster='.length; length < hash.length; length++) {
       expect(() => parseInvite(hash.slice(0, length)), hash.slice(0, length)).toThrow(/invite/i)

@@ -151,7 +151,7 @@ describe('two tabs that were cut off', () => {
 describe('keys and values from strangers', () => {
   const markup = '<img src=x onerror="document.title=\'taken\'">'
 
-  test('B112: are text and never markup', async () => {
+  test('are text and never markup', async () => {
     for (const page of both()) await openKey(page, markup)
     await put(left.page, `${markup}\n<script>document.title='taken'</script>\njavascript:alert(1)`)
     await expect.poll(() => right.page.locator('.value').innerText(), patient).toContain('onerror')
@@ -162,7 +162,7 @@ describe('keys and values from strangers', () => {
     }
   })
 
-  test('B112: of a whole mebibyte are truncated with their length shown, and the page stays usable', long, async () => {
+  test('of a whole mebibyte are truncated with their length shown, and the page stays usable', long, async () => {
     const { page } = left
     await openKey(page, 'long')
     await page.getByText('Nothing is stored under this key.').waitFor(patient)
@@ -353,7 +353,7 @@ describe('a tab', () => {
     await copy.close()
   })
 
-  test('B092: whose data was cleared is refilled and says so, and shows whether the browser will keep it', long, async () => {
+  test('whose data was cleared is refilled and says so, and shows whether the browser will keep it', long, async () => {
     const { page } = left
     const devtools = await context.newCDPSession(page)
     await devtools.send('Storage.clearDataForOrigin', { origin: new URL(page.url()).origin, storageTypes: 'indexeddb' })
@@ -366,7 +366,7 @@ describe('an invite', () => {
   const peerId = '12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp'
   const join = encodeURIComponent(`/ip4/127.0.0.1/tcp/1/ws/p2p/${peerId}`)
 
-  test('B118: that is damaged joins nothing and says why', async () => {
+  test('that is damaged joins nothing and says why', async () => {
     const page = await context.newPage()
     await page.goto(`${demo.url}#cluster=demo&join=%2Fip4%2F127.0.0.1%2Ftcp%2F1%2Fws%2Fp2p%2F12D3Koo`)
     await page
@@ -422,7 +422,7 @@ describe('an invite', () => {
 })
 
 describe('a page that may not be a peer', () => {
-  test('B113: says that it needs https:// or localhost', async () => {
+  test('says that it needs https:// or localhost', async () => {
     const insecure = await chromium.launch(launchOptions(['--host-resolver-rules=MAP shop.test 127.0.0.1']))
     try {
       const page = await insecure.newPage()
@@ -441,14 +441,14 @@ describe('a page that may not be a peer', () => {
     }
   })
 
-  test('B113: opened as a file, says so without its script', async () => {
+  test('opened as a file, says so without its script', async () => {
     const page = await context.newPage()
     await page.goto(new URL('../../dist/web/index.html', import.meta.url).href)
     await page.getByText('the page was opened as a file').waitFor()
     await page.close()
   })
 
-  test('B115: without WebRTC is still a peer, and says how it reaches the others', long, async () => {
+  test('without WebRTC is still a peer, and says how it reaches the others', long, async () => {
     const blocked = await browser.newContext()
     await blocked.addInitScript(() => {
       Object.defineProperty(globalThis, 'RTCPeerConnection', { value: undefined })

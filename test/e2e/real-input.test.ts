@@ -217,7 +217,7 @@ describe('faults in the middle of writes', () => {
     return workload
   }
 
-  test('B095: an edge peer killed with -9 comes back, nothing acknowledged is missing, and the hints for it drain', async () => {
+  test('an edge peer killed with -9 comes back, nothing acknowledged is missing, and the hints for it drain', async () => {
     const victim = cluster.edges[1]
     const survivors = cluster.peers.filter(peer => peer !== victim)
     const before = victim.peerId

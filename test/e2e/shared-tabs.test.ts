@@ -19,7 +19,7 @@ async function closeAll(): Promise<void> {
 }
 
 test.each(['closed', 'crashed', 'frozen', ...(isLong ? (['navigated', 'hanging'] as const) : [])] as const)(
-  'B116: four tabs write while their leader is %s, and every write counts once',
+  'four tabs write while their leader is %s, and every write counts once',
   async way => {
     while (site.tabs.size < 4) await site.open()
     await site.inAll(() => app.write(100))

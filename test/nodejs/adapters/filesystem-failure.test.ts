@@ -67,7 +67,7 @@ describe('a folder that cannot be a storage is refused and left as it was', () =
     for (const result of both) if (result.status === 'fulfilled') await result.value.close()
   })
 
-  test('B083: a folder of a newer format is not changed by a single byte', async () => {
+  test('a folder of a newer format is not changed by a single byte', async () => {
     await (await opened()).close()
     await writeFile(join(folder, 'FORMAT'), 'dynamesh storage format 7\nneeds dynamesh >= 4.2.0\n')
     const before = await contents(folder)
@@ -191,7 +191,7 @@ describe('a disk without room', () => {
 })
 
 describe('a process without file descriptors', () => {
-  test('B086: opening and writing fail with EMFILE, and recover once descriptors are free', async () => {
+  test('opening and writing fail with EMFILE, and recover once descriptors are free', async () => {
     const script = fileURLToPath(new URL('no-files-left-writer.ts', import.meta.url))
     const { stdout } = await promisify(execFile)('sh', ['-c', 'ulimit -n 100; exec "$0" "$1" "$2"', process.execPath, script, folder])
     const result = JSON.parse(stdout) as Record<string, unknown>
@@ -202,7 +202,7 @@ describe('a process without file descriptors', () => {
 })
 
 describe('damage on the disk', () => {
-  test('B079: a log truncated at any byte by a crash opens in the state after a complete write', async () => {
+  test('a log truncated at any byte by a crash opens in the state after a complete write', async () => {
     const storage = await opened()
     const states = ['']
     for (let index = 0; index < 30; index++) {

@@ -106,7 +106,7 @@ describe('a join address', () => {
     ['with /ws at a TCP port', async () => `${placeOf(await started())}/ws`, 'No WebSocket'],
     ['without /ws at a WebSocket port', async () => placeOf(await started({ listen: [`${at(0)}/ws`] })).replace('/ws', ''), 'is no peer'],
     ['whose name does not resolve', unknownName, 'name does not resolve']
-  ])('B106: %s causes one warning, with the reason and what to do', async (_what, place, reason) => {
+  ])('%s causes one warning, with the reason and what to do', async (_what, place, reason) => {
     const address = `${await place()}/p2p/${somebody}`
     const { clock, warnings } = await failing(() => [address])
     await clock.advance(5000)

@@ -134,7 +134,7 @@ describe('a stranger', () => {
     expect(target.metrics.snapshot()['wire.malformed']).toBe(1)
   })
 
-  test('B049: that opens a stream and sends nothing is reset after the hello timeout', async () => {
+  test('that opens a stream and sends nothing is reset after the hello timeout', async () => {
     const { clock, expire } = clockOfHellos()
     const [target, stranger] = [await openTarget({ clock }), await openStranger()]
     const stream = await dial(stranger, target)
@@ -184,7 +184,7 @@ describe('a stranger', () => {
     await expect.poll(() => streams, { timeout: 4000 }).toBe(2)
   })
 
-  test('B050: that opens a second request stream, or a bulk stream before admission, gets only resets for it', async () => {
+  test('that opens a second request stream, or a bulk stream before admission, gets only resets for it', async () => {
     const [target, stranger] = [await openTarget(), await openStranger()]
     const first = await dial(stranger, target)
     const second = await dial(stranger, target)
@@ -195,7 +195,7 @@ describe('a stranger', () => {
     expect(first.status).toBe('open')
   })
 
-  test('B053: that does not speak our protocol is reported as unsupported, and dialled again only much later', async () => {
+  test('that does not speak our protocol is reported as unsupported, and dialled again only much later', async () => {
     const stranger = await openStranger(['/ip4/127.0.0.1/tcp/0'])
     const target = await openTarget({ join: stranger.getMultiaddrs().map(String) })
     const refused = await target.seen.seen('refused')
@@ -311,7 +311,7 @@ describe('two runs of one identity', () => {
     await younger.seen.seen('frame')
   })
 
-  test('B077: the older run is told that its identity is in use when it connects second', async () => {
+  test('the older run is told that its identity is in use when it connects second', async () => {
     const target = await openTarget()
     const younger = await openTarget({ ...at(2_000), join: target.network.addresses() })
     await younger.seen.seen('connected')
@@ -321,7 +321,7 @@ describe('two runs of one identity', () => {
     expect(younger.seen.of('disconnected')).toEqual([])
   })
 
-  test('B077: a peer that dials its own identity elsewhere is told', async () => {
+  test('a peer that dials its own identity elsewhere is told', async () => {
     const first = await openTarget({ seed })
     const address = first.network.addresses()[0]?.replace(/\/p2p\/.*/, '') ?? ''
     const second = await openTarget({ seed, join: [address] })

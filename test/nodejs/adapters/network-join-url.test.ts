@@ -63,7 +63,7 @@ test.each([
   ['is a page', 200, '<!doctype html>', /not a list of peers/],
   ['is null', 200, 'null', /not a list of peers/],
   ['is too long', 200, `{"join":["/ip4/127.0.0.1/tcp/1/ws"]${' '.repeat(70_000)}}`, /not a list of peers/]
-])('B106: a list that %s is reported', async (_, status, body, reason) => {
+])('a list that %s is reported', async (_, status, body, reason) => {
   await expect(fetchPeerList(await serve(status, body), new AbortController().signal, testClock)).rejects.toThrow(reason)
 })
 

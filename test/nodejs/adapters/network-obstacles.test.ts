@@ -15,7 +15,7 @@ test.each([
   ['no-path', ['stun:a'], ['host', 'srflx']],
   ['turn-failed', ['turn:a'], ['host', 'srflx']],
   ['no-path', ['turn:a'], ['relay']]
-])('B115: the reason is %s when the servers %j give the candidates %j', (reason, servers, types) => {
+])('the reason is %s when the servers %j give the candidates %j', (reason, servers, types) => {
   expect(
     judgeCandidates(
       servers.map(urls => ({ urls })),
@@ -29,7 +29,7 @@ test.each([
   ['no-answer', ['/dns4/a.example/tcp/2/ws', '/dns4/a.example/tcp/443/wss']],
   ['not-dialable', ['/ip4/10.0.0.1/tcp/443/wss']],
   ['no-relay', [`/dns4/a.example/tcp/443/wss/p2p/${relay}/p2p-circuit`]]
-])('B106: an https page says %s of a peer at %j', (reason, addresses) => {
+])('an https page says %s of a peer at %j', (reason, addresses) => {
   vi.stubGlobal('location', { protocol: 'https:' })
   onTestFinished(() => void vi.unstubAllGlobals())
   expect(dialObstacle(addresses, address => browserTransports.barrier(address, false)).reason).toBe(reason)

@@ -40,7 +40,7 @@ function hidden(relay: Running): Promise<Running> {
 }
 
 describe('a peer that cannot be dialled', () => {
-  test('B076: is reached through a relay without limits, for requests and for bulk transfer', async () => {
+  test('is reached through a relay without limits, for requests and for bulk transfer', async () => {
     const relay = await run({ relay: true })
     const a = await hidden(relay)
     const b = await run({ listen: [], join: relay.network.addresses() })

@@ -71,7 +71,7 @@ const usageMistakes: [words: string[], ...mentioned: string[]][] = [
 ]
 
 describe('a mistake on the command line', () => {
-  test.each(usageMistakes)('B097: %j is reported with the flag and the value, and exits with 64', async (words, ...mentioned) => {
+  test.each(usageMistakes)('%j is reported with the flag and the value, and exits with 64', async (words, ...mentioned) => {
     const { code, stderr, stdout } = await runCommand(words)
     expect(code).toBe(64)
     for (const text of mentioned) expect(stderr).toContain(text)
@@ -151,7 +151,7 @@ describe('help', () => {
 })
 
 describe('a start that fails', () => {
-  test('B097: on a port in use names the port and the flag, and exits with 69', async () => {
+  test('on a port in use names the port and the flag, and exits with 69', async () => {
     const server = createServer().listen(0, '127.0.0.1')
     await once(server, 'listening')
     const address = server.address()
@@ -216,7 +216,7 @@ describe('a configuration file', () => {
     ['no text', Buffer.from([0xff, 0xfe, 0x00]), 'UTF-8']
   ]
 
-  test.each(broken)('B103: with %s is refused with the location of the error, and exits with 78', async (_, text, ...mentioned) => {
+  test.each(broken)('with %s is refused with the location of the error, and exits with 78', async (_, text, ...mentioned) => {
     const folder = await mkdtemp(join(tmpdir(), 'dynamesh-config-'))
     await writeFile(join(folder, 'c.json'), text)
     const { code, stderr } = await runCommand(['start', '--config', 'c.json'], { folder })

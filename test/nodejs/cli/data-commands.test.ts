@@ -62,7 +62,7 @@ describe('put and get', () => {
     }
   })
 
-  test('B098: get of an absent key says so on standard error only, and differs from an empty value', async () => {
+  test('get of an absent key says so on standard error only, and differs from an empty value', async () => {
     await run(['put', 'empty', '--value', ''])
     expect(await run(['get', 'empty'])).toMatchObject({ code: 0, text: '', stderr: '' })
     const absent = await run(['get', 'absent'])
@@ -162,7 +162,7 @@ describe('put and get', () => {
 })
 
 describe('get to a terminal', () => {
-  test('B100: escapes control characters, unless --raw is given', async () => {
+  test('escapes control characters, unless --raw is given', async () => {
     const value = '\u001b[31mred\u0007\nnext\u202e'
     await run(['put', 'a', '--value', value])
     expect((await run(['get', 'a'], { isTerminal: true })).text).toBe(`${String.raw`\u001b[31mred\u0007`}\nnext${String.raw`\u202e`}\n`)
@@ -349,7 +349,7 @@ describe('an error of the peer', () => {
   test.each([
     ['SIGINT', 130],
     ['SIGTERM', 143]
-  ])('B101: %s during a put learns from the peer what became of the write', async (signal, expected) => {
+  ])('%s during a put learns from the peer what became of the write', async (signal, expected) => {
     store.hold = true
     const interruption = new AbortController()
     const result = run(['put', 'a', '--value', 'v', '--add-sibling'], { interrupted: interruption.signal })
@@ -422,7 +422,7 @@ describe('the control socket', () => {
     expect((await runCommand(['status', '--data', deep])).code).toBe(69)
   })
 
-  test('B095: left behind by a killed peer is replaced', async () => {
+  test('left behind by a killed peer is replaced', async () => {
     const dead = await mkdtemp(join(tmpdir(), 'dynamesh-dead-'))
     await writeFile(join(dead, 'control.sock'), 'not a socket')
     await chmod(join(dead, 'control.sock'), 0o600)

@@ -106,7 +106,7 @@ describe('three peers', () => {
     ).toEqual([4, 4, 4])
   })
 
-  test('B101: let a reader close the pipe early without an error', async () => {
+  test('let a reader close the pipe early without an error', async () => {
     const file = join(root, 'big')
     await writeFile(file, new Uint8Array(valueBytesMax))
     await through(0, ['put', 'big', file])
@@ -250,7 +250,7 @@ test.each([
   expect(result.code).toBe(expected)
 })
 
-test('B110: an old Node.js is refused before anything is imported', async () => {
+test('an old Node.js is refused before anything is imported', async () => {
   const pretend = `data:text/javascript,Object.defineProperty(process,'versions',{value:{...process.versions,node:'20.19.0'}})`
   const { code, stderr, stdout } = await runProcess(['--help'], { nodeFlags: ['--import', pretend] })
   expect(code).toBe(78)

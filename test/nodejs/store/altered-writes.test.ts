@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { keyTexts, nextEvent, reachableMembers, startPeer, until } from '../../setup/peers.ts'
 
-test('B062: a replica write that was altered on its way is not stored, and its connection is closed', async () => {
+test('a replica write that was altered on its way is not stored, and its connection is closed', async () => {
   const value = 'v'.repeat(10_000)
   const [port = 0] = await freePorts('127.0.0.1', 1)
   let isAltering = true

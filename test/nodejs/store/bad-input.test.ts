@@ -11,26 +11,26 @@ nothingEscapes()
 
 describe('keys are bytes', () => {
   test.each([
-    ['B003', '__proto__'],
-    ['B003', 'constructor'],
-    ['B003', 'toString'],
-    ['B007', '../../etc/passwd'],
-    ['B007', '../../x'],
-    ['B007', 'a/b'],
-    ['B007', 'C:\\x'],
-    ['B007', '.'],
-    ['B007', '..'],
-    ['B007', 'CON'],
-    ['B007', 'nul'],
-    ['B007', 'dot.'],
-    ['B007', 'space '],
-    ['B008', 'nul\u0000byte'],
-    ['B008', 'line\nfeed'],
-    ['B008', '\u001B[31mred'],
-    ['B008', '\u202Ertl'],
-    ['B009', 'k'.repeat(1024)],
-    ['B009', '😀']
-  ])('%s %j is an ordinary key', async (_id, key) => {
+    '__proto__',
+    'constructor',
+    'toString',
+    '../../etc/passwd',
+    '../../x',
+    'a/b',
+    'C:\\x',
+    '.',
+    '..',
+    'CON',
+    'nul',
+    'dot.',
+    'space ',
+    'nul\u0000byte',
+    'line\nfeed',
+    '\u001B[31mred',
+    '\u202Ertl',
+    'k'.repeat(1024),
+    '😀'
+  ])('%j is an ordinary key', async key => {
     const peer = await startPeer()
     await peer.put(key, undefined, `value of ${key}`)
     expect((await peer.get(key)).texts).toEqual([`value of ${key}`])
@@ -39,7 +39,7 @@ describe('keys are bytes', () => {
     expect(Object.keys(Object.prototype)).toEqual([])
   })
 
-  test('B005: composed and decomposed forms are two keys', async () => {
+  test('composed and decomposed forms are two keys', async () => {
     const peer = await startPeer()
     await peer.put('é', undefined, 'composed')
     await peer.put('e\u0301', undefined, 'decomposed')
@@ -48,7 +48,7 @@ describe('keys are bytes', () => {
     expect(await keyTexts(peer)).toEqual(['e\u0301', 'é'])
   })
 
-  test('B008: bytes that are not text are valid as a key and as a value', async () => {
+  test('bytes that are not text are valid as a key and as a value', async () => {
     const peer = await startPeer()
     const key = Uint8Array.of(0xff, 0, 0xfe)
     await peer.put(key, undefined, key)
@@ -56,7 +56,7 @@ describe('keys are bytes', () => {
     for await (const row of peer.keys()) expect(row).toMatchObject({ key, text: undefined })
   })
 
-  test('B014: shared memory, Buffers and partial views are copied when they are passed in', async () => {
+  test('shared memory, Buffers and partial views are copied when they are passed in', async () => {
     const peer = await startPeer()
     const shared = new Uint8Array(new SharedArrayBuffer(3))
     shared.set([1, 2, 3])
@@ -72,7 +72,7 @@ describe('keys are bytes', () => {
 })
 
 describe('contexts', () => {
-  test('B026: a truncated context or one with a flipped bit is refused, and the siblings stay', async () => {
+  test('a truncated context or one with a flipped bit is refused, and the siblings stay', async () => {
     const peer = await startPeer()
     await peer.put('k', undefined, 'one')
     await peer.put('k', undefined, 'two')
@@ -91,7 +91,7 @@ describe('contexts', () => {
     expect((await peer.get('k')).texts.toSorted()).toEqual(['one', 'two'])
   })
 
-  test('B028: a context of another key, cluster or version is refused, and the error says to read again', async () => {
+  test('a context of another key, cluster or version is refused, and the error says to read again', async () => {
     const [peer, other] = [await startPeer(), await startPeer({ cluster: 'other' })]
     const { context } = await peer.put('k', undefined, 'kept')
     const foreign = await other.put('k', undefined, 'theirs')
@@ -112,7 +112,7 @@ describe('contexts', () => {
     expect((await peer.get('k')).texts).toEqual(['kept'])
   })
 
-  test('B034: a delete without context is refused unless it is forced', async () => {
+  test('a delete without context is refused unless it is forced', async () => {
     const peer = await startPeer()
     await peer.put('k', undefined, 'one')
     await peer.put('k', undefined, 'two')
@@ -123,7 +123,7 @@ describe('contexts', () => {
     expect((await peer.get('k')).values).toEqual([])
   })
 
-  test('B035: a delete of a key that is not there writes nothing', async () => {
+  test('a delete of a key that is not there writes nothing', async () => {
     const peer = await startPeer()
     expect(await peer.delete('k', undefined)).toMatchObject({ existed: false })
     expect(await peer.delete('k', (await peer.get('k')).context)).toMatchObject({ existed: false })
@@ -132,7 +132,7 @@ describe('contexts', () => {
 })
 
 describe('limits', () => {
-  test('B010: past keysMax new keys are refused, known ones can still be written', async () => {
+  test('past keysMax new keys are refused, known ones can still be written', async () => {
     const peer = await startPeer({ keysMax: 3 })
     for (const key of ['a', 'b', 'c']) await peer.put(key, undefined, 'v')
     expect(await errorOf(() => peer.put('d', undefined, 'v'))).toMatchObject({ code: 'ERR_MAX_KEYS', class: 'LimitError', outcome: 'none' })
@@ -141,7 +141,7 @@ describe('limits', () => {
     expect(await keyTexts(peer)).toEqual(['a', 'b', 'c'])
   })
 
-  test('B031, B032: blind writes become siblings up to the bound; then the error carries the siblings to merge', async () => {
+  test('blind writes become siblings up to the bound; then the error carries the siblings to merge', async () => {
     const peer = await startPeer()
     for (let count = 0; count < siblingsMax; count++) await peer.put('k', undefined, `${count}`)
     const error = await errorOf(() => peer.put('k', undefined, 'one too many'))
@@ -153,7 +153,7 @@ describe('limits', () => {
     expect((await peer.get('k')).texts).toEqual(['merged'])
   })
 
-  test('B040: 100,000 concurrent puts are accepted up to the bound; the rest are refused at once and can be retried', long, async () => {
+  test('100,000 concurrent puts are accepted up to the bound; the rest are refused at once and can be retried', long, async () => {
     const peer = await startPeer()
     const settled = await Promise.allSettled(
       Array.from({ length: 100_000 }, (_, index) => peer.put(`k${index}`, undefined, 'v', { timeoutMs: 600_000 }))
@@ -168,7 +168,7 @@ describe('limits', () => {
     expect((await peer.put(`k${again}`, undefined, 'v')).siblings).toBe(1)
   })
 
-  test('B040: large concurrent puts are accepted up to the byte bound; the rest are refused at once and can be retried', async () => {
+  test('large concurrent puts are accepted up to the byte bound; the rest are refused at once and can be retried', async () => {
     const peer = await startPeer()
     const value = new Uint8Array(valueBytesMax)
     const settled = await Promise.allSettled(
@@ -184,7 +184,7 @@ describe('limits', () => {
 })
 
 describe('quorums that are not reached', () => {
-  test('B022, B023: say how many answered, and carry dot and partial values', async () => {
+  test('say how many answered, and carry dot and partial values', async () => {
     const [first, second] = await startCluster(2)
     if (first === undefined || second === undefined) return
     await first.put('k', undefined, 'before', { w: 2 })
@@ -206,7 +206,7 @@ describe('quorums that are not reached', () => {
 })
 
 describe('a stopped peer', () => {
-  test('B037: refuses every call, and can be stopped and shown again', async () => {
+  test('refuses every call, and can be stopped and shown again', async () => {
     const peer = await startPeer()
     await peer.put('k', undefined, 'v')
     const keys = peer.keys()

@@ -66,29 +66,26 @@ function pingTwice(): Uint8Array {
 }
 
 /** A peer's mistake: what it sends, and the code in the host's log (`undefined` if the mistake is tolerated). */
-type BadPeer = readonly [id: string, input: string, code: ErrorCode | undefined, says: (visit: Visit) => unknown, told?: RegExp]
+type BadPeer = readonly [input: string, code: ErrorCode | undefined, says: (visit: Visit) => unknown, told?: RegExp]
 
 const beforeAdmission: readonly BadPeer[] = [
-  ['B046', 'a frame that claims 4 GiB', 'ERR_WIRE_FRAME_TOO_LARGE', () => Uint8Array.of(0xff, 0xff, 0xff, 0xff, 1, 2, 3)],
-  ['B047', 'a hello with a number of 11 bytes', 'ERR_WIRE_BAD_VARINT', visit => altered(visit, [8, ...Array<number>(10).fill(0xff), 1])],
+  ['a frame that claims 4 GiB', 'ERR_WIRE_FRAME_TOO_LARGE', () => Uint8Array.of(0xff, 0xff, 0xff, 0xff, 1, 2, 3)],
+  ['a hello with a number of 11 bytes', 'ERR_WIRE_BAD_VARINT', visit => altered(visit, [8, ...Array<number>(10).fill(0xff), 1])],
   [
-    'B052',
     'a hello with garbage behind it',
     'ERR_WIRE_MALFORMED',
     async visit => said(visit, Uint8Array.of(...greetingOf(await member(visit), cluster), 0, 0))
   ],
-  ['B053', 'a newer version only', 'ERR_WIRE_UNSUPPORTED', visit => altered(visit, [8, 7, 16, 9]), /speaks 1\.\.1, the refused one 7\.\.9/],
-  ['B053', 'a frame of an unknown kind', 'ERR_WIRE_UNEXPECTED', () => frame(99)],
-  ['B055', 'a hello with text where a number belongs', 'ERR_WIRE_MALFORMED', visit => altered(visit, [10, 1, 65, 16, 1])],
+  ['a newer version only', 'ERR_WIRE_UNSUPPORTED', visit => altered(visit, [8, 7, 16, 9]), /speaks 1\.\.1, the refused one 7\.\.9/],
+  ['a frame of an unknown kind', 'ERR_WIRE_UNEXPECTED', () => frame(99)],
+  ['a hello with text where a number belongs', 'ERR_WIRE_MALFORMED', visit => altered(visit, [10, 1, 65, 16, 1])],
   [
-    'B058',
     "another peer's ticket",
     'ERR_NOT_ADMITTED',
     visit => hello(visit, member(visit, memberTerms, keys.own, visit.host.peerId as PeerId)),
     /ticket/
   ],
   [
-    'B058',
     "another peer's whole member record",
     'ERR_NOT_ADMITTED',
     async visit => {
@@ -101,43 +98,32 @@ const beforeAdmission: readonly BadPeer[] = [
     /ticket/
   ],
   [
-    'B059',
     'a hello that is not encrypted',
     'ERR_NOT_ADMITTED',
     async visit => helloFrame(Uint8Array.of(0, ...greetingOf(await member(visit), cluster))),
     /secret/
   ],
-  ['B059', 'no ticket', 'ERR_NOT_ADMITTED', visit => hello(visit, Promise.resolve(recordOf(visit.guest.identity, cluster))), /secret/],
+  ['no ticket', 'ERR_NOT_ADMITTED', visit => hello(visit, Promise.resolve(recordOf(visit.guest.identity, cluster))), /secret/],
   [
-    'B059',
     'a ticket by another secret',
     'ERR_NOT_ADMITTED',
     visit => hello(visit, member(visit, memberTerms, keys.other), keys.other),
     /another secret/
   ],
   [
-    'B059',
     'a ticket of another cluster',
     'ERR_NOT_ADMITTED',
     visit => hello(visit, member(visit, memberTerms, keys.elsewhere), keys.elsewhere),
     /cluster name/
   ],
+  ['a ticket that has expired', 'ERR_NOT_ADMITTED', visit => hello(visit, member(visit, { ...memberTerms, expiresMs: 1000 })), /expired/],
   [
-    'B059',
-    'a ticket that has expired',
-    'ERR_NOT_ADMITTED',
-    visit => hello(visit, member(visit, { ...memberTerms, expiresMs: 1000 })),
-    /expired/
-  ],
-  [
-    'B059',
     'a ticket with a wrong signature in a hello that is right',
     'ERR_NOT_ADMITTED',
     visit => hello(visit, member(visit, memberTerms, keys.other)),
     /ticket/
   ],
   [
-    'B109',
     'another number of replicas',
     'ERR_CLUSTER_CONFIG_MISMATCH',
     async visit => said(visit, greetingOf(await member(visit), cluster, 5)),
@@ -146,18 +132,16 @@ const beforeAdmission: readonly BadPeer[] = [
 ]
 
 const afterAdmission: readonly BadPeer[] = [
-  ['B046', 'a message that claims 4 GiB', 'ERR_WIRE_FRAME_TOO_LARGE', () => Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0)],
-  ['B047', 'a message with a number that is not in its shortest form', 'ERR_WIRE_BAD_VARINT', () => bytesFrame(0x8a, 0)],
-  ['B052', 'two messages in one frame', 'ERR_WIRE_TRAILING_BYTES', pingTwice],
+  ['a message that claims 4 GiB', 'ERR_WIRE_FRAME_TOO_LARGE', () => Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0)],
+  ['a message with a number that is not in its shortest form', 'ERR_WIRE_BAD_VARINT', () => bytesFrame(0x8a, 0)],
+  ['two messages in one frame', 'ERR_WIRE_TRAILING_BYTES', pingTwice],
   [
-    'B053',
     'a message of an unknown type',
     'ERR_WIRE_UNSUPPORTED',
     () => frame(FrameKind.message, out => out.message(999, body => body.uint(1, 1)))
   ],
-  ['B055', 'a message with text where a number belongs', 'ERR_WIRE_MALFORMED', () => bytesFrame(...nested(out => out.string(1, 'id')))],
+  ['a message with text where a number belongs', 'ERR_WIRE_MALFORMED', () => bytesFrame(...nested(out => out.string(1, 'id')))],
   [
-    'B058',
     'a member record with a wrong signature',
     undefined,
     () => {
@@ -165,8 +149,8 @@ const afterAdmission: readonly BadPeer[] = [
       return messageFrame({ type: 'view-records', records: [record], wanted: [] })
     }
   ],
-  ['B074', 'an answer that nobody asked for', undefined, () => messageFrame({ type: 'replicated', id: 77, status: 'ok' })],
-  ['B074', 'credit for bytes that it was not sent', 'ERR_WIRE_UNEXPECTED', () => frame(FrameKind.credit, out => out.uint(1, 1e9))]
+  ['an answer that nobody asked for', undefined, () => messageFrame({ type: 'replicated', id: 77, status: 'ok' })],
+  ['credit for bytes that it was not sent', 'ERR_WIRE_UNEXPECTED', () => frame(FrameKind.credit, out => out.uint(1, 1e9))]
 ]
 
 /** The body of a ping, wrapped as one. */
@@ -192,8 +176,8 @@ async function meet(
 
 const rows = [...beforeAdmission.map(row => [false, ...row] as const), ...afterAdmission.map(row => [true, ...row] as const)]
 
-test.each(rows.map(([isMember, id, input, code, says, told]) => ({ isMember, id, input, code, says, told })))(
-  '$id $input: $code',
+test.each(rows.map(([isMember, input, code, says, told]) => ({ isMember, input, code, says, told })))(
+  '$input: $code',
   async ({ isMember, code, says, told }) => {
     const { host, guest, warnings } = await meet()
     const visit = { host, guest }
@@ -235,7 +219,7 @@ async function replicate(guest: RudeGuest, record: WholeRecord, status: string, 
 
 let asked = 0
 
-test('B064 another value under the dot of a stored one: the higher request id wins, the sender is reported, and the next write replaces it', async () => {
+test('another value under the dot of a stored one: the higher request id wins, the sender is reported, and the next write replaces it', async () => {
   const { host, guest, warnings } = await meet()
   const events: object[] = []
   host.addEventListener('peer:misconduct', ({ detail }) => void events.push(detail))
@@ -259,10 +243,10 @@ test('B064 another value under the dot of a stored one: the higher request id wi
 })
 
 test.each([
-  { id: 'B061', input: 'a copy for a peer that owns nothing', isOwner: false, hintFor: [], status: 'not-owner' },
-  { id: 'B073', input: 'a hint for somebody who never was a member', isOwner: true, hintFor: ['nobody' as PeerId], status: 'not-owner' },
-  { id: 'B065', input: 'the same copy again', isOwner: true, hintFor: [], status: 'ok' }
-] as const)('$id $input: $status', async ({ isOwner, hintFor, status }) => {
+  { input: 'a copy for a peer that owns nothing', isOwner: false, hintFor: [], status: 'not-owner' },
+  { input: 'a hint for somebody who never was a member', isOwner: true, hintFor: ['nobody' as PeerId], status: 'not-owner' },
+  { input: 'the same copy again', isOwner: true, hintFor: [], status: 'ok' }
+] as const)('$input: $status', async ({ isOwner, hintFor, status }) => {
   const owner = isOwner ? undefined : await startPeer({ cluster, secret })
   const { host, guest } = await meet(owner === undefined ? {} : { weight: 0, join: [addressOf(owner)] })
   guest.say(await hello({ host, guest }), frame(FrameKind.admit))

@@ -242,7 +242,7 @@ describe('joining', () => {
     expect(second.status().keys).toBe(30)
   })
 
-  test('B107: a peer whose join addresses do not answer starts isolated, and works', async () => {
+  test('a peer whose join addresses do not answer starts isolated, and works', async () => {
     const gone = await startPeer()
     const address = addressOf(gone)
     await gone.stop()
@@ -254,7 +254,7 @@ describe('joining', () => {
 })
 
 describe('stopping', () => {
-  test('B038: with 100 writes in flight settles each, and a restart has all that were acknowledged', async () => {
+  test('with 100 writes in flight settles each, and a restart has all that were acknowledged', async () => {
     const storage = await temporaryFolder()
     const peer = await startPeer({ storage })
     const writes = Array.from({ length: 100 }, (_, index) => peer.put(`k${index}`, undefined, 'v'))

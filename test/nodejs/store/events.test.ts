@@ -4,7 +4,7 @@ import { errorOf, nextEvent, startPeer } from '../../setup/peers.ts'
 const silent = (): void => {}
 
 describe('listeners', () => {
-  test('B041: one that throws is reported, and the others and the store go on', async () => {
+  test('one that throws is reported, and the others and the store go on', async () => {
     const peer = await startPeer()
     const heard: string[] = []
     peer.addEventListener('key:changed', () => {

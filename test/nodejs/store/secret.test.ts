@@ -219,7 +219,7 @@ describe('a secret', () => {
     'correct horse battery staple',
     'MySuperSecretPassword1!',
     'two\nlines'
-  ])('B104: like %j is refused, and not quoted', async weak => {
+  ])('like %j is refused, and not quoted', async weak => {
     const refused = await start({ secret: weak }).then(
       () => undefined,
       (error: unknown) => error as Error & { code: string }

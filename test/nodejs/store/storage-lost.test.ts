@@ -14,7 +14,7 @@ function told(peer: Peer): string[] {
 }
 
 describe('a folder that is deleted under a running peer', () => {
-  test('B092: acknowledges no more writes; the peer reports the loss and rejoins as a new replica, which the others fill', async () => {
+  test('acknowledges no more writes; the peer reports the loss and rejoins as a new replica, which the others fill', async () => {
     const folder = await temporaryFolder()
     const edge = await startPeer()
     const peer = await startPeer({ storage: join(folder, 'data'), join: [addressOf(edge)] })

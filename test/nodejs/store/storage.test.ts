@@ -43,7 +43,7 @@ const failing =
   }
 
 describe('a storage that fails', () => {
-  test('B086: writes fail with its error and outcome, cached reads continue, and everything resumes when it recovers', async () => {
+  test('writes fail with its error and outcome, cached reads continue, and everything resumes when it recovers', async () => {
     const state = brokenStorage()
     const peer = await startPeer({ storage: state.storage })
     await peer.put('k', undefined, 'kept')
@@ -59,7 +59,7 @@ describe('a storage that fails', () => {
     ['an error that is no StoreError', new Error('EIO')],
     ['nothing at all', undefined],
     ['a text', 'EIO']
-  ])('B086: rejecting with %s is ERR_IO', async (_what, reason) => {
+  ])('rejecting with %s is ERR_IO', async (_what, reason) => {
     const state = brokenStorage()
     const peer = await startPeer({ storage: state.storage })
     state.broken = { write: failing(reason), read: failing(reason) }
@@ -72,7 +72,7 @@ describe('a storage that fails', () => {
     expect(await errorOf(() => peer.put('k2', undefined, 'v'))).toMatchObject({ code: 'ERR_IO' })
   })
 
-  test('B085: a full storage is reported, refuses growth, and takes writes again after a delete', async () => {
+  test('a full storage is reported, refuses growth, and takes writes again after a delete', async () => {
     const peer = await startPeer({ storageBytesMax: 20_000 })
     const full = nextEvent(peer, 'storage:full')
     await peer.put('k', undefined, new Uint8Array(12_000))
@@ -88,7 +88,7 @@ describe('a storage that fails', () => {
     await peer.put('more', undefined, new Uint8Array(12_000))
   })
 
-  test('B085: while one owner is full the others take the write', async () => {
+  test('while one owner is full the others take the write', async () => {
     const [first, second] = await startCluster(2)
     if (first === undefined || second === undefined) return
     const third = await startPeer({ storageBytesMax: 4000, join: [addressOf(first)] })
@@ -98,7 +98,7 @@ describe('a storage that fails', () => {
     expect((await third.get('k')).values[0]).toHaveLength(10_000)
   })
 
-  test('B080: a damaged row is reported, counts as lost, and is refilled from the other owners', async () => {
+  test('a damaged row is reported, counts as lost, and is refilled from the other owners', async () => {
     const storage = rottingStorage()
     const first = await startPeer({ storage })
     const second = await startPeer({ join: [addressOf(first)] })
@@ -115,7 +115,7 @@ describe('a storage that fails', () => {
     expect(again.metrics()['storage.damaged-rows']).toBe(1)
   })
 
-  test('B080: a damaged row found while listing keys is skipped, reported and removed', async () => {
+  test('a damaged row found while listing keys is skipped, reported and removed', async () => {
     const storage = rottingStorage()
     const first = await startPeer({ storage })
     await first.put('a', undefined, 'lost')
@@ -131,7 +131,7 @@ describe('a storage that fails', () => {
     await expect.poll(() => again.status().keys).toBe(1)
   })
 
-  test.each(['seed', 'cluster'])('B080: the row %s is stored twice, and a damaged copy is restored from the other', async name => {
+  test.each(['seed', 'cluster'])('the row %s is stored twice, and a damaged copy is restored from the other', async name => {
     const storage = rottingStorage()
     const first = await startPeer({ storage })
     const { peerId } = first
@@ -153,7 +153,7 @@ describe('a storage that fails', () => {
     ['replica', false],
     ['epoch-lease', false],
     ['indexed', true]
-  ])('B080: a damaged row %s is reported at the start; the replica id stays: %s', async (name, isKept) => {
+  ])('a damaged row %s is reported at the start; the replica id stays: %s', async (name, isKept) => {
     const storage = rottingStorage()
     const first = await startPeer({ storage })
     const { replicaId } = first
@@ -166,7 +166,7 @@ describe('a storage that fails', () => {
     await storage.mended()
   })
 
-  test('B082: a folder from a backup goes on under a new replica id, says so, and loses nothing', async () => {
+  test('a folder from a backup goes on under a new replica id, says so, and loses nothing', async () => {
     const folder = await temporaryFolder()
     const [live, backup] = [join(folder, 'live'), join(folder, 'backup')]
     const first = await startPeer()

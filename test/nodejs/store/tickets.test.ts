@@ -54,7 +54,7 @@ test.each<object>([
   expect((await errorOf(() => ticketOf(terms))).code).toBe('ERR_OPTIONS')
 })
 
-test('B058, B059: a hello is refused with the reason, if its ticket is stolen, foreign, expired or postdated', () => {
+test('a hello is refused with the reason, if its ticket is stolen, foreign, expired or postdated', () => {
   const configuration = { cluster: 'test', partitions: 8, replicas: 3, keys: [authority as PeerId], hasAuthority: true }
   const said = { incarnation: 1, sequence: 0, status: 'up', weight: 0, durable: false, zone: undefined, addresses: [], ending: 0 } as const
   const record = signMember({ ...said, peerId: holder.peerId, replica: 'a'.repeat(16) as ReplicaId }, 'test', holder)

@@ -277,7 +277,7 @@ describe('a copy that is handed off', () => {
   })
 })
 
-describe('B071: a peer that lies in a comparison', () => {
+describe('a peer that lies in a comparison', () => {
   /** Replaces ben's replies to ada's comparison requests. */
   async function lied(cluster: Cluster, answer: (id: number) => Message): Promise<ReturnType<typeof watch>> {
     for (const key of keysOf(20)) await cluster.put(ada, key, key, { quorum: 3 })

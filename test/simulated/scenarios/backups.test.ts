@@ -41,7 +41,7 @@ test('a backup refills a new cluster of another size, with siblings, large copie
   for (const key of keys) expect(cluster.copy(cluster.owners(key)[0] ?? ada, key)).toEqual(lost.copy(ada, key))
 })
 
-test('B082: a restored disk mints no dot twice, and undoes no later write or delete', async () => {
+test('a restored disk mints no dot twice, and undoes no later write or delete', async () => {
   const cluster = await clusterOf(2)
   const [cart, note] = [await cluster.put(ada, 'cart', 'old'), await cluster.put(ada, 'note', 'old')]
   const backup = await backupOf(cluster, ada)

@@ -5,7 +5,7 @@ import { hintBytesPerTargetMax } from '../../../src/core/limits.ts'
 import { encodeNumber, hintKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { ada, ben, clusterOf, cyd, dee } from '../../setup/cast.ts'
 
-test('B073: a hint beyond the byte limit is refused and does not count, and earlier hints are delivered', async () => {
+test('a hint beyond the byte limit is refused and does not count, and earlier hints are delivered', async () => {
   const cluster = await clusterOf(4)
   const keys = Array.from({ length: 100 }, (_, index) => `k${index}`)
   const [first = '', second = '', third = ''] = keys.filter(key => !cluster.owners(key).includes(dee))

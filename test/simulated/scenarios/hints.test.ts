@@ -77,36 +77,32 @@ describe('the fallbacks of owners that are away', () => {
     expect(cluster.copyValues(cyd, key)).toEqual(['v'])
   })
 
-  test(
-    'B094: refuse a hint beyond their limit: the next fallback takes it, and if there is none the copy does not count',
-    long,
-    async () => {
-      const cluster = await clusterOf(5, { trace: false })
-      const key = keyOwnedBy(cluster, ada, ben, cyd)
-      const [first, second] = cluster.preferenceList(key).slice(3)
-      cluster.crash(cyd)
-      await cluster.run(20_000)
-      const mebibyte = 'm'.repeat(1024 * 1024 - 200)
-      const keys: string[] = []
-      // Of 64 MiB, half of the last 4 stay free for other senders.
-      for (let number = 0; keys.length < 62; number++) {
-        const candidate = `big${number}`
-        const list = cluster.preferenceList(candidate)
-        if (list.indexOf(cyd) < 3 && list.indexOf(ada) < 3 && list[3] === first) keys.push(candidate)
-      }
-      for (const big of keys) expect(await cluster.put(ada, big, mebibyte, { quorum: 3 })).toMatchObject({ status: 'ok', hinted: [first] })
-      expect(await cluster.put(ada, key, mebibyte, { quorum: 3 })).toMatchObject({ status: 'ok', hinted: [second] })
-      cluster.crash(second ?? eve)
-      await cluster.run(20_000)
-      expect(await cluster.put(ada, key, mebibyte, { quorum: 3, timeoutMs: 2000 })).toMatchObject({
-        status: 'quorum',
-        mayHaveHappened: true
-      })
-      expect(await cluster.put(ada, key, mebibyte, { quorum: 2 })).toMatchObject({ status: 'ok', hinted: [] })
-      expect(cluster.hintCount(first ?? dee)).toBe(62)
-      expect(cluster.peer(first ?? dee).ringPeer?.witness.reports).toMatchObject([{ kind: 'hint-flood', culprit: undefined }])
+  test('refuse a hint beyond their limit: the next fallback takes it, and if there is none the copy does not count', long, async () => {
+    const cluster = await clusterOf(5, { trace: false })
+    const key = keyOwnedBy(cluster, ada, ben, cyd)
+    const [first, second] = cluster.preferenceList(key).slice(3)
+    cluster.crash(cyd)
+    await cluster.run(20_000)
+    const mebibyte = 'm'.repeat(1024 * 1024 - 200)
+    const keys: string[] = []
+    // Of 64 MiB, half of the last 4 stay free for other senders.
+    for (let number = 0; keys.length < 62; number++) {
+      const candidate = `big${number}`
+      const list = cluster.preferenceList(candidate)
+      if (list.indexOf(cyd) < 3 && list.indexOf(ada) < 3 && list[3] === first) keys.push(candidate)
     }
-  )
+    for (const big of keys) expect(await cluster.put(ada, big, mebibyte, { quorum: 3 })).toMatchObject({ status: 'ok', hinted: [first] })
+    expect(await cluster.put(ada, key, mebibyte, { quorum: 3 })).toMatchObject({ status: 'ok', hinted: [second] })
+    cluster.crash(second ?? eve)
+    await cluster.run(20_000)
+    expect(await cluster.put(ada, key, mebibyte, { quorum: 3, timeoutMs: 2000 })).toMatchObject({
+      status: 'quorum',
+      mayHaveHappened: true
+    })
+    expect(await cluster.put(ada, key, mebibyte, { quorum: 2 })).toMatchObject({ status: 'ok', hinted: [] })
+    expect(cluster.hintCount(first ?? dee)).toBe(62)
+    expect(cluster.peer(first ?? dee).ringPeer?.witness.reports).toMatchObject([{ kind: 'hint-flood', culprit: undefined }])
+  })
 })
 
 describe('hints being delivered', () => {

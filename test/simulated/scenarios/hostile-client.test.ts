@@ -195,7 +195,7 @@ test('a client gains no weight and evicts nobody, by hello, by gossip or through
   expect([time.latestMs < 1e6, cluster.inside(ada).absence.count]).toEqual([true, 0])
 })
 
-test('a client cannot renew with the ticket of another peer (B058)', async () => {
+test('a client cannot renew with the ticket of another peer', async () => {
   const cluster = await guardedCluster()
   const client = await cluster.client({})
   for (const [peerId, status] of [

@@ -26,7 +26,7 @@ test('a revoked replica is cut off within 10 s, its partitions are taken over, a
   }
 })
 
-test('a revoked client stays out after restarts, with a new ticket, and at members that were away or are new (B059)', async () => {
+test('a revoked client stays out after restarts, with a new ticket, and at members that were away or are new', async () => {
   const cluster = await guardedCluster()
   const [client, other] = [await cluster.client(own('k')), await cluster.client(own('k'))]
   await cluster.ask(client, peer => peer.put('k', null, 'before'))

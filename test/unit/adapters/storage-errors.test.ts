@@ -11,7 +11,7 @@ function engineError(words: string): Error {
   })
 }
 
-describe('B085 and B086: the file system', () => {
+describe('the file system', () => {
   test.each([
     ['No space left on device', 'ERR_QUOTA', 'ENOSPC'],
     ['Disk quota exceeded', 'ERR_QUOTA', 'EDQUOT'],
@@ -39,7 +39,7 @@ describe('B085 and B086: the file system', () => {
   })
 })
 
-describe('B085 and B088 to B091: IndexedDB', () => {
+describe('IndexedDB', () => {
   test('a full quota is reported as such, with nothing written', () => {
     const full = new DOMException('', 'QuotaExceededError')
     expect(indexedDbError(full, 'write', 'dynamesh:x', 'indeterminate')).toMatchObject({ code: 'ERR_QUOTA', outcome: 'none' })

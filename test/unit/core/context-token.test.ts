@@ -121,7 +121,7 @@ describe('a context token', () => {
   })
 })
 
-describe('B026: a context that get or put never returned', () => {
+describe('a context that get or put never returned', () => {
   test.each([
     ['no bytes', new Uint8Array()],
     ['an empty text', ''],
@@ -192,7 +192,7 @@ describe('B026: a context that get or put never returned', () => {
   })
 })
 
-describe('B028: a context from elsewhere', () => {
+describe('a context from elsewhere', () => {
   const body = contextBytes(out => {
     out.message(1, nested => writeContext(nested, context))
     out.message(2, nested => {
@@ -218,7 +218,7 @@ describe('B028: a context from elsewhere', () => {
   })
 })
 
-describe('B029: a context past the limits', () => {
+describe('a context past the limits', () => {
   test('of 50,000 actors is too large', () => {
     const token = tokenByHand(contextBytes(out => out.message(1, nested => writeContext(nested, actors(50_000)))))
     expect(codeOf(() => openContext(open, key, token))).toBe('ERR_CONTEXT_TOO_LARGE')

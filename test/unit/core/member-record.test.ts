@@ -105,13 +105,13 @@ describe('a member record', () => {
     expect(check(record, 'shoe')).toBe('ERR_MEMBER_RECORD_INVALID')
   })
 
-  test('B067: about another peer is refused, whoever signs it', () => {
+  test('about another peer is refused, whoever signs it', () => {
     expect(check(signedByCheat({ ...unsigned, issuer: bob.peerId }, bob))).toBe('ERR_MEMBER_RECORD_INVALID')
     expect(check(signedByCheat({ ...unsigned, issuer: alice.peerId }, bob))).toBe('ERR_MEMBER_RECORD_INVALID')
     expect(codeOf(() => signMember(unsigned, cluster, bob))).toBe('ERR_MEMBER_RECORD_INVALID')
   })
 
-  test.each<MemberStatus>(['joining', 'up', 'leaving', 'left'])('B068: that says %s about another peer is refused', status => {
+  test.each<MemberStatus>(['joining', 'up', 'leaving', 'left'])('that says %s about another peer is refused', status => {
     expect(check(signedByCheat({ ...evictionOf(record, 5), status, ending: status === 'left' ? 5 : 0, issuer: bob.peerId }, bob))).toBe(
       'ERR_MEMBER_RECORD_INVALID'
     )
@@ -132,9 +132,9 @@ describe('a member record', () => {
     ['a zone of 33 two-byte letters', { zone: 'ü'.repeat(33) }],
     ['a zone that is no text', { zone: '\ud800' }],
     ['the sequence of an eviction', { sequence: evictedSequence }],
-    ['B070: 1,000 addresses', { addresses: Array.from({ length: 1000 }, (_, port) => `/ip4/10.0.0.1/tcp/${port}`) }],
-    ['B070: an address of another peer', { addresses: [`/ip4/10.0.0.1/tcp/1/p2p/${bob.peerId}`] }],
-    ['B070: an address of 64 KiB', { addresses: [`/dns4/${'x'.repeat(65_536)}`] }],
+    ['1,000 addresses', { addresses: Array.from({ length: 1000 }, (_, port) => `/ip4/10.0.0.1/tcp/${port}`) }],
+    ['an address of another peer', { addresses: [`/ip4/10.0.0.1/tcp/1/p2p/${bob.peerId}`] }],
+    ['an address of 64 KiB', { addresses: [`/dns4/${'x'.repeat(65_536)}`] }],
     ['an address that is no multiaddr', { addresses: ['http://example.org'] }],
     ['an address with a line break', { addresses: ['/ip4/10.0.0.1\n/tcp/1'] }],
     ['a peer id that is none', { peerId: 'a l0ce' as PeerId, issuer: 'a l0ce' as PeerId, addresses: [] }],

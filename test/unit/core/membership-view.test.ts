@@ -105,7 +105,7 @@ describe('merging member records', () => {
     )
   })
 
-  test('B067: an older record changes nothing and is reported as not new', () => {
+  test('an older record changes nothing and is reported as not new', () => {
     const view = viewOf(member('up', { incarnation: 2, sequence: 9 }))
     for (const older of [
       member('left', { incarnation: 2, sequence: 8 }),

@@ -128,7 +128,7 @@ describe('a comparison', () => {
   })
 })
 
-describe('B071: a peer that lies about what it holds', () => {
+describe('a peer that lies about what it holds', () => {
   const lies: readonly (readonly [string, Partial<TrieNode>])[] = [
     ['a wrong number of digests', { digests: new Uint8Array(24).fill(1) }],
     ['digests and entries', { digests: new Uint8Array(128).fill(1), entries: new Uint8Array(16).fill(1) }],

@@ -68,7 +68,7 @@ test.each([
   { kind: 'forged', record: { ...invited, weight: 2 }, verdict: 'reject', members: 0 },
   { kind: 'true', record: invited, verdict: 'accept', members: 1 }
 ])(
-  'B067: only a few of 10,000 $kind records in one second are checked, and a new record is accepted in the next second',
+  'only a few of 10,000 $kind records in one second are checked, and a new record is accepted in the next second',
   ({ record, verdict, members }) => {
     const [member, bytes] = [membership(), encodeMember(record)]
     const verdicts = Array.from({ length: 10_000 }, () => member.gossip(peerName(1), bytes))

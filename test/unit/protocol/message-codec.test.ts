@@ -140,7 +140,7 @@ describe('random bytes', () => {
 })
 
 describe('bad input from the wire', () => {
-  test('B046: a length that claims more than there is, or than a frame may have, allocates nothing and is refused', () => {
+  test('a length that claims more than there is, or than a frame may have, allocates nothing and is refused', () => {
     expect(codeOf(Uint8Array.of(0x0a, 0xff, 0xff, 0xff, 0xff, 0x0f))).toBe('ERR_WIRE_MALFORMED')
     expect(codeOf(Uint8Array.of(0x0a, 0xff, 0xff, 0xff, 0x0f, 1, 2, 3))).toBe('ERR_WIRE_MALFORMED')
     const claims = wrapped(5, out => {
@@ -155,20 +155,20 @@ describe('bad input from the wire', () => {
     ['of 11 bytes', [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01]],
     ['without an end', [0x80]],
     ['past 53 bits', [0x52, 0x09, 0x08, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f]]
-  ])('B047: a varint %s', (_what, bytes) => {
+  ])('a varint %s', (_what, bytes) => {
     expect(codeOf(Uint8Array.from(bytes))).toBe('ERR_WIRE_BAD_VARINT')
   })
 
-  test('B052: two messages in one frame', () => {
+  test('two messages in one frame', () => {
     const ping = bytesOf({ type: 'ping', id: 1, timeMs: 0, missed: [] })
     expect(codeOf(Uint8Array.of(...ping, ...ping))).toBe('ERR_WIRE_TRAILING_BYTES')
   })
 
-  test.each([40, 41, 1000])('B053: a message of the unknown type %i', type => {
+  test.each([40, 41, 1000])('a message of the unknown type %i', type => {
     expect(codeOf(wrapped(type, out => out.uint(1, 1)))).toBe('ERR_WIRE_UNSUPPORTED')
   })
 
-  test('B053: no message at all', () => {
+  test('no message at all', () => {
     expect(codeOf(new Uint8Array(0))).toMatch(/^ERR_WIRE_/)
   })
 
@@ -190,11 +190,11 @@ describe('bad input from the wire', () => {
     ['fields out of order', wrapped(5, out => [out.bytes(2, Uint8Array.of(1)), out.uint(1, 1)])],
     ['a field twice', wrapped(10, out => [out.uint(1, 1), out.uint(1, 2)])],
     ['a field missing', wrapped(5, out => out.uint(1, 1))]
-  ])('B055: %s', (_what, bytes) => {
+  ])('%s', (_what, bytes) => {
     expect(codeOf(bytes)).toMatch(/^ERR_WIRE_(MALFORMED|BAD_VARINT)$/)
   })
 
-  test('B056: __proto__ is a key, a peer and a value like any other, and changes no prototype', () => {
+  test('__proto__ is a key, a peer and a value like any other, and changes no prototype', () => {
     const key = encodeUtf8('__proto__')
     expect(readMessage(bytesOf(fetchOf(1, key)))).toEqual(fetchOf(1, key))
     const peers = wrapped(20, out => [out.string(2, '__proto__'), out.string(2, 'constructor')])
