@@ -329,7 +329,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'fallbacks that hold nothing answer "not found" by themselves',
     file: 'protocol/requests/quorum-read.ts',
     find: 'if (countedIn(serving) === 0 && !isHeld) return false',
-    replace: ''
+    replace: '',
+    foundBy: 'simulated/scenarios/read-repair.test.ts'
   },
   {
     name: 'read-by-one-ring',
