@@ -1,6 +1,8 @@
-/** Creates folders durably. Does not guard against their concurrent removal. */
-import { mkdir, open, stat } from 'node:fs/promises'
+/** Makes folders and files durable. Does not guard against their concurrent removal. */
+import { fsync } from 'node:fs'
+import { mkdir, open, stat, type FileHandle } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
+import { promisify } from 'node:util'
 
 /**
  * Creates a folder and its missing parents, one by one: the recursive `mkdir` of Node.js loops for ever where folders cannot be created,
@@ -39,10 +41,15 @@ export async function syncFolder(path: string): Promise<void> {
     throw error
   })
   try {
-    await folder?.sync()
+    if (folder !== undefined) await syncFile(folder)
   } finally {
     await folder?.close()
   }
+}
+
+/** Makes what was written durable. Yarn's Plug'n'Play replaces `FileHandle` by one whose `sync` throws, so this uses the descriptor. */
+export function syncFile({ fd }: FileHandle): Promise<void> {
+  return promisify(fsync)(fd)
 }
 
 function codeOf(error: unknown): unknown {

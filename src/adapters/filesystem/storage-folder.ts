@@ -16,7 +16,7 @@ import { readableSince, storedLabel, unknownFormatError } from '../../core/store
 import { unlessMissing } from './filesystem-error.ts'
 import { rowsFolder } from './level-engine.ts'
 import { findLevelFiles } from './salvage/level-files.ts'
-import { makeFolder, syncFolder } from './make-folder.ts'
+import { makeFolder, syncFile, syncFolder } from './make-folder.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 
 const FORMAT_FILE = 'FORMAT'
@@ -128,7 +128,7 @@ async function writeFormat(path: string, text: string): Promise<void> {
   const file = await open(draft, 'w')
   try {
     await file.writeFile(text)
-    await file.sync()
+    await syncFile(file)
   } finally {
     await file.close()
   }

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { open, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { syncFolder } from '../../adapters/filesystem/make-folder.ts'
+import { syncFile, syncFolder } from '../../adapters/filesystem/make-folder.ts'
 import { localAccess } from '../access/open-access.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command } from '../invocation/command.ts'
@@ -52,7 +52,7 @@ async function save(file: string, copy: Copy): Promise<BackupSummary> {
   try {
     await using handle = await open(partial, 'wx', 0o600)
     const summary = await copy(chunk => handle.appendFile(chunk).catch((error: unknown) => failed(file, error)))
-    await handle.sync()
+    await syncFile(handle)
     await handle.close()
     await rename(partial, file)
     // Without this, a power cut could bring back the file that was replaced, or none.

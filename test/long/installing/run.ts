@@ -1,5 +1,5 @@
 /**
- * `npm run long -- installing [word]`: every way of installing the package, and every runtime, outside the checkout. It installs pnpm, Bun,
+ * `npm run long -- installing [word]`: every way of installing the package, and every runtime, outside the checkout. It installs pnpm, Yarn, Bun,
  * Deno and jsdom from the npm registry into a temporary folder. Linux and macOS.
  */
 import assert from 'node:assert/strict'
@@ -59,6 +59,19 @@ const checks: Readonly<Record<string, () => Promise<void>>> = {
   'npm, tarball': async () => firstSteps(emptyProject('npm-tarball'), [...npmInstall, await tarball()]),
   'pnpm, tarball': async () => firstSteps(emptyProject('pnpm-tarball'), [tool('pnpm'), 'add', await tarball()]),
   'bun, tarball': async () => firstSteps(emptyProject('bun-tarball'), [tool('bun'), 'add', await tarball()]),
+  'yarn, tarball': async () => {
+    const folder = emptyProject('yarn-tarball')
+    // Yarn does not read npm's settings, and by default it keeps packages in zip files (Plug'n'Play).
+    const registry = new URL((await succeed(root, ['npm', 'config', 'get', 'registry'])).trim())
+    const settings = {
+      npmRegistryServer: registry.href.replace(/\/$/, ''),
+      unsafeHttpWhitelist: [registry.hostname],
+      globalFolder: join(root, 'yarn')
+    }
+    writeFileSync(join(folder, '.yarnrc.yml'), JSON.stringify({ ...settings, enableTelemetry: false }))
+    await succeed(folder, [tool('yarn'), 'add', `dynamesh@file:${await tarball()}`])
+    await firstProgramAndDemo(folder, [tool('yarn'), 'node'], [tool('yarn'), 'dynamesh'])
+  },
   'npm, git': async () => firstSteps(emptyProject('npm-git'), [...npmInstall, await repository()]),
   'pnpm, git': async () => {
     const [folder, url] = [emptyProject('pnpm-git'), await repository()]
@@ -75,8 +88,14 @@ const checks: Readonly<Record<string, () => Promise<void>>> = {
   }
 }
 
-await succeed(emptyProject('tools', { allowScripts: { bun: true, deno: true, pnpm: true } }), [...npmInstall, 'pnpm', 'bun', 'deno'])
-for (const name of ['pnpm', 'bun', 'deno']) console.log(name, /[\d.]+/.exec(await succeed(root, [tool(name), '--version']))?.[0])
+await succeed(emptyProject('tools', { allowScripts: { bun: true, deno: true, pnpm: true } }), [
+  ...npmInstall,
+  'pnpm',
+  '@yarnpkg/cli-dist',
+  'bun',
+  'deno'
+])
+for (const name of ['pnpm', 'yarn', 'bun', 'deno']) console.log(name, /[\d.]+/.exec(await succeed(root, [tool(name), '--version']))?.[0])
 const words = process.argv.slice(2)
 const chosen = Object.entries(checks).filter(([name]) => words.length === 0 || words.some(word => name.includes(word)))
 let failed = 0

@@ -17,7 +17,7 @@ import { closingFile } from '../closing-note.ts'
 import { readLog, writeLog } from './level-log.ts'
 import { rescueTable } from './level-table.ts'
 import { currentFile, fileName, findLevelFiles, isLog, numberOf, type LevelFiles } from './level-files.ts'
-import { syncFolder } from '../make-folder.ts'
+import { syncFile, syncFolder } from '../make-folder.ts'
 
 const LOCK = 'LOCK'
 const BENCH = 'repair-'
@@ -119,7 +119,7 @@ export class LevelRepair {
     const file = await open(draft, 'w')
     try {
       await file.writeFile(`${manifest}\n`)
-      await file.sync()
+      await syncFile(file)
     } finally {
       await file.close()
     }
