@@ -78,7 +78,9 @@ export class Connectivity {
   get isIsolated(): boolean {
     const { ringPeer } = this.#parts
     const others = ringPeer.view.all().filter(({ peerId, status }) => peerId !== ringPeer.self && !isGone(status))
-    return (others.length > 0 || this.addresses.length > 0) && !others.some(({ peerId }) => ringPeer.isReachable(peerId))
+    // Servers often share one list of addresses, so a peer may find its own there.
+    const namesAnother = this.addresses.some(address => !address.endsWith(`/p2p/${ringPeer.self}`))
+    return (others.length > 0 || namesAnother) && !others.some(({ peerId }) => ringPeer.isReachable(peerId))
   }
 
   /** The last refusal, while nobody has let this peer in. */

@@ -29,6 +29,14 @@ test('a peer that is given a dead address by join() says what it says for the op
   expect(await complaintOf(late)).toEqual(expected)
 })
 
+test('a peer that is given only its own addresses by join() expects nobody', async () => {
+  const peer = await startPeer()
+  peer.join(peer.status().addresses)
+  expect(peer.status().state).toBe('up')
+  peer.join(await deadAddress())
+  expect(peer.status().state).toBe('isolated')
+})
+
 test('a peer still dials an address given to join() after its storage was lost and reopened', async () => {
   const storage = join(await temporaryFolder(), 'data')
   const peer = await startPeer({ storage })
