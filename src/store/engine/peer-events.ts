@@ -10,6 +10,8 @@ type Listener<Name extends keyof PeerEvents> = (event: CustomEvent<PeerEvents[Na
 type AnyListener = ((event: Event) => unknown) | { handleEvent(event: Event): unknown }
 
 interface Registration {
+  /** Changes when the listener is removed and added again. */
+  readonly identity: symbol
   readonly once: boolean
   /** Stops listening to the signal that would remove the listener. */
   readonly release: () => void
@@ -33,12 +35,14 @@ export class PeerEventEmitter {
     if (listener === null) return
     const { once, signal } = checkListening(name, listener, options)
     if (signal?.aborted === true) return
-    this.removeEventListener(name, listener)
     const listeners = this.#listeners.get(name) ?? new Map<AnyListener, Registration>()
+    // A listener that is added twice takes the new options, and is still the one that a dispatch under way has found.
+    const identity = listeners.get(listener as AnyListener)?.identity ?? Symbol(name)
+    this.removeEventListener(name, listener)
     this.#listeners.set(name, listeners)
     const onAbort = (): void => this.removeEventListener(name, listener)
     signal?.addEventListener('abort', onAbort, { once: true })
-    listeners.set(listener as AnyListener, { once, release: () => signal?.removeEventListener('abort', onAbort) })
+    listeners.set(listener as AnyListener, { identity, once, release: () => signal?.removeEventListener('abort', onAbort) })
   }
 
   removeEventListener(name: string, listener: unknown): void {
@@ -75,8 +79,8 @@ export class PeerEventEmitter {
     const target = { value: this.target, configurable: true }
     Object.defineProperties(event, { target, currentTarget: target })
     // As in the DOM, a listener that is added meanwhile does not run, and neither does one that is removed meanwhile.
-    for (const [listener, { once }] of [...listeners]) {
-      if (!listeners.has(listener)) continue
+    for (const [listener, { identity, once }] of [...listeners]) {
+      if (listeners.get(listener)?.identity !== identity) continue
       if (once) this.removeEventListener(name, listener)
       this.#call(name, listener, event)
     }

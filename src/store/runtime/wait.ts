@@ -32,3 +32,19 @@ export function within<Value = void>(
 export function atMost<Value>(clock: Timers, timeoutMs: number, work: Promise<Value>): Promise<Value | undefined> {
   return within<Value>(clock, timeoutMs, (resolve, reject) => work.then(resolve, reject))
 }
+
+/** The result of `begin`, or `undefined` as soon as one of the signals has aborted. Work that has begun goes on then. */
+export async function untilAborted<Value>(
+  signals: readonly (AbortSignal | undefined)[],
+  begin: () => Promise<Value>
+): Promise<Value | undefined> {
+  if (signals.some(signal => signal?.aborted === true)) return undefined
+  const aborted = Promise.withResolvers<undefined>()
+  const onAbort = (): void => aborted.resolve(undefined)
+  for (const signal of signals) signal?.addEventListener('abort', onAbort)
+  try {
+    return await Promise.race([begin(), aborted.promise])
+  } finally {
+    for (const signal of signals) signal?.removeEventListener('abort', onAbort)
+  }
+}

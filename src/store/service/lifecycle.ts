@@ -60,6 +60,7 @@ export class Lifecycle {
   #stopping: Promise<void> | undefined
   #departure: Departure | undefined
   #isCut = false
+  readonly #stopped = new AbortController()
   #forgetting: Promise<ForgetResult> | undefined
 
   constructor(started: Started, origin: Origin) {
@@ -87,6 +88,11 @@ export class Lifecycle {
 
   get isStopped(): boolean {
     return this.#phase === 'stopped'
+  }
+
+  /** Aborts when the peer begins to stop. */
+  get stopped(): AbortSignal {
+    return this.#stopped.signal
   }
 
   /** @throws `ERR_CLOSED`, `ERR_STORE_EVICTED` */
@@ -207,6 +213,7 @@ export class Lifecycle {
 
   async #stop(): Promise<void> {
     this.#phase = 'stopped'
+    this.#stopped.abort()
     this.sync.stop()
     this.#departure?.close()
     for (const changed of [...this.#started.watchers.values()].flatMap(set => [...set])) changed()

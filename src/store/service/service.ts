@@ -2,6 +2,7 @@
  * What each call does at the running peer. Its input has been checked by `peer.ts`. Inputs and answers must survive structured cloning,
  * because the caller may be in another tab.
  */
+import { StoreError } from '../../core/errors.ts'
 import type { ImportOptions } from '../api/device.ts'
 import type { SyncState } from '../api/sync.ts'
 import { evict } from '../cluster/eviction.ts'
@@ -16,6 +17,7 @@ import { checkJoin, sortAddresses, type CheckedRange, type CheckedRequestOptions
 import { nextEditDot } from '../local/edit-dots.ts'
 import { Turns } from '../requests/turns.ts'
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
+import { untilAborted } from '../runtime/wait.ts'
 import { watchKey, watchRange } from '../watch/subjects.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
@@ -80,8 +82,8 @@ export function serviceOf(peer: Lifecycle) {
         yield chunk
       }
     },
-    import: async ({ signal, back }: AskedCaller<void, Uint8Array | undefined>, stale: ImportOptions['stale']) =>
-      importBackup(running(), asked(back), { stale, signal }),
+    import: async (caller: AskedCaller<void, Uint8Array | undefined>, stale: ImportOptions['stale']) =>
+      importBackup(running(), chunksFrom(peer, caller), { stale, signal: caller.signal }),
     forget: (_caller: Caller, options: CheckedForgetting) => peer.forget(options),
     join: (_caller: Caller, addresses: readonly string[]) => join(running(), addresses),
     cutNetwork: (_caller: Caller, isCut: boolean) => peer.cutNetwork(isCut),
@@ -99,8 +101,15 @@ function join({ platform, connectivity, storage, options }: Run, addresses: read
   if (remembersJoin(options)) void rememberedJoin(storage, [...sortAddresses(platform, options.join).usable, ...usable])
 }
 
-async function* asked<Item>(next: () => Promise<Item | undefined>): AsyncGenerator<Item> {
-  for (let item = await next(); item !== undefined; item = await next()) yield item
+/** The chunks of a caller's backup. Its source may stall for ever, so the wait for each ends when the caller aborts or the peer stops. */
+async function* chunksFrom(peer: Lifecycle, { signal, back }: AskedCaller<void, Uint8Array | undefined>): AsyncGenerator<Uint8Array> {
+  for (;;) {
+    const chunk = await untilAborted([signal, peer.stopped], back)
+    if (signal?.aborted === true) throw new StoreError('ERR_ABORTED', 'The import was aborted.', { cause: signal.reason })
+    peer.mustRun()
+    if (chunk === undefined) return
+    yield chunk
+  }
 }
 
 /** Passes on notifications until the caller aborts. */

@@ -166,6 +166,28 @@ describe.each(links)('$link', ({ open }) => {
     expect([removed.mock.calls, aborted.mock.calls]).toEqual([[], []])
   })
 
+  test('during a dispatch, a listener that is removed and added again does not run, and one that is added twice does', async () => {
+    const peer = await open()
+    const [renewed, repeated] = [vi.fn(), vi.fn()]
+    peer.addEventListener('mine', () => {
+      peer.removeEventListener('mine', renewed)
+      for (const listener of [renewed, repeated]) peer.addEventListener('mine', listener)
+    })
+    for (const listener of [renewed, repeated]) peer.addEventListener('mine', listener)
+    peer.dispatchEvent(new Event('mine'))
+    expect([renewed.mock.calls.length, repeated.mock.calls.length]).toEqual([0, 1])
+  })
+
+  test.each(['ERR_ABORTED', 'ERR_CLOSED'])('an import whose source has stalled ends with %s', async code => {
+    const [peer, over] = [await open(), new AbortController()]
+    const asked = Promise.withResolvers<void>()
+    const stalled = new ReadableStream<Uint8Array>({ pull: () => asked.resolve() }, { highWaterMark: 0 })
+    const failed = errorOf(() => peer.import(stalled, { signal: over.signal }))
+    await asked.promise
+    await (code === 'ERR_ABORTED' ? over.abort() : peer.stop())
+    expect(await failed).toMatchObject({ code })
+  })
+
   test('a subscriber that is removed while the others are told of a change is not told', async () => {
     const peer = await open()
     const entry = peer.collection('items', { of: record({ title: text() }) }).liveEntry('a')
