@@ -153,8 +153,8 @@ test('the rows are read one by one where the browser cannot read them together',
   const { getAll } = IDBObjectStore.prototype
   vi.spyOn(IDBObjectStore.prototype, 'getAll').mockImplementation(function (this: IDBObjectStore, ...input) {
     if (this.name !== 'rows') return getAll.apply(this, input)
-    const failing = { error: new DOMException('A value cannot be read.', 'NotReadableError') } as IDBRequest
-    queueMicrotask(() => failing.onerror?.(new Event('error')))
+    const failing = { error: new DOMException('A value cannot be read.', 'NotReadableError') } as IDBRequest<unknown[]>
+    queueMicrotask(() => void failing.onerror?.(new Event('error')))
     return failing
   })
   expect(await contents()).toEqual(expected)

@@ -1,5 +1,4 @@
 /** Calls and types of a peer as programs of commit ab2b810 used them, beside those of 817c4ac. `npm run typecheck` checks the types. */
-/* oxlint-disable typescript/no-deprecated -- what is deprecated must still work */
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { toBase64Url } from '../../../src/core/bytes.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'

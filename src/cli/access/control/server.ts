@@ -9,7 +9,6 @@ import { once } from 'node:events'
 import { finished } from 'node:stream/promises'
 import { StoreError } from '../../../core/errors.ts'
 import { valueBytesMax } from '../../../core/limits.ts'
-import type { ContextInput } from '../../../store/api/keys.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import type { MembershipChange } from '../../../store/api/members.ts'
 import { plainDetails, toStoreError } from '../../outcome/failure.ts'
@@ -65,12 +64,9 @@ const OPERATIONS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
   get: async ({ peer, head, signal, response }) =>
     sendBytes(response, encodeGetResult(await peer.get(keyOf(head), optionsOf(head, signal)))),
   put: async ({ peer, head, bytes, signal, response }) =>
-    sendJson(
-      response,
-      plainResult(await peer.put(keyOf(head), bytesField(head, 'context') as ContextInput, bytes, optionsOf(head, signal)))
-    ),
+    sendJson(response, plainResult(await peer.put(keyOf(head), bytesField(head, 'context'), bytes, optionsOf(head, signal)))),
   delete: async ({ peer, head, signal, response }) =>
-    sendJson(response, plainResult(await peer.delete(keyOf(head), bytesField(head, 'context') as ContextInput, optionsOf(head, signal)))),
+    sendJson(response, plainResult(await peer.delete(keyOf(head), bytesField(head, 'context'), optionsOf(head, signal)))),
   keys: streamKeys,
   top: async ({ peer, head, signal, response }) =>
     sendJson(response, await peer.top({ limit: numberField(head, 'limit') ?? 0, timeoutMs: numberField(head, 'timeoutMs') ?? 0 }, signal)),
