@@ -30,6 +30,8 @@ async function readPeerList(url: URL, signal: AbortSignal): Promise<readonly str
     throw new Error(`${url.href} does not answer, or may not be read from this origin.`, { cause })
   })
   const text = await boundedText(response)
+  if (response.status === 403)
+    throw new Error(`${url.href} answers with status 403. A peer without a secret does that for a request through a proxy.`)
   if (!response.ok) throw new Error(`${url.href} answers with status ${response.status}.`)
   const addresses = addressesIn(text, response.url)
   if (addresses.length === 0) throw new Error(`${url.href} is not a list of peers like {"join": ["/dns4/edge.example/tcp/443/wss"]}.`)

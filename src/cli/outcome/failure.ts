@@ -46,7 +46,8 @@ export function failureText(command: string, error: StoreError, isVerbose: boole
       `  request  ${printable(requestId)}: repeat the command with --request-id ${printable(requestId)}, so that it cannot count twice`
     )
   }
-  const advice = ADVICE[error.code]
+  // A repair asks all owners, so it has no flags for a quorum. Its message says what to do.
+  const advice = 'unfinished' in error.details ? undefined : ADVICE[error.code]
   if (advice !== undefined) lines.push(`  to do    ${advice}`)
   if (isVerbose) lines.push(...stackLines(error))
   return lines.join('\n')

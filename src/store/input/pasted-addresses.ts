@@ -4,13 +4,17 @@ import { isCommentLine, trimmedLines } from '../../core/pasted-text.ts'
 
 /** Between two addresses. A multiaddr that was wrapped never has one of these words at the start of its second line. */
 const BETWEEN = /[\s,;](?=["'<(]?(?:\/(?:ip[46]|dns[46]?|dnsaddr)\/|(?:http|ws)s?:\/\/))/i
+/** Mail programs put a link behind its text, as in `text<url>`, and Markdown writes `[text](url)`. */
+const LINK = /^(?:\S{1,300}<|\[[^\]]{0,300}\]\()((?:http|ws)s?:\/\/[^\s>)]+)[>)]/i
 const BEFORE = /^(?:(?:export\s+)?\w+\s*=)?[\s"'`“‘<([]*/
 const AFTER = /[\s"'`”’>),;/]/
 
 /** The addresses in `text`: usually one. A text in which none is found comes back as it is, so that an error can show it. */
 export function pastedAddresses(text: string): readonly string[] {
   if (text.length > addressBytesMax * joinAddressesMax) return [text]
-  const lines = trimmedLines(text.replace(/\p{Cf}/gu, '')).filter(line => !isCommentLine(line) && !line.startsWith('#'))
+  const lines = trimmedLines(text.replace(/\p{Cf}/gu, ''))
+    .map(line => line.replace(/^[>\s]+/, '').replace(LINK, '$1'))
+    .filter(line => !isCommentLine(line) && !line.startsWith('#'))
   const addresses = lines
     .map(line => line.split(/\s#/, 1).join(''))
     .join('\n')

@@ -47,6 +47,9 @@ export function secretDoubt(given: string): string | undefined {
 
 /** Why what a user gave is not taken as a secret, and what to do; `undefined` when it is taken. The answer does not quote it. */
 export function secretRefusal(given: unknown): string | undefined {
+  // A new secret would be the wrong advice: this is most likely the whole of a file with comments, or with an old secret.
+  if (typeof given === 'string' && /[\r\n]/.test(given.trim()))
+    return 'the secret has more than one line. Leave out lines of comment, and give several secrets as a list'
   const problem = secretProblem(typeof given === 'string' ? meantSecret(given) : given)
   return problem === undefined ? undefined : `the secret ${problem}: "npx dynamesh secret" makes a strong one`
 }

@@ -60,6 +60,7 @@ test('an edge peer tells strangers no address, and without a secret tells pages 
 
 test.each([
   ['is missing', 404, '', /status 404/],
+  ['is forbidden', 403, '', /without a secret.*proxy/],
   ['is a page', 200, '<!doctype html>', /not a list of peers/],
   ['is null', 200, 'null', /not a list of peers/],
   ['is too long', 200, `{"join":["/ip4/127.0.0.1/tcp/1/ws"]${' '.repeat(70_000)}}`, /not a list of peers/]

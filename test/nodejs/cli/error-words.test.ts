@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { failureJson, failureText } from '../../../src/cli/outcome/failure.ts'
-import { isStoreError, type StoreError } from '../../../src/core/errors.ts'
+import { isStoreError, StoreError } from '../../../src/core/errors.ts'
 import type { PeerId, RequestId } from '../../../src/core/identifiers.ts'
 import type { GetOutcome, PutOutcome } from '../../../src/protocol/machine/effect.ts'
 import type { GetResult } from '../../../src/store/api/requests.ts'
@@ -104,4 +104,9 @@ describe('a request that fails', () => {
     const { message } = (failureJson('dynamesh get', error) as { readonly error: { readonly message: string } }).error
     expectCommandWords(message, [])
   })
+})
+
+test('an unfinished repair advises no flag that the command lacks', () => {
+  const text = failureText('dynamesh repair', new StoreError('ERR_READ_QUORUM', 'Unfinished.', { details: { unfinished: 3 } }), false)
+  expect(text).toBe('dynamesh repair: Unfinished. [ERR_READ_QUORUM]')
 })

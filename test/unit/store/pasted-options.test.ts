@@ -66,6 +66,9 @@ describe('a join address', () => {
     ['http://[::1]', ['http://[::1]']],
     ['ws://127.0.0.1:4302/', ['http://127.0.0.1:4302']],
     ['wss://shop.example', ['https://shop.example']],
+    [`> ${wrapped(address, '\r\n> ')}`, [address]],
+    ['https://shop.example:8443<https://shop.example:8443/>', ['https://shop.example:8443']],
+    ['[the shop](https://shop.example)', ['https://shop.example']],
     [`${address}, https://shop.example\n${address}`, [address, 'https://shop.example', address]],
     [`["${address}","https://shop.example"]`, [address, 'https://shop.example']]
   ])('like %j is understood (%#)', (join, expected) => {
@@ -102,6 +105,10 @@ describe('a text that may be meant as it is', () => {
       expect(checked({ secret: ` ${text}\r\n` })).toMatchObject({ secrets: [text], doubts: [] })
     for (const zone of ['eu west 1', 'zürich', 'rack=7', 'می\u200cخانه']) expect(checked({ zone })).toMatchObject({ zone, doubts: [] })
   })
+})
+
+test('a whole secret file in the option is refused without the advice to make a new secret', () => {
+  expect(() => checked({ secret: `# the shop\n${secret}\n` })).toThrow(/Leave out lines of comment(?!.*dynamesh secret)/)
 })
 
 test('a schema that answers later is refused, also with the promise of another realm', () => {
