@@ -196,6 +196,8 @@ describe('five peers, one of which had missed writes and deletes', () => {
       void peers.push(await start(await diskOf(dumped), { join: peers.slice(0, 1).map(addressOf) }))
     for (const dumped of fixture.cluster.slice(0, -1)) await upgrade(dumped)
     const [first] = peers as [Peer]
+    // A peer whose old port is taken gets another, and the others need a while to find it there.
+    await until(() => peers.every(peer => reachableMembers(peer) === peers.length))
     await eventually(async () => expect(await textsOf(first, ['cart', '0'])).toEqual(['["first"]']))
     await eventually(async () => expect(await textsOf(first, ['cart', '1'])).toEqual(['["second"]']))
     await first.delete(['cart', '0'], (await first.get(['cart', '0'])).context)
