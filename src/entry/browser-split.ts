@@ -3,6 +3,8 @@
  *
  * @packageDocumentation
  */
+import { rebuilding } from '../adapters/indexeddb/earlier-database.ts'
+import { rowMigration } from '../store/disk/row-migration.ts'
 import type { Peer } from '../store/api/peer.ts'
 import type { PeerOptions } from '../store/api/options.ts'
 import { startInBrowser } from '../platforms/browser/browser-start.ts'
@@ -13,6 +15,9 @@ import type { Platform } from '../store/runtime/platform.ts'
 export * from './public.ts'
 export { indexedDbStorage } from '../adapters/indexeddb/indexeddb-storage.ts'
 export { tabStorage } from '../adapters/indexeddb/tab-storage.ts'
+
+rebuilding.provide(() => import('../adapters/indexeddb/first-database.ts'))
+rowMigration.provide(() => import('../store/disk/migration/migration.ts'))
 
 /**
  * Starts the peer that all tabs of this origin share, or connects to the tab that runs it. Needs a secure context: https, or localhost.

@@ -5,7 +5,9 @@
  */
 import type { Peer } from '../store/api/peer.ts'
 import type { PeerOptions } from '../store/api/options.ts'
-import * as rebuilding from '../adapters/indexeddb/first-database.ts'
+import { rebuilding } from '../adapters/indexeddb/earlier-database.ts'
+import { rowMigration } from '../store/disk/row-migration.ts'
+import * as firstDatabase from '../adapters/indexeddb/first-database.ts'
 import * as migration from '../store/disk/migration/migration.ts'
 import * as engine from '../platforms/browser/browser-engine.ts'
 import { startInBrowser } from '../platforms/browser/browser-start.ts'
@@ -15,14 +17,16 @@ export * from './public.ts'
 export { indexedDbStorage } from '../adapters/indexeddb/indexeddb-storage.ts'
 export { tabStorage } from '../adapters/indexeddb/tab-storage.ts'
 
+rebuilding.provide(async () => firstDatabase)
+rowMigration.provide(async () => migration)
+
 /**
  * The same as `createPeer` of `dynamesh`.
  *
  * @example const peer = await createPeer({ cluster: 'shop', storage: 'shop-data' })
  */
 export function createPeer(options: PeerOptions): Promise<Peer> {
-  // A bundler makes no chunk for a module that is in use here, although other code asks for it with `import()`.
-  return startInBrowser(options, async () => ({ ...engine, rebuilding, migration }))
+  return startInBrowser(options, async () => engine)
 }
 
 /**

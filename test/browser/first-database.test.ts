@@ -1,9 +1,9 @@
 /** A database of the first format becomes one of the second, whatever happens meanwhile. Its rows are carried over as they are. */
 import { deleteDB, openDB, type IDBPDatabase } from 'idb'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { indexedDbStorage } from '../../src/adapters/indexeddb/indexeddb-storage.ts'
 import { encodeRow } from '../../src/adapters/rows/row-checksum.ts'
 import { collect, put } from '../../src/conformance/storage-tools.ts'
+import { indexedDbStorage } from '../../src/entry/browser-split.ts'
 import type { Logger } from '../../src/ports/logger.ts'
 import { removeDatabase, withDatabase } from './databases.ts'
 

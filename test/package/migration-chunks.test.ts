@@ -1,17 +1,18 @@
 /** A page with current data never loads a migration, and an app that must be one file has them in that file. */
 import { join } from 'node:path'
-import { build, type Rolldown } from 'vite'
+import { build, type Plugin, type Rolldown } from 'vite'
 import { expect, test } from 'vitest'
 import { projectFolder } from '../setup/project.ts'
 
 const isMigration = (file: string): boolean => /disk\/migration\/|indexeddb\/first-database/.test(file)
 
-async function chunksOf(entry: string): Promise<readonly Rolldown.OutputChunk[]> {
+async function chunksOf(entry: string, plugins: Plugin[] = []): Promise<readonly Rolldown.OutputChunk[]> {
   const input = join(projectFolder, 'src/entry', `${entry}.ts`)
   const rolldownOptions = { input, external: /^[^./\0]/, preserveEntrySignatures: 'allow-extension' } as const
   const built = await build({
     configFile: false,
     logLevel: 'error',
+    plugins,
     build: { write: false, minify: false, modulePreload: false, rolldownOptions }
   })
   return (built as Rolldown.RolldownOutput).output.filter(file => file.type === 'chunk')
@@ -31,6 +32,13 @@ test.each([
 })
 
 test('dynamesh/unsplit is one file, with the migrations in it', async () => {
-  const chunks = await chunksOf('browser')
+  const importedLater: string[] = []
+  const noting: Plugin = {
+    name: 'dynamic imports',
+    moduleParsed: ({ dynamicallyImportedIds }) => void importedLater.push(...dynamicallyImportedIds)
+  }
+  const chunks = await chunksOf('browser', [noting])
   expect(chunks.map(({ moduleIds }) => moduleIds.some(isMigration))).toEqual([true])
+  // Whether an `import()` of a module that is there already makes a chunk depends on the bundler and on the app. So there is none.
+  expect(importedLater).toEqual([])
 })

@@ -1,7 +1,8 @@
 /** Tells whether a storage's database is of the first format, or in the middle of being rebuilt, and loads the code for that only then. */
 import type { IDBPDatabase } from 'idb'
-import { scriptNotLoadedError } from '../../core/stored-format.ts'
+import { MigrationCode } from '../../core/migration-code.ts'
 import { copyNameOf } from './connection.ts'
+import type * as Rebuilding from './first-database.ts'
 
 /** Both formats have version 1, and differ in their object stores. */
 export function isFirstFormat({ objectStoreNames: stores }: IDBPDatabase): boolean {
@@ -14,6 +15,4 @@ export async function mayHaveCopy(location: string): Promise<boolean> {
   return (await indexedDB.databases()).some(({ name }) => name === copyNameOf(location))
 }
 
-export function loadRebuilding(location: string): Promise<typeof import('./first-database.ts')> {
-  return import('./first-database.ts').catch((cause: unknown) => Promise.reject(scriptNotLoadedError(location, cause)))
-}
+export const rebuilding: MigrationCode<typeof Rebuilding> = new MigrationCode()

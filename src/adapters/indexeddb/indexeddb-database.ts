@@ -16,7 +16,7 @@ import { systemRandom } from '../system/system-random.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 import { encodeRow } from '../rows/row-checksum.ts'
 import { connect, deleteDatabase, STORES, writing } from './connection.ts'
-import { isFirstFormat, loadRebuilding } from './earlier-database.ts'
+import { isFirstFormat, rebuilding } from './earlier-database.ts'
 import { evictedError, isQuotaExceeded } from './indexeddb-error.ts'
 import { packedBytes, type PackedRow } from './packed-rows.ts'
 import { recover, type Recovered } from './recovery.ts'
@@ -310,7 +310,7 @@ async function connectCurrent({ name, epoch, logger }: DatabaseOptions, onLost: 
   if (!mayCreate || !isFirstFormat(connection)) return connection
   connection.addEventListener('versionchange', () => connection.close())
   try {
-    await (await loadRebuilding(name)).setAside(connection, logger)
+    await (await rebuilding.load(name)).setAside(connection, logger)
   } finally {
     connection.close()
   }

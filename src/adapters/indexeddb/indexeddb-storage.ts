@@ -22,7 +22,7 @@ import { ByteLimit } from '../rows/byte-limit.ts'
 import { CommitPlan } from '../rows/commit-plan.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'
 import { assertIndexedDb } from './connection.ts'
-import { loadRebuilding, mayHaveCopy } from './earlier-database.ts'
+import { mayHaveCopy, rebuilding } from './earlier-database.ts'
 import { IndexedDbDatabase, SMALL_ROW_BYTES_MAX, type RowChange } from './indexeddb-database.ts'
 import { beginNewLog } from './chromium-log.ts'
 import { damagedError, indexedDbError, isConnectionLost } from './indexeddb-error.ts'
@@ -195,7 +195,7 @@ class IndexedDbStorage implements Storage {
 
   /** Fills a database that has replaced one of the first format. */
   async #takeBack(logger: Logger | undefined): Promise<void> {
-    const { takeBack } = await loadRebuilding(this.#location)
+    const { takeBack } = await rebuilding.load(this.#location)
     const rebuilt: Parameters<typeof takeBack>[0] = {
       existing: async keys => {
         const unknown = keys.filter(key => !this.#absent.has(key))

@@ -3,11 +3,12 @@
  * in a read that a start makes anyway: the code of the migration is not loaded.
  */
 import { Reader } from '../../core/codec.ts'
-import { scriptNotLoadedError, storedFormat, unknownFormatError } from '../../core/stored-format.ts'
+import { storedFormat, unknownFormatError } from '../../core/stored-format.ts'
 import type { Storage } from '../../ports/storage.ts'
 import { decodeNumber, firstFormatSpareKey, formatKey, metaKey, prefixes, spareKey } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from './intact-rows.ts'
 import type { MigrationOptions } from './migration/migration.ts'
+import { rowMigration } from './row-migration.ts'
 
 /** The rows by which {@link formatOf} decides, in the order in which it takes them. */
 export const formatKeys: readonly Uint8Array[] = [
@@ -40,9 +41,7 @@ export async function formatOf(storage: Storage, rows: readonly (Uint8Array | 'd
 /** Brings the rows of an open storage from `format` to the current one. */
 export async function migrateFrom(format: number, storage: Storage, options: MigrationOptions): Promise<void> {
   if (format === storedFormat) return
-  const { migrate } = await import('./migration/migration.ts').catch((cause: unknown) => {
-    throw scriptNotLoadedError(storage.status().location, cause)
-  })
+  const { migrate } = await rowMigration.load(storage.status().location)
   await migrate(storage, format, options)
 }
 

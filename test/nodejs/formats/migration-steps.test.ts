@@ -6,12 +6,15 @@ import { StoreError } from '../../../src/core/errors.ts'
 import type { Logger } from '../../../src/ports/logger.ts'
 import type { Storage, StorageRow } from '../../../src/ports/storage.ts'
 import { encodeNumber, formatKey } from '../../../src/protocol/machine/storage-layout.ts'
+import { rowMigration } from '../../../src/store/disk/row-migration.ts'
 import { loadStorageState, type StorageState } from '../../../src/store/disk/storage-state.ts'
 import { changedStorage } from '../../setup/changed-storage.ts'
 import { rowsOnDisk } from '../../setup/disk-rows.ts'
 import { clusterName, filled, readFixture, rowsOf, withMany } from '../../setup/first-format/fixture.ts'
 import { bytes, errorOf } from '../../setup/peers.ts'
 import { rottingStorage } from '../../setup/rotting-storage.ts'
+
+rowMigration.provide(() => import('../../../src/store/disk/migration/migration.ts'))
 
 const fixture = readFixture()
 const configuration = { cluster: clusterName, partitions: 1024, replicas: 3 }
