@@ -70,7 +70,9 @@ const checks: Readonly<Record<string, () => Promise<void>>> = {
     }
     writeFileSync(join(folder, '.yarnrc.yml'), JSON.stringify({ ...settings, enableTelemetry: false }))
     await succeed(folder, [tool('yarn'), 'add', `dynamesh@file:${await tarball()}`])
-    await firstProgramAndDemo(folder, [tool('yarn'), 'node'], [tool('yarn'), 'dynamesh'])
+    // Yarn does not pass on the signal that stops the demo, so Node.js gets Yarn's loaders directly.
+    const node = [process.execPath, '--require', './.pnp.cjs', '--experimental-loader', './.pnp.loader.mjs']
+    await firstProgramAndDemo(folder, [tool('yarn'), 'node'], [...node, (await succeed(folder, [tool('yarn'), 'bin', 'dynamesh'])).trim()])
   },
   'npm, git': async () => firstSteps(emptyProject('npm-git'), [...npmInstall, await repository()]),
   'pnpm, git': async () => {
