@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isStoreError } from '../../../src/core/errors.ts'
 import type { RequestId } from '../../../src/core/identifiers.ts'
 import type { Prng } from '../../../src/core/prng.ts'
+import { retryIdOf } from '../../../src/core/request-names.ts'
 import type { TrueWrite } from '../../../src/simulation/checks/causal-history.ts'
 import type { TestPeer } from '../../setup/test-peer.ts'
 import type { Ledger } from './ledger.ts'
@@ -166,7 +167,8 @@ class Client {
   async #attempt(peer: TestPeer, write: TrueWrite, known: Knowledge, w: number): Promise<boolean> {
     const { ledger, profile } = this.#load
     const { key, value, request } = write
-    const options = { w, timeoutMs: profile.timeoutMs, requestId: request }
+    // The ledger knows a write by its stored id. A delete has no value to show that an id is a stored one, so it needs the retry id.
+    const options = { w, timeoutMs: profile.timeoutMs, requestId: value === undefined ? retryIdOf(request) : request }
     const failed = (mayHaveHappened: boolean): void => ledger.failed(write, mayHaveHappened)
     if (value === undefined) return this.#attemptDelete(peer, write, known, options)
     const answer = await this.#load.perform(
