@@ -7,9 +7,12 @@ import { createPeer, isStoreError, type Peer, type PeerEvents, type PeerOptions,
 
 const cleanups: (() => Promise<unknown>)[] = []
 
-afterEach(async () => {
+/** A file that shares its process with earlier ones must pass this to `afterEach` itself: the hook below belongs to the first of them. */
+export async function cleanUp(): Promise<void> {
   for (const clean of cleanups.splice(0).toReversed()) await clean()
-})
+}
+
+afterEach(cleanUp)
 
 /** Starts a peer that is stopped after the test. In memory, on a free port, unless the options say otherwise. */
 export async function startPeer(options: Partial<PeerOptions> = {}): Promise<Peer> {

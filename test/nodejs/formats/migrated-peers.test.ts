@@ -1,7 +1,7 @@
 /** Real peers on storages that the first release wrote. */
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
 import { asContext, filesystemStorage, json, memoryStorage, type Peer, type PeerOptions, type Storage } from '../../../src/entry/nodejs.ts'
 import { repairData } from '../../../src/platforms/nodejs/nodejs-repair.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
@@ -17,9 +17,11 @@ import {
   type DumpedPeer
 } from '../../setup/first-format/fixture.ts'
 import { oddKeys } from '../../setup/first-format/odd-keys.ts'
-import { addressOf, errorOf, keyTexts, reachableMembers, startPeer, temporaryFolder } from '../../setup/peers.ts'
+import { addressOf, cleanUp, errorOf, keyTexts, reachableMembers, startPeer, temporaryFolder } from '../../setup/peers.ts'
 import { long } from '../../setup/sample.ts'
 import { eventually, until } from '../../setup/until.ts'
+
+afterEach(cleanUp)
 
 const fixture = readFixture()
 const secret = 'a secret that the first release did not have'
