@@ -1,18 +1,12 @@
-/** Real peers for tests of the store: on loopback, stopped and cleaned up after each test. */
+/**
+ * Real peers for tests of the store: on loopback, stopped and cleaned up after each test. Test files share a process, so a hook at the top
+ * of this module would serve only the first of them.
+ */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach } from 'vitest'
+import { onTestFinished } from 'vitest'
 import { createPeer, isStoreError, type Peer, type PeerEvents, type PeerOptions, type StoreError } from '../../src/entry/nodejs.ts'
-
-const cleanups: (() => Promise<unknown>)[] = []
-
-/** A file that shares its process with earlier ones must pass this to `afterEach` itself: the hook below belongs to the first of them. */
-export async function cleanUp(): Promise<void> {
-  for (const clean of cleanups.splice(0).toReversed()) await clean()
-}
-
-afterEach(cleanUp)
 
 /** Starts a peer that is stopped after the test. In memory, on a free port, unless the options say otherwise. */
 export async function startPeer(options: Partial<PeerOptions> = {}): Promise<Peer> {
@@ -24,14 +18,14 @@ export async function startPeer(options: Partial<PeerOptions> = {}): Promise<Pee
     listen: ['/ip4/127.0.0.1/tcp/0'],
     ...options
   })
-  cleanups.push(() => peer.stop())
+  onTestFinished(() => peer.stop())
   return peer
 }
 
 /** A folder that is removed after the test. */
 export async function temporaryFolder(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'dynamesh-test-'))
-  cleanups.push(() => rm(folder, { recursive: true, force: true }))
+  onTestFinished(() => rm(folder, { recursive: true, force: true }))
   return folder
 }
 

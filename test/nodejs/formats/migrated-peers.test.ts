@@ -1,7 +1,7 @@
 /** Real peers on storages that the first release wrote. */
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { asContext, filesystemStorage, json, memoryStorage, type Peer, type PeerOptions, type Storage } from '../../../src/entry/nodejs.ts'
 import { repairData } from '../../../src/platforms/nodejs/nodejs-repair.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
@@ -17,11 +17,9 @@ import {
   type DumpedPeer
 } from '../../setup/first-format/fixture.ts'
 import { oddKeys } from '../../setup/first-format/odd-keys.ts'
-import { addressOf, cleanUp, errorOf, keyTexts, reachableMembers, startPeer, temporaryFolder } from '../../setup/peers.ts'
+import { addressOf, errorOf, keyTexts, reachableMembers, startPeer, temporaryFolder } from '../../setup/peers.ts'
 import { long } from '../../setup/sample.ts'
 import { eventually, until } from '../../setup/until.ts'
-
-afterEach(cleanUp)
 
 const fixture = readFixture()
 const secret = 'a secret that the first release did not have'
@@ -198,7 +196,6 @@ describe('five peers, one of which had missed writes and deletes', () => {
       void peers.push(await start(await diskOf(dumped), { join: peers.slice(0, 1).map(addressOf) }))
     for (const dumped of fixture.cluster.slice(0, -1)) await upgrade(dumped)
     const [first] = peers as [Peer]
-    // A peer whose old port is taken gets another, and the others need a while to find it there.
     await until(() => peers.every(peer => reachableMembers(peer) === peers.length))
     await eventually(async () => expect(await textsOf(first, ['cart', '0'])).toEqual(['["first"]']))
     await eventually(async () => expect(await textsOf(first, ['cart', '1'])).toEqual(['["second"]']))
