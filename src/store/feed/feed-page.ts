@@ -1,0 +1,58 @@
+/** What a reader of a list's feed gets inside the running peer. `docs/design/feed.md` says why it can be trusted. */
+import type { WholeRecord } from '../../core/versions/record.ts'
+import { checkOf, minus, plus } from '../../protocol/feed/list-sums.ts'
+
+/** The state of one item at the owner. */
+export interface FeedItem {
+  /** The whole key: list and item. */
+  readonly key: Uint8Array
+  /**
+   * With all its values, dots and its context, so it can be written with. A lone sibling lacks its list of superseded writes, which only
+   * owners need: never hand such a record to a replica. It is `emptyRecord` for an item whose tombstone has been reaped.
+   */
+  readonly record: WholeRecord
+  /** True when the item has no value. */
+  readonly isDeleted: boolean
+}
+
+/** Some changed items, or none: an empty page tells that the cursor or `isCurrent` has changed. */
+export interface FeedPage {
+  /** Each item at most once. They are states, not history: after a change of owner, one may be older than what the reader has. */
+  readonly items: readonly FeedItem[]
+  /** Where to resume once this page is applied. While a reset is under way it is empty, and resuming from it resets again. */
+  readonly cursor: Uint8Array
+  /** The whole list begins with this page, in key order and without deleted items. What it does not name is gone. */
+  readonly reset: boolean
+  /** True from the first page of a reset until, but not including, the page that ends it. */
+  readonly isPartial: boolean
+  /** True when the reader has now caught up with an owner that will tell it of further changes. It holds until a page says otherwise. */
+  readonly isCurrent: boolean
+  /**
+   * The owner's sum over the visible values of the whole list, to compare with {@link checkAfter}. Only a current page has one. Under a
+   * stream of writes the two may differ for a page or two.
+   */
+  readonly check: number | undefined
+}
+
+export interface FeedOptions {
+  /** The cursor of a page; or `'now'`, for later changes only, from the first current page on. @default a reset */
+  readonly cursor?: Uint8Array | 'now' | undefined
+  /** Ends the feed. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * The pages of one list. Nothing is queued for a slow reader. It outlives lost owners, connections and storages, and ends when the signal
+ * aborts, the reader returns or the peer stops. It throws only `ERR_FORBIDDEN`.
+ *
+ * A feed begins as not current, and gives no page until an owner answers.
+ */
+export interface ListFeed extends AsyncIterableIterator<FeedPage, undefined, undefined> {
+  /** Makes a coming page a reset. */
+  reset(): void
+}
+
+/** The check of a reader's copy after one item has changed. The check of an empty copy is 0, and `undefined` is an absent item. */
+export function checkAfter(check: number, key: Uint8Array, before: WholeRecord | undefined, after: WholeRecord | undefined): number {
+  return plus(minus(check, checkOf(key, before)), checkOf(key, after))
+}
