@@ -43,6 +43,7 @@ const folderOrder: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'replica',
     'handoff',
     'requests',
+    'feed',
     'absence',
     'anti-entropy',
     'inspection'
@@ -56,6 +57,7 @@ const folderOrder: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'engine',
     'cluster',
     'local',
+    'feed',
     'requests',
     'watch',
     'collections',
