@@ -1,13 +1,12 @@
 /** React's hooks over the live values of a peer. */
-import { use, useEffect, useMemo, useState, useSyncExternalStore } from 'react'
-import type { CollectionReads, LiveEntries, LiveEntry } from '../store/api/collections.ts'
-import type { Peer } from '../store/api/peer.ts'
-import type { PeerOptions } from '../store/api/options.ts'
-import type { Presence, Visitor } from '../store/api/presence.ts'
-import type { SyncState } from '../store/api/sync.ts'
-import type { WatchRangeOptions } from '../store/api/requests.ts'
-import { unknownEntries, unknownEntry } from '../store/collections/unknown.ts'
-import type { Live } from '../store/runtime/live.ts'
+import { use, useEffect, useMemo, useSyncExternalStore } from 'react'
+import type { CollectionReads, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { Presence, Visitor } from '../../store/api/presence.ts'
+import type { SyncState } from '../../store/api/sync.ts'
+import type { WatchRangeOptions } from '../../store/api/requests.ts'
+import { unknownEntries, unknownEntry } from '../../store/collections/unknown.ts'
+import type { Live } from '../../store/runtime/live.ts'
 
 export interface ReadOptions {
   /** Shows the nearest Suspense fallback until the first read. Without a peer nothing suspends. @default false */
@@ -17,47 +16,6 @@ export interface ReadOptions {
 export interface Synced {
   /** `undefined` without a peer. */
   readonly sync: SyncState | undefined
-}
-
-type NamedPeerOptions = PeerOptions & { readonly storage: string }
-
-/** The peers of this page, by cluster and storage. */
-const peers = new Map<string, Promise<Peer>>()
-
-/**
- * The page's peer for this cluster and storage; `undefined` until it has started, and on a server. The first call's options count.
- * The peer runs until the page closes or you stop it, so it sends writes after an unmount too. A failed start goes to the error boundary.
- *
- * @example const peer = usePeer({ cluster: 'family', storage: 'lists', join, secret })
- */
-export function usePeer(options: NamedPeerOptions | undefined): Peer | undefined {
-  const name = JSON.stringify([options?.cluster, options?.storage])
-  const [started, setStarted] = useState<{ readonly name: string; readonly peer?: Peer; readonly error?: Error }>()
-  useEffect(() => {
-    if (options === undefined) return undefined
-    let isMounted = true
-    const starting = runningPeer(peers.get(name), options)
-    peers.set(name, starting)
-    starting.then(
-      peer => isMounted && setStarted({ name, peer }),
-      (error: unknown) => isMounted && setStarted({ name, error: error as Error })
-    )
-    return () => {
-      isMounted = false
-    }
-  }, [name])
-  if (started?.name !== name) return undefined
-  if (started.error !== undefined) throw started.error
-  return started.peer
-}
-
-async function runningPeer(earlier: Promise<Peer> | undefined, options: PeerOptions): Promise<Peer> {
-  const peer = await earlier?.catch(() => undefined)
-  if (peer !== undefined && peer.status().state !== 'stopped') return peer
-  await peer?.stop()
-  // Imported here, so that the hooks load no network code on a server.
-  const { createPeer } = await import('../entry/browser-split.ts')
-  return createPeer(options)
 }
 
 /**

@@ -1,0 +1,37 @@
+/** React's hook for the peer itself. */
+import { useEffect, useState } from 'react'
+import type { Peer } from '../../store/api/peer.ts'
+import { pagePeer, type NamedPeerOptions } from './page-peers.ts'
+
+/**
+ * The page's peer for this cluster and storage; `undefined` until it has started, and on a server. A failed start goes to the error boundary.
+ *
+ * The options of the first call count, but tickets are fetched with the `ticket` function of the latest render. A peer that no component
+ * uses any more fetches no ticket, and stops once it has sent its writes.
+ *
+ * @example const peer = usePeer({ cluster: 'family', storage: 'lists', join, secret })
+ */
+export function usePeer(options: NamedPeerOptions | undefined): Peer | undefined {
+  const name = JSON.stringify([options?.cluster, options?.storage])
+  const [component] = useState(Symbol)
+  const [started, setStarted] = useState<{ readonly name: string; readonly peer?: Peer; readonly error?: Error }>()
+  useEffect(() => {
+    if (options === undefined) return undefined
+    let isMounted = true
+    const shared = pagePeer(name)
+    shared.use(component, options).then(
+      peer => isMounted && setStarted({ name, peer }),
+      (error: unknown) => isMounted && setStarted({ name, error: error as Error })
+    )
+    return () => {
+      isMounted = false
+      shared.release(component)
+      // The peer may have stopped by the time that this component needs it again.
+      setStarted(undefined)
+    }
+  }, [name])
+  useEffect(() => (options === undefined ? undefined : pagePeer(name).rendered(component, options)))
+  if (started?.name !== name) return undefined
+  if (started.error !== undefined) throw started.error
+  return started.peer
+}
