@@ -10,7 +10,7 @@
 import type { PeerId } from '../../core/identifiers.ts'
 
 /** Oldest and newest version that this code speaks. */
-export const protocolVersions = { min: 1, max: 1 } as const
+export const protocolVersions = { min: 1, max: 2 } as const
 
 /** The negotiated version of each connected peer. */
 export class WireVersions extends Map<PeerId, number> {
