@@ -131,6 +131,11 @@ export interface RangeResult extends Pick<GetResult, 'from' | 'r' | 'n'> {
    * last that this device knows. A short or empty page can still have a next one, if items were deleted or the owners stopped answering.
    */
   readonly next: Uint8Array | undefined
+  /**
+   * True when no item is missing between the start of the range and `next`, or its end, as far as the owners last said. It is false only
+   * with `from: 'kept'`, on a device that has just a part of the range: it has read other items of the list, or only written some.
+   */
+  readonly isWhole: boolean
   /** Peers that answered for everything in it. */
   readonly replied: readonly string[]
 }
@@ -139,7 +144,7 @@ export interface RangeResult extends Pick<GetResult, 'from' | 'r' | 'n'> {
 export type WatchRangeOptions = Pick<RangeOptions, 'from' | 'to' | 'limit' | 'reverse' | 'signal'>
 
 /** A watched range as it is now: all its entries, not only those that changed. */
-export type RangeChange = Pick<RangeResult, 'entries' | 'next' | 'from'>
+export type RangeChange = Pick<RangeResult, 'entries' | 'next' | 'from' | 'isWhole'>
 
 export interface PutResult {
   /** Covers what the caller had read and this write; never more. */

@@ -40,5 +40,5 @@ export function rangeChange(run: Sealer, { items, next, from }: RangeReading): R
     const { values, texts, siblings, context } = resultOf(run, key, reading)
     return { key: key.slice(), item: item.slice(), itemText: textOf(item), values, texts, siblings, context }
   })
-  return { entries, next, from }
+  return { entries, next, from, isWhole: from === 'owners' }
 }

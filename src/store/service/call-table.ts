@@ -29,6 +29,8 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
   nextDot: { answer: 'result', isFrequent: true, isCounted: false, isEndless: false },
   watch: { answer: 'stream', isFrequent: true, isCounted: false, isEndless: true },
   watchRange: { answer: 'stream', isFrequent: true, isCounted: false, isEndless: true },
+  watchList: { answer: 'stream', isFrequent: true, isCounted: false, isEndless: true },
+  resizeWatch: { answer: 'nothing', isFrequent: true, isCounted: false, isEndless: false },
   keys: { answer: 'stream', isFrequent: true, isCounted: true, isEndless: false },
   listen: { answer: 'result', isFrequent: false, isCounted: false, isEndless: true },
   sync: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },

@@ -18,7 +18,8 @@ import { nextEditDot } from '../local/edit-dots.ts'
 import { Turns } from '../requests/turns.ts'
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
 import { untilAborted } from '../runtime/wait.ts'
-import { watchKey, watchRange } from '../watch/subjects.ts'
+import type { RangePatch } from '../watch/patches.ts'
+import { resizeWatch, watchKey, watchList, watchRange } from '../watch/subjects.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
 /** Whoever makes a call. */
@@ -65,6 +66,11 @@ export function serviceOf(peer: Lifecycle) {
       peer.mustRun()
       return watchRange(peer, range, signal)
     },
+    watchList: ({ signal }: Caller, range: CheckedRange, id: string): AsyncIterable<RangePatch> => {
+      peer.mustRun()
+      return watchList(peer, range, id, signal)
+    },
+    resizeWatch: (_caller: Caller, id: string, limit: number) => resizeWatch(id, limit),
     async *keys(_caller: Caller, listing: CheckedListing) {
       yield* keysOf(running(), listing)
     },

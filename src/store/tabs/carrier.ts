@@ -17,6 +17,7 @@ import type { Link } from '../service/link.ts'
 import type { AskedCaller } from '../service/service.ts'
 import type { EarlyReads } from './early-reads.ts'
 import { pulled, type Push } from './pulled.ts'
+import type { RangePatch } from '../watch/patches.ts'
 import type { Tab } from './tab.ts'
 import type { RangeChange } from '../api/requests.ts'
 
@@ -64,6 +65,8 @@ function oneAttempt<Question, Answer>(back: (question: Question) => Promise<Answ
 type Careful = { readonly [Name in CallName]?: Carry<Name> }
 
 function reads(tab: Tab): Careful {
+  /** The ranges that are watched, by id. The next leader gets each with its latest limit. */
+  const windows = new Map<string, { limit: number }>()
   const early = async <Result>(request: CheckedRequestOptions, read: EarlyRead<Result>): Promise<Result | undefined> => {
     const mayBeKept = !mustBeMet(request, 'r') && (await tab.isLoadingSlowly()) && request.signal?.aborted !== true
     return mayBeKept ? tab.readEarly(read) : undefined
@@ -102,6 +105,20 @@ function reads(tab: Tab): Careful {
         rows => rows.range(range),
         options => tab.calls.run('watchRange', [range], options)
       ),
+    watchList: ({ signal }, range, id) => {
+      const window = { ...range }
+      windows.set(id, window)
+      return watching<RangePatch>(
+        signal,
+        rows => rows.listing(window),
+        options => tab.calls.run('watchList', [window, id], options).finally(() => windows.delete(id))
+      )
+    },
+    resizeWatch: (_, id, limit) => {
+      const window = windows.get(id)
+      if (window !== undefined) window.limit = limit
+      tab.unawaited(tab.calls.run('resizeWatch', [id, limit]))
+    },
     keys: (_, listing) =>
       pulled<KeyInfo>(undefined, async (push, signal) => {
         // The next leader goes on after the last key.

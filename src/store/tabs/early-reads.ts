@@ -11,6 +11,7 @@ import { decodeKept, markOf } from '../local/kept-rows.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { getResult } from '../requests/results.ts'
 import { textOf } from '../runtime/text.ts'
+import type { RangePatch } from '../watch/patches.ts'
 import type { LastRun } from './last-run.ts'
 
 export type StoredRows = Pick<Storage, 'read' | 'scan'>
@@ -65,7 +66,13 @@ export class EarlyReads {
     })
     const last = items.length > limit ? entries.at(-1)?.item : undefined
     const next = last && (reverse ? last : concatBytes(last, Uint8Array.of(0)))
-    return { entries, next, from: 'kept', replied: [], r: 0, n: 0 }
+    return { entries, next, from: 'kept', isWhole: false, replied: [], r: 0, n: 0 }
+  }
+
+  /** What a watch of the range shows first. */
+  async listing(range: CheckedRange): Promise<RangePatch | undefined> {
+    const found = await this.range(range)
+    return found && { isFirst: true, changed: found.entries, removed: [], view: { from: 'kept', isWhole: found.isWhole, next: found.next } }
   }
 
   #result(key: Uint8Array, record: WholeRecord): GetResult {

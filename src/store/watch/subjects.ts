@@ -1,4 +1,6 @@
 /** Connects a watch to a running peer: how it reads a key or a range there, and how it hears of changes. */
+import { toMapKey } from '../../core/bytes.ts'
+import type { RangePatch } from './patches.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { watchName, type Watched } from '../../protocol/requests/watch-server.ts'
 import type { RangeChange, WatchChange } from '../api/requests.ts'
@@ -37,6 +39,39 @@ export function watchRange(peer: WatchedPeer, range: CheckedRange, signal: Abort
     version: ({ items, next }) => JSON.stringify([next === undefined, items.map(({ reading }) => versionOfReading(reading))]),
     change: reading => rangeChange(peer.run, reading)
   })
+}
+
+const windows = new Map<string, (limit: number) => void>()
+
+export function resizeWatch(id: string, limit: number): void {
+  windows.get(id)?.(limit)
+}
+
+export async function* watchList(
+  peer: WatchedPeer,
+  range: CheckedRange,
+  id: string,
+  signal: AbortSignal | undefined
+): AsyncGenerator<RangePatch> {
+  let { limit } = range
+  let shown: Map<string, { readonly item: Uint8Array; readonly version: string }> | undefined
+  try {
+    for (let resized = new AbortController(); ; resized = new AbortController()) {
+      windows.set(id, to => ((limit = to), resized.abort()))
+      const over = AbortSignal.any(signal === undefined ? [resized.signal] : [signal, resized.signal])
+      for await (const { entries, ...view } of watchRange(peer, { ...range, limit }, over)) {
+        const before = shown
+        const now = new Map(entries.map(({ item, siblings }) => [toMapKey(item), { item, version: siblings.map(({ dot }) => dot).join() }]))
+        shown = now
+        const changed = entries.filter(({ item }) => before?.get(toMapKey(item))?.version !== now.get(toMapKey(item))?.version)
+        const removed = [...(before ?? [])].flatMap(([name, { item }]) => (now.has(name) ? [] : [item]))
+        yield { isFirst: before === undefined, changed, removed, view }
+      }
+      if (!resized.signal.aborted) return
+    }
+  } finally {
+    windows.delete(id)
+  }
 }
 
 function watch<State extends Sourced, Change>(

@@ -1,0 +1,17 @@
+/** What the local view needs of this device's own writes, which it shows on top of the confirmed state. */
+import type { WholeRecord } from '../../core/versions/record.ts'
+
+export interface OwnWrites {
+  /** The record with the key's own writes on top. It is `confirmed` itself if there are none. */
+  onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord
+  has(key: Uint8Array): boolean
+  /** The items of a list that have own writes. */
+  keys(list: Uint8Array): Iterable<Uint8Array>
+}
+
+export interface Overlay extends OwnWrites {
+  /** Resolves when the writes of earlier runs are known. */
+  load(): Promise<void>
+  /** The owners have told this record, or with an empty one that the key is absent. The confirmed state has it already. */
+  confirmed(key: Uint8Array, record: WholeRecord): void
+}

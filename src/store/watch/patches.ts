@@ -1,0 +1,19 @@
+/** What the watch of a range sends to the tab that asked for it: changes, and never the whole list again. */
+import type { RangeChange, RangeEntry } from '../api/requests.ts'
+
+/** An item as a tab needs it, to show it and to make an edit to it. */
+export type ViewItem = Pick<RangeEntry, 'item' | 'siblings' | 'context'>
+
+/** What a view is: current or kept, whole or a part, and where the items beyond its limit begin. */
+export type RangeState = Omit<RangeChange, 'entries'>
+
+export interface RangePatch {
+  /** True when a full listing begins. Whatever is not named from here up to the next `view` is gone. */
+  readonly isFirst: boolean
+  /** Items that are new or have changed. A full listing has them in the order of the range, and later patches in any order. */
+  readonly changed: readonly ViewItem[]
+  /** Items that were deleted, or have left the window. */
+  readonly removed: readonly Uint8Array[]
+  /** `undefined` while more pieces of the same change follow. Nothing of it is to be shown before the last one. */
+  readonly view: RangeState | undefined
+}
