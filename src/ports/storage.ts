@@ -83,6 +83,8 @@ export interface Storage {
   withoutLimit?(work: () => Promise<void>): Promise<void>
   /** Asks the platform not to evict the data, and returns its answer. It may ask the user. Omit it where data is always kept. */
   persist?(): Promise<boolean>
+  /** True where `persist` cannot ask, as in a worker. It then only returns what a page of the site was promised. */
+  readonly needsPageToPersist?: boolean
   /** Deletes the whole storage; only `close` follows. If it is omitted, the rows are deleted one by one. */
   erase?(): Promise<void>
   status(): StorageStatus

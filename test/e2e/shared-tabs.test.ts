@@ -94,7 +94,7 @@ test('a follower exports, imports and forgets; no tab brings the database back, 
   await closeAll()
 })
 
-function startWorker(page: Page, kind: 'Worker' | 'SharedWorker' | 'ServiceWorker'): Promise<unknown> {
+function startWorker(page: Page, kind: 'Worker' | 'SharedWorker' | 'ServiceWorker', storage: string = kind): Promise<unknown> {
   return page.evaluate(
     async ([kind, options]) => {
       const script = ['/app.js', { type: 'module' }] as const
@@ -108,7 +108,7 @@ function startWorker(page: Page, kind: 'Worker' | 'SharedWorker' | 'ServiceWorke
       worker?.postMessage(options, [port2])
       return new Promise(resolve => (port1.onmessage = ({ data }) => resolve(data)))
     },
-    [kind, { ...site.options, storage: kind === 'ServiceWorker' ? 'list' : kind }] as const
+    [kind, { ...site.options, storage: kind === 'ServiceWorker' ? 'list' : storage }] as const
   )
 }
 
@@ -126,6 +126,19 @@ test.each([
   expect(await startWorker(page, kind)).toMatchObject({ tab: 'leader' })
   await expect.poll(async () => (await site.edge.get(['items', item])).values, patient).toHaveLength(1)
   await page.close()
+})
+
+test('a page asks the browser to keep the data for a worker that leads', async () => {
+  const empty = await emptyPage()
+  await startWorker(empty, 'Worker', 'list')
+  await site.browser.addInitScript(() => void (StorageManager.prototype.persist = async () => (console.log('asked'), true)))
+  const asked = new Promise(resolve =>
+    site.browser.once('page', page => resolve(page.waitForEvent('console', line => line.text() === 'asked')))
+  )
+  await site.open()
+  await asked
+  await empty.close()
+  await closeAll()
 })
 
 test('a service worker uses the peer of an open tab, and says so when there is none', async () => {

@@ -22,6 +22,7 @@ import { ByteLimit } from '../rows/byte-limit.ts'
 import { CommitPlan } from '../rows/commit-plan.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'
 import { assertIndexedDb } from './connection.ts'
+import { canAskToPersist } from './persisting.ts'
 import { mayHaveCopy, rebuilding } from './earlier-database.ts'
 import { IndexedDbDatabase, SMALL_ROW_BYTES_MAX, type RowChange } from './indexeddb-database.ts'
 import { beginNewLog } from './chromium-log.ts'
@@ -125,7 +126,11 @@ class IndexedDbStorage implements Storage {
   }
 
   persist(): Promise<boolean> {
-    return this.#notePersistence('persist')
+    return this.#notePersistence(this.needsPageToPersist ? 'persisted' : 'persist')
+  }
+
+  get needsPageToPersist(): boolean {
+    return !canAskToPersist()
   }
 
   async erase(): Promise<void> {
@@ -326,7 +331,7 @@ class IndexedDbStorage implements Storage {
     try {
       this.#isPersistent = await navigator.storage[question]()
     } catch {
-      // A worker cannot ask.
+      // A browser that does not answer has promised nothing.
     }
     return this.#isPersistent
   }

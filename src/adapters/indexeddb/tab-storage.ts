@@ -118,6 +118,10 @@ export class TabStorage implements Storage {
     return (await this.#storage.persist?.()) === true
   }
 
+  get needsPageToPersist(): boolean {
+    return this.#storage.needsPageToPersist === true
+  }
+
   async erase(): Promise<void> {
     await this.#storage.erase?.()
   }

@@ -51,7 +51,7 @@ class PagePeer {
     const unused = new AbortController()
     this.#cancelStop = () => unused.abort()
     // A peer that did not start, or whose storage does not close, has nobody left to tell.
-    this.#starting?.then(peer => stopWhenSent(peer, options.storage !== 'memory', unused.signal)).catch(() => undefined)
+    this.#starting?.then(peer => stopWhenSent(peer, options, unused.signal)).catch(() => undefined)
   }
 
   async #running(earlier: Promise<Peer> | undefined, options: NamedPeerOptions): Promise<Peer> {
@@ -79,11 +79,12 @@ function unusedError(): StoreError {
 }
 
 /** A peer without a disk has the only copy of its unsent writes, so it runs until they are sent. */
-async function stopWhenSent(peer: Peer, hasDisk: boolean, signal: AbortSignal): Promise<void> {
+async function stopWhenSent(peer: Peer, { storage, join }: NamedPeerOptions, signal: AbortSignal): Promise<void> {
   const sync = peer.sync()
   for (let unusedMs = lingerMs; ; unusedMs += lingerMs) {
     await new Promise(resolve => setTimeout(resolve, lingerMs))
     if (signal.aborted || peer.status().state === 'stopped') return
-    if (sync.snapshot() === 'on the server' || (hasDisk && unusedMs >= sendingMs)) return peer.stop()
+    const isAlone = join === undefined && peer.members().length <= 1
+    if (sync.snapshot() === 'on the server' || (storage !== 'memory' && (isAlone || unusedMs >= sendingMs))) return peer.stop()
   }
 }

@@ -1,4 +1,5 @@
 /** What `createPeer` does in a page or a worker before the engine is loaded. */
+import { canAskToPersist } from '../../adapters/indexeddb/persisting.ts'
 import { readOnlyRows } from '../../adapters/indexeddb/read-only-rows.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { workerClock } from '../../adapters/system/worker-clock.ts'
@@ -42,6 +43,7 @@ export async function startInBrowser(given: PeerOptions, importEngine: () => Pro
     random: systemRandom(),
     rows: readOnlyRows(name),
     load: 'ServiceWorkerGlobalScope' in globalThis ? undefined : load,
+    persist: canAskToPersist() ? async () => void (await navigator.storage.persist()) : undefined,
     onLifecycle: (away, back) => {
       const ended = new AbortController()
       // `freeze` and `resume` are fired at the document and do not bubble.

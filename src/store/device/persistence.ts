@@ -2,14 +2,44 @@
 import { toMapKey } from '../../core/bytes.ts'
 import { presencePrefix } from '../input/key-input.ts'
 import type { Run } from '../engine/run.ts'
+import { untilAborted } from '../runtime/wait.ts'
 
-/** Returns the function to call after each write. */
-export function persistAtFirstWrite({ storage, events }: Run): (key: Uint8Array) => void {
-  let isAsked = false
-  const tell = (persistent: boolean): void => events.emit('storage:persistence', { persistent })
-  return key => {
-    if (isAsked || toMapKey(key).startsWith(presencePrefix)) return
-    isAsked = true
-    void storage.persist?.().then(tell, () => tell(false))
+export class Persistence {
+  readonly #run: () => Pick<Run, 'storage' | 'events'>
+  /** Resolves after the first write, if this peer runs in a worker. */
+  readonly #pageIsNeeded = Promise.withResolvers<void>()
+  #hasWritten = false
+  #isAsked = false
+
+  constructor(run: () => Pick<Run, 'storage' | 'events'>) {
+    this.#run = run
+  }
+
+  /** A browser that has cleared the site's data has also forgotten its answer. */
+  reopened(): void {
+    this.#hasWritten = false
+  }
+
+  /** To be called after each write. */
+  readonly wrote = (key: Uint8Array): void => {
+    if (this.#hasWritten || toMapKey(key).startsWith(presencePrefix)) return
+    this.#hasWritten = true
+    if (this.#run().storage.needsPageToPersist === true) this.#pageIsNeeded.resolve()
+    else void this.#tell()
+  }
+
+  /** Each page offers to `ask` the browser in the place of a worker. One of them is taken. */
+  async offered(ask: () => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
+    await untilAborted([signal], () => this.#pageIsNeeded.promise)
+    if (this.#isAsked || signal?.aborted === true) return
+    this.#isAsked = true
+    await ask().catch(() => undefined)
+    await this.#tell()
+  }
+
+  async #tell(): Promise<void> {
+    const { storage, events } = this.#run()
+    const persistent = await storage.persist?.().catch(() => false)
+    if (persistent !== undefined) events.emit('storage:persistence', { persistent })
   }
 }

@@ -36,6 +36,7 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
   sync: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },
   export: { answer: 'stream', isFrequent: true, isCounted: true, isEndless: false },
   import: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
+  offerToPersist: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },
   forget: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   join: { answer: 'nothing', isFrequent: false, isCounted: true, isEndless: false },
   cutNetwork: { answer: 'nothing', isFrequent: false, isCounted: true, isEndless: false },

@@ -5,7 +5,7 @@ import { SyncStates } from '../local/sync-state.ts'
 import { depart, type Departure } from '../cluster/departure.ts'
 import type { ForgetResult } from '../api/device.ts'
 import { forgetDevice, type Forgetting } from '../device/forget.ts'
-import { persistAtFirstWrite } from '../device/persistence.ts'
+import { Persistence } from '../device/persistence.ts'
 import type { Reads } from '../requests/reads.ts'
 import { Requests } from '../requests/requests.ts'
 import type { RememberedPeer } from '../disk/storage-state.ts'
@@ -50,6 +50,7 @@ interface Origin {
 
 export class Lifecycle {
   readonly sync = new SyncStates(() => this.run)
+  readonly persistence = new Persistence(() => this.run)
   readonly #origin: Origin
   #started: Started
   #requests: Requests
@@ -169,7 +170,7 @@ export class Lifecycle {
     void storageGone.then(error => {
       if (this.#phase === 'running') this.#returning = this.#return(error)
     })
-    return new Requests({ run, kept, reads, sync: this.sync, wrote: persistAtFirstWrite(run), mustRun: () => this.mustRun() })
+    return new Requests({ run, kept, reads, sync: this.sync, wrote: this.persistence.wrote, mustRun: () => this.mustRun() })
   }
 
   /**
@@ -199,6 +200,7 @@ export class Lifecycle {
         // A storage may be lost again while it is being refilled, and is not empty then.
         this.#started = { ...started, startedEmpty: started.startedEmpty ?? this.#started.startedEmpty }
         this.#requests = this.#begin(this.#started)
+        this.persistence.reopened()
         if (this.#isCut) this.run.network.cut(true)
         if (this.#phase === 'storage-lost') this.#phase = 'running'
         events.emit('storage:reopened', { replicaId: this.run.protocol.replicaId })

@@ -90,6 +90,7 @@ export function serviceOf(peer: Lifecycle) {
     },
     import: async (caller: AskedCaller<void, Uint8Array | undefined>, stale: ImportOptions['stale']) =>
       importBackup(running(), chunksFrom(peer, caller), { stale, signal: caller.signal }),
+    offerToPersist: ({ back, signal }: AskedCaller<void, void>) => peer.persistence.offered(back, signal),
     forget: (_caller: Caller, options: CheckedForgetting) => peer.forget(options),
     join: (_caller: Caller, addresses: readonly string[]) => join(running(), addresses),
     cutNetwork: (_caller: Caller, isCut: boolean) => peer.cutNetwork(isCut),

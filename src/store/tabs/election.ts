@@ -1,6 +1,9 @@
 /**
  * Which tab runs the peer: the one that holds the database's Web Lock. The browser passes the lock on when a tab closes or crashes. A tab
  * that hangs keeps it, so a follower that hears nothing steals it. Safety does not depend on any of this: the storage fences old leaders.
+ *
+ * After a site's data was cleared, tabs that were open before and tabs that are opened later no longer share their locks, so two tabs can
+ * hold this one. The tab that is fenced then follows the other. It keeps its lock, so that no tab that waits for it starts a third peer.
  */
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -46,6 +49,10 @@ export class Election {
   #channel: Channel<Versioned, Versioned> | undefined
   /** Aborting it withdraws the request for the lock, or releases the lock. */
   #claim: AbortController | undefined
+  /** Aborting it ends this tab's term. */
+  #lease: AbortController | undefined
+  /** True while this tab holds the lock, and another one leads. */
+  #isStandingBy = false
   #term: string | undefined
   #session: FollowerSession | undefined
   #silentTicks = 0
@@ -107,7 +114,7 @@ export class Election {
       case 'ended':
         return this.#ended(message.isForgotten)
       case 'leader':
-        if (this.#term !== undefined) return
+        if (this.#term !== undefined) return this.leader?.doubt()
         this.#silentTicks = 0
         if (!message.fingerprints.some(each => this.#tab.fingerprints.includes(each))) return this.#tab.refused(otherOptions())
         if (message.term === this.#session?.term) return
@@ -151,7 +158,9 @@ export class Election {
     }
     if (this.#term !== undefined) return
     this.#silentTicks += 1
-    if (this.#claim === undefined) {
+    if (this.#isStandingBy) {
+      if (this.#silentTicks > (this.#session === undefined ? 1 : silentTicksMax)) void this.#lead()
+    } else if (this.#claim === undefined) {
       if (--this.#pauseTicks <= 0) this.#request(false)
     } else if (this.#silentTicks > silentTicksMax) void this.#steal()
   }
@@ -172,38 +181,41 @@ export class Election {
     if (lead === undefined || this.#isStopping || this.#channel === undefined) return
     this.#claim?.abort()
     this.#silentTicks = 0
-    const claim = new AbortController()
-    const lease = claim.signal
-    this.#claim = claim
-    const fenced = (): void => {
-      if (lease.aborted) return
-      claim.abort()
+    this.#claim = new AbortController()
+    const { signal } = this.#claim
+    const hold = async (): Promise<void> => {
+      if (signal.aborted) return
+      const released = new Promise(resolve => signal.addEventListener('abort', resolve))
+      void this.#lead()
+      await released
+    }
+    navigator.locks.request(name, steal ? { steal } : { signal }, hold).catch((cause: unknown) => {
+      if (signal.aborted) return
+      if (this.#term === undefined && !this.#isStandingBy) return this.#tab.refused(denied(cause))
+      // The lock was stolen.
+      this.#lease?.abort()
       this.#resign()
       this.#announce({ type: 'hello' })
-    }
+    })
+  }
+
+  async #lead(): Promise<void> {
+    const { lead } = this.#tab
+    if (lead === undefined || (this.#isStandingBy && this.#isStopping)) return
+    this.#disconnect()
+    this.#isStandingBy = false
+    this.#lease = new AbortController()
+    const lease = this.#lease.signal
+    const fenced = (): void => (lease.aborted ? undefined : this.#standBy())
     const ended = (isForgotten: boolean): void => {
       this.#announce({ type: 'ended', isForgotten })
       this.#ended(isForgotten)
     }
-    const hold = async (): Promise<void> => {
-      if (lease.aborted) return
-      const released = new Promise(resolve => lease.addEventListener('abort', resolve))
-      void this.#lead(lease, () => lead({ lease, fenced, ended }))
-      await released
-    }
-    navigator.locks.request(name, steal ? { steal } : { signal: lease }, hold).catch((cause: unknown) => {
-      if (lease.aborted || this.#term !== undefined) fenced()
-      else this.#tab.refused(denied(cause))
-    })
-  }
-
-  async #lead(lease: AbortSignal, start: () => Promise<Leader>): Promise<void> {
-    this.#disconnect()
     this.#term = toHex(this.#tab.random.bytes(8))
     this.#announceTerm()
     this.#tab.starting()
     try {
-      const leader = await start()
+      const leader = await lead({ lease, fenced, ended })
       if (lease.aborted) return leader.abandon()
       this.leader = leader
       this.#failures = 0
@@ -217,14 +229,29 @@ export class Election {
     }
   }
 
+  #standBy(): void {
+    // The lease ends first, so that the peer does not say goodbye in the name of the one that runs now.
+    this.#lease?.abort()
+    this.#endTerm()
+    this.#isStandingBy = true
+    this.#silentTicks = 0
+    this.#announce({ type: 'hello' })
+  }
+
   #resign(): void {
+    this.#endTerm()
+    this.#isStandingBy = false
+    this.#claim?.abort()
+    this.#claim = undefined
+  }
+
+  #endTerm(): void {
     const { leader } = this
     if (this.#term !== undefined) this.#tab.linked(undefined)
     this.leader = undefined
     this.#term = undefined
     leader?.abandon()
-    this.#claim?.abort()
-    this.#claim = undefined
+    this.#lease?.abort()
   }
 }
 

@@ -1,4 +1,5 @@
 /** The tab that runs the peer, for one term: from getting the lock to losing it. */
+import { isStoreError } from '../../core/errors.ts'
 import { startPeer } from '../service/start.ts'
 import type { Platform } from '../runtime/platform.ts'
 import { lastRunRow } from './last-run.ts'
@@ -9,7 +10,7 @@ import { callTable } from '../service/call-table.ts'
 import { servingRingOf } from '../cluster/status.ts'
 
 export interface Term {
-  /** Aborts when the lock is lost. The storage must refuse everything from then on. */
+  /** Aborts when the term is over. The storage must refuse everything from then on. */
   readonly lease: AbortSignal
   /** Calls are waiting, so the start does not wait for other peers. */
   readonly isTakeover: boolean
@@ -69,6 +70,12 @@ export class Leader {
     this.#save()
   }
 
+  /** Another tab says that it leads. Only a write shows which of the two the database obeys. */
+  doubt(): void {
+    this.#saved = ''
+    this.#save()
+  }
+
   peerStopped(): void {
     if (this.#isResigning) return
     // Keep the lock until the followers know, or one of them would start the peer again.
@@ -98,8 +105,10 @@ export class Leader {
     const version = `${replicaId} ${ringDigest} ${seal.tag}`
     if (version === this.#saved || state === 'stopped' || state === 'storage-lost') return
     this.#saved = version
-    // Without the row, the next page waits for the peer.
-    storage.write([lastRunRow(this.#term.runName, this.route.mirror, seal)]).catch(() => undefined)
+    storage.write([lastRunRow(this.#term.runName, this.route.mirror, seal)]).catch((error: unknown) => {
+      // After any other failure, the next page only has to wait for the peer.
+      if (isStoreError(error) && error.code === 'ERR_STORE_LOCKED') this.#term.fenced()
+    })
   }
 }
 

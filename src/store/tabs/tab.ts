@@ -13,13 +13,15 @@ import { readLastRun } from './last-run.ts'
 import type { Leader, Term } from './leader.ts'
 import { tickMs, type Route, type Mirror } from './route.ts'
 import { leaderWaitMs, noTab, OpenCalls } from './open-calls.ts'
-import { atMost } from '../runtime/wait.ts'
+import { atMost, pause } from '../runtime/wait.ts'
 import type { Link } from '../service/link.ts'
 
 /** How long `stop` waits for calls under way. */
 const drainMs = 2000
 /** How long a read waits for the peer's code before it answers from the database. */
 const loadWaitMs = 250
+/** How often a start asks a leader whose storage is lost. */
+const reopenWaitMs = 100
 
 type Lead = (term: Term) => Promise<Leader>
 
@@ -32,6 +34,8 @@ export interface TabPlatform {
   readonly rows: StoredRows
   /** Fetches the code of the peer. `undefined` in a service worker, which the browser ends too often to run one. */
   readonly load: (() => Promise<Lead>) | undefined
+  /** Asks the browser to keep the site's data. `undefined` in a worker, which cannot ask. */
+  readonly persist?: (() => Promise<void>) | undefined
   /** Reports when the page is frozen or left, and when it is back. Returns a function that ends the platform. */
   onLifecycle(away: () => void, back: () => void): () => void
 }
@@ -179,16 +183,29 @@ export class Tab {
     this.calls.linked(route)
     if (route === undefined) return
     // Followers fetch the code too, so that a takeover is quick and works offline.
-    const { load, clock } = this.platform
+    const { load, clock, persist } = this.platform
     if (!this.#wasLinked && load !== undefined) clock.schedule(tickMs / 2, () => void this.#load(load))
+    if (!this.#wasLinked && persist !== undefined) this.unawaited(this.calls.run('offerToPersist', [], { attempt: () => persist }))
     this.#wasLinked = true
     this.#isSlow.resolve(false)
-    this.calls.run('join', [this.join]).then(this.#ready.resolve, (error: unknown) => {
+    this.#join().then(this.#ready.resolve, (error: unknown) => {
       if (before === undefined && isStoreError(error)) this.#refused(error)
     })
     // Events were missed while there was no route.
     const self = route.mirror.members.find(member => member.self)
     if (self !== undefined) this.events.emit('members:changed', self)
+  }
+
+  /** The leader may be reopening a storage that was lost. That takes a moment, so it does not fail the start. */
+  async #join(): Promise<void> {
+    for (let waitedMs = 0; ; waitedMs += reopenWaitMs) {
+      try {
+        return await this.calls.run('join', [this.join])
+      } catch (error) {
+        if (!isStoreError(error) || error.code !== 'ERR_STORE_EVICTED' || waitedMs >= leaderWaitMs) throw error
+      }
+      await pause(this.platform.clock, reopenWaitMs)
+    }
   }
 
   async #startEarly(): Promise<EarlyReads | undefined> {

@@ -1,0 +1,87 @@
+/** Which peer `usePeer` runs, and whose tickets it gets. */
+import { createElement, StrictMode } from 'react'
+import { flushSync } from 'react-dom'
+import { createRoot } from 'react-dom/client'
+import { expect, onTestFinished, test } from 'vitest'
+import type { Peer } from '../../src/entry/browser-split.ts'
+import { usePeer } from '../../src/entry/react.ts'
+import { authorityOf, createKey, issueTicket } from '../../src/platforms/nodejs/authority.ts'
+
+const key = createKey()
+const ticketOf = (user: string, peerId: string): string =>
+  issueTicket(key, { cluster: 'notes', peerId, grants: [{ prefix: user, read: true, write: true }] })
+
+/** An app whose one component uses a peer. `render` resolves with the peer that the component got. */
+function mountApp() {
+  const root = createRoot(document.createElement('div'))
+  const peers = new Set<Peer>()
+  onTestFinished(async () => {
+    root.unmount()
+    await Promise.all([...peers].map(peer => peer.stop()))
+  })
+  const App = ({ options, got }: { options: Parameters<typeof usePeer>[0]; got: (peer: Peer) => void }): null => {
+    const peer = usePeer(options)
+    if (peer !== undefined) got(peer)
+    return null
+  }
+  return (options?: Parameters<typeof usePeer>[0]) =>
+    new Promise<Peer>(resolve => {
+      const got = (peer: Peer): void => resolve((peers.add(peer), peer))
+      flushSync(() => root.render(createElement(StrictMode, null, createElement(App, { options, got }))))
+    })
+}
+
+const cluster = { cluster: 'notes', authority: authorityOf(key) }
+
+test('a ticket is fetched with the function of the latest render', async () => {
+  const render = mountApp()
+  const sent: string[] = []
+  const storage = crypto.randomUUID()
+  const withToken = (token: string) =>
+    render({ ...cluster, storage, ticket: async ({ peerId }) => (sent.push(token), ticketOf('ada', peerId)) })
+  const peer = await withToken('first')
+  expect(await withToken('second')).toBe(peer)
+  await peer.renewTicket()
+  expect(new Set(sent)).toEqual(new Set(['first', 'second']))
+  expect(sent.at(-1)).toBe('second')
+})
+
+test('after an account switch, the former peer gets no ticket of the next user, and stops', async () => {
+  const render = mountApp()
+  const run = crypto.randomUUID()
+  let login = ''
+  let answered = Promise.resolve()
+  const signIn = (user: string) => {
+    login = user
+    return render({ ...cluster, storage: `${run}-${user}`, ticket: ({ peerId }) => answered.then(() => ticketOf(login, peerId)) })
+  }
+  const ada = await signIn('ada')
+  await ada.renewTicket()
+  const slow = Promise.withResolvers<void>()
+  answered = slow.promise
+  const underWay = ada.renewTicket()
+  const next = signIn('ben')
+  slow.resolve()
+  await expect(underWay).rejects.toMatchObject({ code: 'ERR_NOT_ADMITTED' })
+  await expect(ada.get('ben')).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
+  const ben = await next
+  await expect.poll(() => ada.status().state).toBe('stopped')
+  expect(ben.status().state).not.toBe('stopped')
+
+  const again = await signIn('ada')
+  expect(again.peerId).toBe(ada.peerId)
+  await again.put('ada', null, 'mine')
+  await expect(again.get('ben')).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
+})
+
+test('a peer in memory keeps its unsent writes while no component uses it', async () => {
+  const render = mountApp()
+  const options = { cluster: crypto.randomUUID(), storage: 'memory' }
+  const peer = await render(options)
+  await peer.put('note', null, 'only here')
+  // A peer with a disk is released later than the one in memory, so it shows when that one would have stopped.
+  const later = await render({ cluster: 'other', storage: crypto.randomUUID() })
+  void render(undefined)
+  await expect.poll(() => later.status().state).toBe('stopped')
+  expect((await (await render(options)).get('note')).texts).toEqual(['only here'])
+})
