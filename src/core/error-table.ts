@@ -73,7 +73,7 @@ export interface ErrorTable {
   ERR_TIMEOUT_RANGE: 'InvalidArgumentError'
   /**
    * The peers that would store a new key hold as many keys as they may. Existing keys can still be written.
-   * @remedy Raise `keysMax`, add a server, or delete keys.
+   * @remedy Raise `keysMax`, or add a server. A deleted key keeps its place until `tombstoneGraceMs` has passed.
    */
   ERR_MAX_KEYS: 'LimitError'
   /**

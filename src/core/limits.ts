@@ -14,8 +14,12 @@ export const valueBytesMax: number = 1024 * 1024
  * it.
  */
 export const siblingsMax = 64
-/** Most siblings of a copy, however they came; past it the sender keeps them until a put has merged some. (*wire*) */
-export const heldSiblingsMax = 1024
+/**
+ * Most siblings of a copy, however they came; past it the sender keeps them until a put has merged some. From half of it on, some may
+ * be waiting, so a get fails with `ERR_TOO_MANY_SIBLINGS` and gives the values to merge. That takes 256 groups of peers that were cut off
+ * from each other, and each wrote the key 64 times without reading it. (*wire*)
+ */
+export const heldSiblingsMax = 32_768
 /** The last part of the limits on keys, siblings and hints. Only new writes may use it, and no other peer more than half of it. */
 export const reservedShare: number = 1 / 16
 /** Senders whose use of a reserve is remembered; the least recent is forgotten first. */

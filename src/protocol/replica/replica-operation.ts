@@ -5,14 +5,7 @@ import { covers, mayFollow, stampOf, withDot, withDots, type CausalContext, with
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import { actorOf, withoutValue, type PeerId, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
-import {
-  keysMaxDefault,
-  recordBytesMax,
-  rememberedRequestsMax,
-  siblingsMax,
-  tombstoneSiblingsMax,
-  heldSiblingsMax
-} from '../../core/limits.ts'
+import { keysMaxDefault, recordBytesMax, rememberedRequestsMax, siblingsMax, tombstoneSiblingsMax } from '../../core/limits.ts'
 import {
   deltaOf,
   emptyRecord,
@@ -147,7 +140,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     const more = record.siblings.length - used
     if (
       used + more > siblingsMax &&
-      !reserves.take(source, key, { kind: 'sibling-flood', name: toMapKey(key), used, more, max: heldSiblingsMax })
+      !reserves.take(source, key, { kind: 'sibling-flood', name: toMapKey(key), used, more, max: reserves.siblingsMax })
     )
       return 'too-many-siblings'
     if (

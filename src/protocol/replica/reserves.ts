@@ -5,7 +5,7 @@
  * gets none of it, because honest peers hand on a flood too. What is refused stays with its sender.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import { reservedShare, reserveUsersMax } from '../../core/limits.ts'
+import { heldSiblingsMax, reservedShare, reserveUsersMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { Machine } from '../machine/io.ts'
 import type { Witness } from '../machine/witness.ts'
@@ -29,8 +29,15 @@ const units = { 'key-flood': 'keys', 'sibling-flood': 'siblings', 'hint-flood': 
 const origins = { own: "of the sender's own write", relayed: 'of a write that the sender coordinated', handoff: 'in a handoff' } as const
 
 export class Reserves extends Machine<{ readonly self: PeerId; readonly witness: Witness }> {
+  /** The simulator lowers it, so that a flood reaches it cheaply. */
+  siblingsMax: number = heldSiblingsMax
   /** What each peer has taken of each reserve. */
   readonly #taken = new RecentMap<string, number>(reserveUsersMax)
+
+  /** True for so many siblings that a copy may have refused further ones, which a reader would then miss. */
+  mayHaveRefused(siblings: number): boolean {
+    return siblings > this.siblingsMax / 2
+  }
 
   /** True if there is room, which then counts as taken. */
   take({ peer, as }: Source, key: Uint8Array, { kind, name, used, more, max }: Demand): boolean {

@@ -89,7 +89,8 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     const isUnfinished = ofQuorum !== 'ok' && this.#firstMissing() !== undefined
     const siblings = siblingsFrom(this.#merged, undefined, readBytesMax)
     const isAll = siblings.length === this.#merged.siblings.length
-    const status = isUnfinished ? 'unfinished' : ofQuorum === 'ok' && !isAll ? 'too-large' : ofQuorum
+    const isPart = !isAll || this.parts.reserves.mayHaveRefused(siblings.length)
+    const status = isUnfinished ? 'unfinished' : ofQuorum === 'ok' && isPart ? 'too-large' : ofQuorum
     const isHere = hasAll(this.#copies.get(this.parts.routing.self), this.#merged)
     return { kind: 'get', status, record: toldWhole(isAll ? this.#merged : siblingsAlone(siblings)), isHere, replied, r, n }
   }

@@ -29,6 +29,7 @@ export interface ReadCall {
 export interface ReadParts extends RequestParts {
   readonly membership: Pick<Membership, 'compare'>
   readonly replica: Replica
+  readonly reserves: { mayHaveRefused(siblings: number): boolean }
   readonly witness: Witness
   readonly equivocations: Equivocations
   readonly reads: { again(call: number): void; answered(call: number): void; ended(call: number): void }

@@ -34,6 +34,8 @@ export interface PeerProfile {
   readonly keysMax?: number
   /** Bytes of hints for one peer. @default `hintBytesPerTargetMax` */
   readonly hintBytesMax?: number
+  /** Siblings of one copy. @default the protocol's limit */
+  readonly heldSiblingsMax?: number
 }
 
 export interface PeerObserver {

@@ -27,10 +27,10 @@ export async function siblingFlood(scene: LieScene): Promise<void> {
   const { key, first, second, outsider } = await scene.target()
   for (const owner of [first, second]) {
     for (const share of [0.92, 0.2]) {
-      liar.handOff(owner, key, liar.record(Math.floor(heldSiblingsMax * share)))
+      liar.handOff(owner, key, liar.record(Math.floor(smallLimits.heldSiblingsMax * share)))
       await cluster.run(100)
     }
-    for (let sent = 0; sent < heldSiblingsMax / 12; sent++) liar.replicate(owner, key, liar.record())
+    for (let sent = 0; sent < smallLimits.heldSiblingsMax / 12; sent++) liar.replicate(owner, key, liar.record())
   }
   await cluster.run(100)
   scene.expectTold('sibling-flood', 'via')

@@ -1,7 +1,6 @@
 /** A cluster with one liar, and the checks of what no lie may do. The liar may supersede data, so the causal history is not checked. */
 import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { heldSiblingsMax } from '../../core/limits.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
 import type { Misconduct } from '../../protocol/machine/misconduct.ts'
@@ -12,7 +11,7 @@ import { shuffled } from '../faults/fault-kinds.ts'
 import { Liar } from './liar.ts'
 
 /** Limits that a flood reaches cheaply. */
-export const smallLimits = { keysMax: 480, hintBytesMax: 512 * 1024 } as const
+export const smallLimits = { keysMax: 480, heldSiblingsMax: 1024, hintBytesMax: 512 * 1024 } as const
 
 /** Time in which anti-entropy has compared all owners, and repaired them. */
 export const repairMs = 30_000
@@ -95,12 +94,13 @@ export class LieScene {
     return target
   }
 
-  /** Reads a key and writes it with the context. Both must succeed. Returns the value. */
+  /** Reads a key and writes it with the context. Both must succeed, but a flooded key is read in part. Returns the value. */
   async overwrite(peer: PeerId, key: string, when: string, r = 2): Promise<string> {
     const value = `later ${++this.#writes}`
     const read = await this.cluster.get(peer, key, { quorum: r })
     const written = await this.cluster.put(peer, key, value, { context: read.context })
-    this.expect(read.status === 'ok' && written.status === 'ok', `BLOCKED: ${when}, get is ${read.status} and put is ${written.status}`)
+    const isRead = read.status === (read.values.length > smallLimits.heldSiblingsMax / 2 ? 'too-large' : 'ok')
+    this.expect(isRead && written.status === 'ok', `BLOCKED: ${when}, get is ${read.status} and put is ${written.status}`)
     return value
   }
 
@@ -116,6 +116,7 @@ export class LieScene {
       const { culprit = this.liar.peer, kind } = event.report
       if (culprit !== this.liar.peer) this.found(`ACCUSED: ${peer} accuses the honest ${culprit} of ${kind}`)
     } else if (event.type === 'key-changed') {
+      const { heldSiblingsMax } = smallLimits
       if (event.record.siblings.length > heldSiblingsMax) this.found(`${peer} keeps more than ${heldSiblingsMax} siblings of a key`)
       if ((this.cluster.peer(peer).ringPeer?.index.keys ?? 0) > smallLimits.keysMax) this.found(`${peer} keeps more than keysMax keys`)
     }

@@ -149,15 +149,16 @@ export async function readKey(
     } = error.details as { readonly replied?: readonly string[]; readonly needed?: number; readonly n?: number }
     const values = (error.details['values'] ?? []) as readonly Uint8Array[]
     const texts = values.map(value => decodeUtf8(value) ?? '').sort()
-    return {
-      answer: { ...nothing, status: readStatusOf(error.code), values: texts, replied: peerIds(replied), r: needed, n },
-      record: undefined
-    }
+    const status = readStatusOf(error.code)
+    // The way out of too many siblings is to merge those that came, with their context.
+    const context = status === 'too-large' ? readContext(openContext(seal, bytes, error.details['context'] as Uint8Array)) : nothing.context
+    return { answer: { ...nothing, status, values: texts, context, replied: peerIds(replied), r: needed, n }, record: undefined }
   }
 }
 
 function readStatusOf(code: ErrorCode): GetAnswer['status'] {
   if (code === 'ERR_READ_QUORUM' || code === 'ERR_NOT_KNOWN_YET') return 'quorum'
+  if (code === 'ERR_TOO_MANY_SIBLINGS') return 'too-large'
   return code === 'ERR_OVERLOADED' ? 'overloaded' : 'crashed'
 }
 

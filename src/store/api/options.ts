@@ -93,7 +93,11 @@ export interface PeerOptions {
   readonly tombstoneGraceMs?: number | undefined
   /** Maximum number of bytes to store. @default unlimited under Node.js, 256 MiB in a browser */
   readonly storageBytesMax?: number | undefined
-  /** Maximum number of keys to store. Handoff, repair and joins stop at 15/16 of it: raise it before then. @default 10,000,000 */
+  /**
+   * Maximum number of keys to store. Handoff, repair and joins stop at 15/16 of it: raise it before then. A deleted key counts until
+   * `tombstoneGraceMs` has passed.
+   * @default 10,000,000
+   */
   readonly keysMax?: number | undefined
   /**
    * Maximum bytes of kept copies: keys read or written through this peer that its replica does not hold, cached for offline reads. They

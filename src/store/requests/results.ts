@@ -3,7 +3,7 @@ import { counted } from '../../core/counted.ts'
 import { formatDot } from '../../core/versions/dot.ts'
 import { StoreError, type ErrorCode } from '../../core/errors.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
-import { readBytesMax, recordBytesMax, siblingsMax } from '../../core/limits.ts'
+import { heldSiblingsMax, readBytesMax, recordBytesMax, siblingsMax } from '../../core/limits.ts'
 import { writerOf, type ReplicaId } from '../../core/identifiers.ts'
 import { maximalSiblings, type Sibling, type WholeRecord } from '../../core/versions/record.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
@@ -90,9 +90,13 @@ export function putResult(outcome: PutOutcome, context: SealedContext): PutResul
 export function getError(outcome: GetOutcome, partial: GetResult, isFirm: boolean): StoreError {
   const details = { needed: outcome.r, n: outcome.n, replied: outcome.replied, values: partial.values, context: partial.context }
   if (outcome.status === 'too-large')
-    return new StoreError('ERR_TOO_MANY_SIBLINGS', `The key has more values than a read returns (${readBytesMax} bytes). ${mergeFirst}`, {
-      details
-    })
+    return new StoreError(
+      'ERR_TOO_MANY_SIBLINGS',
+      `The key has more values than a read returns (${readBytesMax} bytes, or ${heldSiblingsMax / 2} values). ${mergeFirst}`,
+      {
+        details
+      }
+    )
   if (outcome.status === 'unfinished')
     return new StoreError('ERR_READ_QUORUM', `Not all values of the key came in time. Read with a longer timeoutMs. Or: ${mergeFirst}`, {
       details
@@ -142,7 +146,7 @@ export const PUT_ERRORS: { readonly [Status in Exclude<PutOutcome['status'], 'ok
   ],
   'max-keys': [
     'ERR_MAX_KEYS',
-    'The peers that store this key hold as many keys as they may. Existing keys can still be written; delete some, or raise keysMax.'
+    'The peers that store this key hold as many keys as they may. Existing keys can still be written. Add a server, or raise keysMax.'
   ],
   'not-owner': [
     'ERR_NOT_OWNER',

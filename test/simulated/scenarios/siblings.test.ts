@@ -94,6 +94,41 @@ describe('too many siblings', () => {
   })
 })
 
+describe('siblings that many peers acknowledged while they were cut off from each other', () => {
+  async function meet(peers: number, limits: { heldSiblingsMax?: number } = {}) {
+    const cluster = await clusterOf(peers, { profile: () => limits })
+    cluster.partition(...cluster.peers.map(peer => [peer]))
+    await cluster.run(10_000)
+    const written = cluster.peers.flatMap(peer => Array.from({ length: siblingsMax }, (_, index) => [peer, `${peer} ${index}`] as const))
+    for (const [peer, value] of written) expect((await cluster.put(peer, 'k', value, { quorum: 1 })).status).toBe('ok')
+    cluster.heal()
+    return { cluster, values: new Set<string>(written.map(([, value]) => value)) }
+  }
+
+  test('converge and are all read, also beyond 1,024', async () => {
+    const { cluster, values } = await meet(18)
+    expect(await cluster.settle(600_000)).toBe(true)
+    const read = await cluster.get(ada, 'k')
+    expect([read.status, new Set(read.values)]).toEqual(['ok', values])
+    expect(divergences(cluster, ['k'])).toEqual([])
+  })
+
+  test('are never read in part without an error, and all arrive as the reader merges them', async () => {
+    const { cluster, values } = await meet(6, { heldSiblingsMax: 256 })
+    await cluster.run(60_000)
+    let read = await cluster.get(ada, 'k', { quorum: 3 })
+    expect(read.status).toBe('too-large')
+    expect(cluster.copyValues(cluster.owners('k')[0] ?? ada, 'k').length).toBeLessThan(values.size)
+    const merged = (): Set<string> => new Set(read.values.flatMap(value => value.split(',')))
+    while (read.status === 'too-large') {
+      expect((await cluster.put(ada, 'k', [...merged()].join(), { context: read.context })).status).toBe('ok')
+      await cluster.run(120_000)
+      read = await cluster.get(ada, 'k', { quorum: 3 })
+    }
+    expect([read.status, merged()]).toEqual(['ok', values])
+  })
+})
+
 const actor = (index: number): Actor => `ffff${index.toString(16).padStart(20, '0')}` as Actor
 
 describe('a key that many peers have written', () => {
