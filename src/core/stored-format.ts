@@ -4,17 +4,23 @@
  */
 import { StoreError } from './errors.ts'
 
-/** The format of the rows that this version writes. Each earlier one has a step in `store/disk/migration/migration.ts`. */
-export const storedFormat = 2
+/** The format of the rows that this version writes. */
+export const storedFormat = 3
+
+/**
+ * The oldest format whose rows are used as they are, because later ones have only added kinds of rows. Each format before it has a step
+ * in `store/disk/migration/migration.ts`.
+ */
+export const unconvertedFormat = 2
 
 /**
  * The number on the outside of a storage: in a folder's `FORMAT` file, and as the version of an IndexedDB database. Every release refuses a
- * higher one before it touches anything. Formats 1 and 2 were both released with the label 1, and a peer can be rolled back only while it
- * stays so. Every later format has its own number as its label.
+ * higher one before it touches anything, so a peer can be rolled back only while it stays the same. Formats 1 and 2 were both released
+ * with the label 1. A format that converts rows has its own number as its label.
  */
-export const storedLabel: number = storedFormat > 2 ? storedFormat : 1
+export const storedLabel: number = unconvertedFormat > 2 ? unconvertedFormat : 1
 
-/** The first release that reads {@link storedFormat}. It is stored beside the label, and told to people who have an older one. */
+/** The first release that reads {@link unconvertedFormat}. It is stored beside the label, and told to people who have an older one. */
 export const readableSince = '0.1.0'
 
 /** The refusal of a storage that a later release wrote. `found` is `undefined` if the number is damaged. `details` are further ones. */

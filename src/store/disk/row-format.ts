@@ -3,9 +3,9 @@
  * in a read that a start makes anyway: the code of the migration is not loaded.
  */
 import { Reader } from '../../core/codec.ts'
-import { storedFormat, unknownFormatError } from '../../core/stored-format.ts'
+import { storedFormat, unconvertedFormat, unknownFormatError } from '../../core/stored-format.ts'
 import type { Storage } from '../../ports/storage.ts'
-import { decodeNumber, firstFormatSpareKey, formatKey, metaKey, prefixes, spareKey } from '../../protocol/machine/storage-layout.ts'
+import { decodeNumber, encodeNumber, firstFormatSpareKey, formatKey, metaKey, prefixes, spareKey } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from './intact-rows.ts'
 import type { MigrationOptions } from './migration/migration.ts'
 import { rowMigration } from './row-migration.ts'
@@ -27,22 +27,25 @@ export const formatKeys: readonly Uint8Array[] = [
 export async function formatOf(storage: Storage, rows: readonly (Uint8Array | 'damaged' | undefined)[]): Promise<number> {
   const [number, firstSeed, firstCluster, ...seeds] = rows
   const { location, recovered } = storage.status()
-  if (number !== undefined) {
-    const format = number === 'damaged' ? undefined : decodeNumber(number)
-    if (format === undefined || format > storedFormat) throw unknownFormatError(location, format)
-    return format
-  }
+  // A damaged number need not stop the start: a format that this version would misread has a higher label too.
+  const format = number instanceof Uint8Array ? decodeNumber(number) : 2
+  if (format > storedFormat) throw unknownFormatError(location, format)
   if (firstSeed !== undefined || firstCluster !== undefined) return 1
   const hasLostMetaRows = recovered > 0 && seeds.every(seed => seed === undefined)
   if (hasLostMetaRows && (await beginsWithFirstFormat(storage))) return 1
-  return 2
+  return format
 }
 
-/** Brings the rows of an open storage from `format` to the current one. */
+/** Converts the rows of an open storage, if `format` needs that. */
 export async function migrateFrom(format: number, storage: Storage, options: MigrationOptions): Promise<void> {
-  if (format === storedFormat) return
+  if (format >= unconvertedFormat) return
   const { migrate } = await rowMigration.load(storage.status().location)
   await migrate(storage, format, options)
+}
+
+/** Stores the current number. A storage that is full must still open, so a failure leaves that to the next start. */
+export async function markFormat(format: number, storage: Storage): Promise<void> {
+  if (format < storedFormat) await storage.write([{ type: 'put', key: formatKey, value: encodeNumber(storedFormat) }]).catch(() => undefined)
 }
 
 /** In the first format a replica row has its record in field 2, right after the epoch. Later that field is a number. */

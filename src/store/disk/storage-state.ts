@@ -33,7 +33,7 @@ import {
 import { settledRingKey } from '../../protocol/handoff/transfer.ts'
 import type { RingPeerOptions } from '../../protocol/ring-peer.ts'
 import { firstIntact, intactRows, intactValues, readOrDamaged } from './intact-rows.ts'
-import { formatKeys, formatOf, migrateFrom } from './row-format.ts'
+import { formatKeys, formatOf, markFormat, migrateFrom } from './row-format.ts'
 import { distrustIndex, ensureIndexed, storedSums } from './stored-index.ts'
 import type { StoredSums } from '../../protocol/partition/partition-sums.ts'
 import { utf8 } from '../runtime/text.ts'
@@ -141,6 +141,7 @@ export async function loadStorageState(
   }
   if (storage.status().recovered > 0) made.push(...distrustIndex)
   if (made.length > 0) await storage.write(made)
+  await markFormat(format, storage)
   await ensureIndexed(storage)
   return { ...state, sums: await storedSums(storage) }
 }

@@ -5,6 +5,7 @@ import { systemRandom } from '../../../src/adapters/system/system-random.ts'
 import { StoreError } from '../../../src/core/errors.ts'
 import type { Logger } from '../../../src/ports/logger.ts'
 import type { Storage, StorageRow } from '../../../src/ports/storage.ts'
+import { storedFormat } from '../../../src/core/stored-format.ts'
 import { encodeNumber, formatKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { rowMigration } from '../../../src/store/disk/row-migration.ts'
 import { loadStorageState, type StorageState } from '../../../src/store/disk/storage-state.ts'
@@ -171,11 +172,11 @@ describe('a storage of the first format', () => {
 })
 
 test('rows of a later format are refused by its number, and nothing is written', async () => {
-  const storage = await filled(memoryStorage(), [{ key: formatKey, value: encodeNumber(3) }])
+  const storage = await filled(memoryStorage(), [{ key: formatKey, value: encodeNumber(storedFormat + 1) }])
   const before = await contents(storage)
   expect(await errorOf(() => load(storage))).toMatchObject({
     code: 'ERR_STORE_VERSION',
-    message: expect.stringContaining('has format 3') as string
+    message: expect.stringContaining(`has format ${storedFormat + 1}`) as string
   })
   expect(await contents(storage)).toEqual(before)
 })

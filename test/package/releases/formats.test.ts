@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { decodeMember, encodeMember } from '../../../src/core/members/member-record.ts'
 import * as library from '../../../src/entry/nodejs.ts'
 import type { Peer, StorageRow } from '../../../src/entry/nodejs.ts'
-import { decodeRow, encodeRow, prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { decodeNumber, decodeRow, encodeRow, formatKey, prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import { rowsOnDisk } from '../../setup/disk-rows.ts'
 import { readText } from '../../setup/project.ts'
 import { newestRelease } from '../../setup/releases/fixtures.ts'
@@ -110,9 +110,18 @@ function expectSameFolder(oldContent: unknown, content: unknown): void {
   expectSameFormat({ number: old.folderNumber, content: oldContent }, { number: now.folderNumber, content })
 }
 
-test('a folder has the same files, and no new kind of row', () => {
+test('a folder has the same files', () => {
+  expectSameFolder(old.files, now.files)
+})
+
+// A release leaves rows of an unknown kind alone, so these need a new format but no new label.
+test('a folder has no new kind of row', () => {
+  const formatOf = ({ rows }: Stored): number => {
+    const row = rows.find(({ key }) => hexOf(key) === hexOf(formatKey))
+    return row === undefined ? 2 : decodeNumber(row.value)
+  }
   const kindsOf = (rows: readonly StorageRow[]): readonly string[] => [...new Set(rows.map(({ key }) => String.fromCharCode(key[0] ?? 0)))]
-  expectSameFolder([old.files, kindsOf(old.rows)], [now.files, kindsOf([...old.rows, ...now.rows])])
+  expectSameFormat({ number: formatOf(old), content: kindsOf(old.rows) }, { number: formatOf(now), content: kindsOf([...old.rows, ...now.rows]) })
 })
 
 test('the rows of the release come out byte for byte when they are read and written again', () => {

@@ -11,7 +11,7 @@
  */
 import { concatBytes } from '../../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../../core/errors.ts'
-import { storedFormat } from '../../../core/stored-format.ts'
+import { storedFormat, unconvertedFormat } from '../../../core/stored-format.ts'
 import type { Logger } from '../../../ports/logger.ts'
 import type { Storage, StorageOperation } from '../../../ports/storage.ts'
 import { replicaIdKey } from '../../../protocol/membership/membership.ts'
@@ -48,7 +48,7 @@ export async function migrate(storage: Storage, format: number, options: Migrati
   const stored = await firstIntact(storage, [spareClusterKey, firstFormatSpareKey('cluster'), clusterKey])
   if (stored !== undefined) options.checkCluster(stored)
   const work = async (): Promise<void> => {
-    for (let from = format; from < storedFormat; from++) await new Migration(storage, from, options).run()
+    for (let from = format; from < unconvertedFormat; from++) await new Migration(storage, from, options).run()
     await ensureIndexed(storage)
   }
   // The rows were within the limit when they were acknowledged, so it must not keep them from opening.
