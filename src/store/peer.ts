@@ -14,6 +14,7 @@ import type {
   Collection,
   CollectionOptions
 } from './api/collections.ts'
+import type { ClearOptions, ClearResult } from './api/clearing.ts'
 import type { ContextInput, KeyInput, KeyPart, ValueInput } from './api/keys.ts'
 import type { Peer } from './api/peer.ts'
 import type { Presence } from './api/presence.ts'
@@ -40,6 +41,7 @@ import type { BackupSource, ForgetOptions, ForgetResult, ImportOptions, ImportRe
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from './api/members.ts'
 import { planChange } from './cluster/change-plan.ts'
 import { placement, ringInfo } from './cluster/peer-view.ts'
+import { deleteList } from './collections/clearing.ts'
 import { Collections } from './collections/collection.ts'
 import { presenceOf } from './collections/presence.ts'
 import { chunksOf } from './device/backup-source.ts'
@@ -114,6 +116,10 @@ export class PublicPeer extends EventTarget implements Peer {
       const request = this.#request('delete', options)
       return this.#link.call('delete', request, bytes, contextInput(context), request)
     })
+  }
+
+  deleteList(list: KeyPart, options?: ClearOptions): Promise<ClearResult> {
+    return deleteList(this, list, options)
   }
 
   update(key: KeyInput, change: UpdateChange, options?: UpdateOptions): Promise<PutResult> {

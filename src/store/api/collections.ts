@@ -1,4 +1,5 @@
 /** Collections: typed entries that merge their siblings. */
+import type { ClearCollectionOptions, ClearResult } from './clearing.ts'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { StoreError } from '../../core/errors.ts'
 import type { DataType } from './data-types.ts'
@@ -195,6 +196,12 @@ export interface Collection<Value> extends CollectionReads<Value> {
     id: string,
     ...write: [options?: WriteOptions | undefined] | [context: ContextInput, options?: DeleteOptions | undefined]
   ): Promise<DeleteResult>
+  /**
+   * Deletes all entries, and those of the groups that you name, like {@link Peer.deleteList}. Entries that cannot be read go too.
+   *
+   * @example await items.clear({ groups: ['groceries', 'hardware'] })
+   */
+  clear(options?: ClearCollectionOptions): Promise<ClearResult>
 }
 
 /** Entries that merge by themselves. Writes fail like {@link Peer.put}, and with `ERR_VALUE_TYPE` for a value that does not fit. */

@@ -1,4 +1,5 @@
 /** The calls of a peer. The other files of this folder have the types of their arguments and results. */
+import type { ClearOptions, ClearResult } from './clearing.ts'
 import type { RevokeOptions, RevokeResult } from './access.ts'
 import type { DeviceCalls } from './device.ts'
 import type { Live } from '../runtime/live.ts'
@@ -75,6 +76,13 @@ export interface Peer extends EventTarget, DeviceCalls {
    * @example await peer.delete('cart:42', context)
    */
   delete(key: KeyInput, context: ContextInput, options?: DeleteOptions): Promise<DeleteResult>
+  /**
+   * Deletes all items of a list, a page at a time. It is not atomic: what is written meanwhile stays, and after an error you can call it
+   * again for the rest. Fails like {@link range} and {@link delete}.
+   *
+   * @example const { deleted } = await peer.deleteList('chat:42')
+   */
+  deleteList(list: KeyPart, options?: ClearOptions): Promise<ClearResult>
   /**
    * Yields the key's siblings now, after every change that this peer learns of, and whenever `from` changes. If the owners do not answer,
    * it starts with this peer's local copy, or yields nothing until the key is known.

@@ -17,6 +17,7 @@ import type { DeleteResult, PutResult, SiblingInfo, UpdateOptions, WriteOptions 
 import { validated } from './data-types/schema.ts'
 import { OptionReader } from '../input/option-reader.ts'
 import { kindOf, utf8 } from '../runtime/text.ts'
+import { clearCollection } from './clearing.ts'
 import { checkedId, collectionReads, entryKey, usableContext, withheldContext } from './collection-reads.ts'
 import { codecFormat, dataTypeFormat, isEncrypted, jsonCopy, plain, type Format, type Formats } from './formats.ts'
 import type { Peer } from '../api/peer.ts'
@@ -70,6 +71,7 @@ export class Collections {
     return {
       ...collectionReads(this.#parts.peer, this.#parts.clock, list, formats),
       in: group => this.#ofDataType(groupOf(list, group), given),
+      clear: options => clearCollection(this.#parts.peer, list, group => groupOf(list, group), options),
       put: async (id, value, options) => {
         const copy = jsonCopy(value)
         return this.#write(entryKey(list, id), formats(id), () => copy, { ...options, expiresAt: options?.expiresAt ?? Infinity }, true)
@@ -88,6 +90,7 @@ export class Collections {
     return {
       ...collectionReads(this.#parts.peer, this.#parts.clock, list, formats),
       in: group => this.#ofCodec(groupOf(list, group), given),
+      clear: options => clearCollection(this.#parts.peer, list, group => groupOf(list, group), options),
       put: async (id, context, value, options) => {
         const bytes = plain(given.codec).encode(validated(given.schema, value, 'ERR_VALUE_TYPE'))
         const format = formats(id)

@@ -5,7 +5,15 @@
 import { Reader } from '../../core/codec.ts'
 import { storedFormat, unconvertedFormat, unknownFormatError } from '../../core/stored-format.ts'
 import type { Storage } from '../../ports/storage.ts'
-import { decodeNumber, encodeNumber, firstFormatSpareKey, formatKey, metaKey, prefixes, spareKey } from '../../protocol/machine/storage-layout.ts'
+import {
+  decodeNumber,
+  encodeNumber,
+  firstFormatSpareKey,
+  formatKey,
+  metaKey,
+  prefixes,
+  spareKey
+} from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from './intact-rows.ts'
 import type { MigrationOptions } from './migration/migration.ts'
 import { rowMigration } from './row-migration.ts'
@@ -45,7 +53,8 @@ export async function migrateFrom(format: number, storage: Storage, options: Mig
 
 /** Stores the current number. A storage that is full must still open, so a failure leaves that to the next start. */
 export async function markFormat(format: number, storage: Storage): Promise<void> {
-  if (format < storedFormat) await storage.write([{ type: 'put', key: formatKey, value: encodeNumber(storedFormat) }]).catch(() => undefined)
+  if (format < storedFormat)
+    await storage.write([{ type: 'put', key: formatKey, value: encodeNumber(storedFormat) }]).catch(() => undefined)
 }
 
 /** In the first format a replica row has its record in field 2, right after the epoch. Later that field is a number. */

@@ -121,7 +121,10 @@ test('a folder has no new kind of row', () => {
     return row === undefined ? 2 : decodeNumber(row.value)
   }
   const kindsOf = (rows: readonly StorageRow[]): readonly string[] => [...new Set(rows.map(({ key }) => String.fromCharCode(key[0] ?? 0)))]
-  expectSameFormat({ number: formatOf(old), content: kindsOf(old.rows) }, { number: formatOf(now), content: kindsOf([...old.rows, ...now.rows]) })
+  expectSameFormat(
+    { number: formatOf(old), content: kindsOf(old.rows) },
+    { number: formatOf(now), content: kindsOf([...old.rows, ...now.rows]) }
+  )
 })
 
 test('the rows of the release come out byte for byte when they are read and written again', () => {

@@ -1,0 +1,53 @@
+/** Deleting a whole list or collection, and the room that it makes. */
+import { expect, test } from 'vitest'
+import { text, type Peer } from '../../../src/entry/public.ts'
+import { ada, addTab, ben, clusterOf } from '../../setup/cast.ts'
+
+const fill = (peer: Peer, list: string, items: number) =>
+  Promise.all(Array.from({ length: items }, (_, index) => peer.put([list, `item ${index}`], null, 'x')))
+const itemsOf = async (peer: Peer, list: string) => (await peer.range(list, { limit: 1000 })).entries.map(({ itemText }) => itemText)
+
+test('one call deletes a list of several pages, and no other', async () => {
+  const cluster = await clusterOf(3)
+  await cluster.ask(ada, peer => Promise.all([fill(peer, 'chat', 300), fill(peer, 'chat:2', 1)]))
+  expect(await cluster.ask(ben, peer => peer.deleteList('chat'))).toEqual({ deleted: 300, from: 'owners' })
+  expect(await cluster.ask(ada, peer => Promise.all([itemsOf(peer, 'chat'), itemsOf(peer, 'chat:2')]))).toEqual([[], ['item 0']])
+  expect(await cluster.ask(ben, peer => peer.deleteList('chat'))).toEqual({ deleted: 0, from: 'owners' })
+})
+
+test('a collection is cleared with the groups that are named, and bad options delete nothing', async () => {
+  const cluster = await clusterOf(3)
+  await cluster.ask(ada, async peer => {
+    const notes = peer.collection('notes', { of: text() })
+    const lists = [notes, notes.in('a:b'), notes.in('c'), notes.in('other')]
+    for (const list of lists) await list.put('one', 'x')
+    for (const bad of [{ groups: 'c' }, { group: ['c'] }, { groups: [1] }, { w: 9 }])
+      await expect(notes.clear(bad as never)).rejects.toMatchObject({ outcome: 'none' })
+    expect(await notes.clear({ groups: ['a:b', 'c'] })).toEqual({ deleted: 3, from: 'owners' })
+    expect(await Promise.all(lists.map(list => list.keys()))).toEqual([[], [], [], ['one']])
+  })
+})
+
+test('offline, a device deletes the items that it knows, and says so; what others wrote meanwhile stays', async () => {
+  const cluster = await clusterOf(3)
+  const tab = await addTab(cluster, 1)
+  await cluster.ask(ada, peer => fill(peer, 'chat', 2))
+  await cluster.ask(tab, peer => itemsOf(peer, 'chat'))
+  await cluster.ask(tab, async peer => peer.cutNetwork(true))
+  await cluster.run(20_000)
+  await cluster.ask(ada, async peer => [await peer.put(['chat', 'new'], null, 'x'), await peer.update(['chat', 'item 1'], () => 'edited')])
+  expect(await cluster.ask(tab, peer => peer.deleteList('chat'))).toEqual({ deleted: 2, from: 'kept' })
+  await cluster.ask(tab, async peer => peer.cutNetwork(false))
+  await cluster.run(60_000)
+  expect(await cluster.ask(ben, peer => itemsOf(peer, 'chat'))).toEqual(['item 1', 'new'])
+})
+
+test('a full cluster gives no advice that does not help at once, and has room again when the deletes are forgotten', async () => {
+  const cluster = await clusterOf(1, { tombstoneGraceMs: 120_000, profile: () => ({ keysMax: 32 }) })
+  const addOne = () => cluster.ask(ada, peer => peer.put('one more', null, 'x').then(() => 'ok', String))
+  await cluster.ask(ada, peer => fill(peer, 'chat', 32))
+  expect(await addOne()).toMatch(/as many keys as they may\. Existing keys can still be written\. Add a server, or raise keysMax\.$/)
+  await cluster.ask(ada, peer => peer.deleteList('chat'))
+  await cluster.run(300_000)
+  expect(await addOne()).toBe('ok')
+})
