@@ -32,6 +32,7 @@ import { AdmissionControl } from './machine/admission-control.ts'
 import type { BatchOperation, ScannedRow } from './machine/effect.ts'
 import { Io } from './machine/io.ts'
 import { spawn } from './machine/task.ts'
+import { ClientViews } from './membership/client-views.ts'
 import { ClusterTime } from './membership/cluster-time.ts'
 import { FailureDetector } from './membership/failure-detector.ts'
 import type { ClusterConfiguration, Greeting } from './membership/hello.ts'
@@ -114,6 +115,7 @@ export class RingPeer implements Routing {
   readonly rpc: Rpc
   readonly neighbourhood: Neighbourhood
   readonly membership: Membership
+  readonly clientViews: ClientViews
   readonly settling: Settling
   readonly index: KeyIndex
   readonly comparisons: Comparisons
@@ -166,6 +168,7 @@ export class RingPeer implements Routing {
     this.neighbourhood = new Neighbourhood(this, options)
     this.discard = new Discard(this, absenceRows.discard)
     this.membership = new Membership(this, { ...options, own: this.discard.isRunning ? { ...own, status: 'joining' } : own })
+    this.clientViews = new ClientViews(this)
     this.settling = new Settling(this, options.settling)
     this.index = new KeyIndex(this.io, options.configuration.partitions, options.sums)
     this.comparisons = new Comparisons(this)
@@ -343,6 +346,7 @@ export class RingPeer implements Routing {
       for (const request of this.#openRequests()) request.ringChanged?.()
     }
     for (const peer of hopeful) this.detector.trust(peer)
+    this.clientViews.changed()
     this.settling.check()
   }
 

@@ -60,6 +60,7 @@ export function loneParts(io: Io): MembershipParts {
   const others = {
     detector: { connectedPeers: () => [], ping: nothing },
     neighbourhood: { neighbours: new Set<PeerId>() },
+    clientViews: { takesTurn: () => true },
     departure: { heard: nothing },
     gate: { isClient: false, accepts: () => true, isOperator: () => true }
   }

@@ -82,6 +82,7 @@ export interface MembershipParts {
   readonly witness: Witness
   readonly detector: Pick<FailureDetector, 'connectedPeers' | 'ping'>
   readonly neighbourhood: Pick<Neighbourhood, 'neighbours'>
+  readonly clientViews: { takesTurn(neighbour: PeerId): boolean }
   readonly departure: { heard(from: PeerId): void }
   readonly gate: { readonly isClient: boolean; accepts(record: MemberRecord): boolean; isOperator(ticket: Uint8Array | undefined): boolean }
   /** This peer is joining, and has exchanged views with a member: it knows the ring. */
@@ -150,7 +151,7 @@ export class Membership extends Machine<MembershipParts> {
     this.#every(membershipMs.exchange, () => {
       const peers = this.parts.detector.connectedPeers().filter(each => this.parts.neighbourhood.neighbours.has(each))
       const peer = peers[this.#options.random.below(Math.max(peers.length, 1))]
-      if (peer !== undefined) this.compare(peer)
+      if (peer !== undefined && this.parts.clientViews.takesTurn(peer)) this.compare(peer)
     })
     this.#every(membershipMs.heartbeat, () => {
       if (!this.parts.gate.isClient) this.#evictAbsent()
