@@ -86,6 +86,8 @@ export interface NetworkHandlers {
   distant(peer: PeerId): readonly string[] | undefined
   /** The admitted peers that are clients. They have their own limit, and cannot be reached through this peer's relay. @default none */
   readonly clients?: { has(peer: PeerId): boolean }
+  /** True if this peer is a client itself. It then needs no gossip. @default false */
+  readonly isClient?: boolean
   /** A distant peer could not be dialled. Messages queued for it are lost. */
   unreachable(peer: PeerId): void
   /** This peer's own addresses changed. */

@@ -30,7 +30,10 @@ export function gossipTopic(cluster: string): string {
 
 /** Below gossipsub's threshold for sending to a peer (-50), above its threshold for ignoring the peer's subscriptions (-80). */
 const strangerScore = -60
-/** Keeps a client out of the mesh, where it would take the place of a peer that forwards. It still gets what this peer publishes. */
+/**
+ * Keeps a client out of the mesh, where it would take the place of a peer that forwards. Only clients of wire version 1 subscribe, and they
+ * still get what this peer publishes.
+ */
 const clientScore = -1
 
 /** The part of gossipsub that takes a peer's messages. */

@@ -24,9 +24,15 @@ interface FrameTaker {
   handleFrame: (frame: unknown) => void
 }
 
+/**
+ * Yamux pings at the start and then at this interval, to measure the round trip by which it widens its windows. Dead connections are found
+ * by `heartbeat.ts`.
+ */
+const roundTripEveryMs = 600_000
+
 /** Yamux that throws nothing when its connection is closed. */
 export function sturdyYamux(init: YamuxMuxerInit = {}): () => StreamMuxerFactory {
-  const create = yamux(init)
+  const create = yamux({ keepAliveInterval: roundTripEveryMs, ...init })
   return () => {
     const factory = create()
     return {

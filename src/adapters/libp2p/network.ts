@@ -100,8 +100,8 @@ export function libp2pNetwork(options: Libp2pNetworkOptions): Libp2pNetwork {
   return new Libp2pPeerNetwork(options)
 }
 
-/** Heartbeat interval: well below the 60 s after which middleboxes drop idle connections. */
-const beatMs = 10_000
+/** Time between two reviews of the connections, relays and addresses. */
+const reviewEveryMs = 10_000
 
 class Libp2pPeerNetwork implements Libp2pNetwork {
   readonly peerId: PeerId
@@ -124,7 +124,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #isLocal = false
   #sessionsSeen = 0
   #addresses: readonly string[] = []
-  #cancelBeat: () => void = () => {}
+  #cancelReview: () => void = () => {}
   #cancelResume: () => void = () => {}
 
   constructor(options: Libp2pNetworkOptions) {
@@ -178,7 +178,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       throw error
     }
     this.#updateAddresses()
-    this.#beat()
+    this.#reviewLater()
     const cancels = [transports.onResume?.(() => this.#resumed()), transports.onOffline?.(() => this.#endAll('This device is offline.'))]
     this.#cancelResume = () => {
       for (const cancel of cancels) cancel?.()
@@ -270,7 +270,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#dialler.entrances.stop()
     this.#dialler.obstacles.stop()
     this.#relays.stop()
-    this.#cancelBeat()
+    this.#cancelReview()
     this.#cancelResume()
     await Promise.all([...this.#sessions.values()].map(session => session.close()))
     await this.#host?.libp2p.stop()
@@ -345,7 +345,9 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     trustMuxer(connection)
     this.#table.opened(session)
     if (this.#table.current(session.peer) === session) void this.#dialler.obstacles.connected(session.peer, connection)
-    this.#host?.identify(connection)
+    // A client neither gossips nor is relayed to, so there is nothing to find out. Gossip begins only with a peer that was identified.
+    const hasClient = this.#handlers?.isClient === true || this.#handlers?.clients?.has(session.peer) === true
+    if (!hasClient) this.#host?.identify(connection)
   }
 
   #sessionEvents(connection: Connection): SessionEvents {
@@ -439,17 +441,16 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#supervisor.hurry()
   }
 
-  #beat(): void {
+  #reviewLater(): void {
     const { clock } = this.#options
-    const dueMs = clock.wallMs() + beatMs
-    this.#cancelBeat = clock.schedule(beatMs, () => {
+    const dueMs = clock.wallMs() + reviewEveryMs
+    this.#cancelReview = clock.schedule(reviewEveryMs, () => {
       // A laptop that wakes fires no event, but its wall clock has gone on.
-      if (clock.wallMs() - dueMs > beatMs) this.#resumed()
-      else for (const session of this.#table.all()) session.beat()
+      if (clock.wallMs() - dueMs > reviewEveryMs) this.#resumed()
       this.#distant.letGo(this.#connections)
       this.#relays.review()
       this.#updateAddresses()
-      this.#beat()
+      this.#reviewLater()
     })
   }
 

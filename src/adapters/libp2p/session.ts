@@ -12,6 +12,7 @@ import { Reader, type Writer } from '../../core/codec.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Admission, ConnectionInfo, Lane as LaneName, Refusal } from '../../ports/network.ts'
 import { FrameKind, laneProtocols } from './frame.ts'
+import { Heartbeat } from './heartbeat.ts'
 import { readHello, readRefusal, writeHello, writeRefusal, type Hello, type Reason } from './hello.ts'
 import { Lane, type LaneOptions, type LaneStream } from './lane.ts'
 
@@ -20,12 +21,6 @@ const helloTimeoutMs = 10_000
 /** How long a refused peer may take to read why. */
 const refusalTimeoutMs = 1_000
 const goodbyeTimeoutMs = 1_000
-/** Missed heartbeats after which the other end counts as gone. */
-const silentBeatsMax = 4
-/** Minimum heartbeat interval while sending, so that a dead connection in use is noticed soon. */
-const busyBeatMs = 2_000
-/** Heartbeat interval while the connection is suspect. */
-const doubtBeatMs = 1_000
 /** A stranger may send this much in one frame: a hello and its fields. */
 const greetingFrameBytesMax = helloBytesMax + 64
 
@@ -89,9 +84,8 @@ export class Session {
   #remote: Hello | undefined
   #isAdmitted = false
   #saidHello = false
-  #silentBeats = 0
-  #beatAtMs = 0
-  #isDoubted = false
+  /** Runs while the session is open. */
+  #heartbeat: Heartbeat | undefined
   #refusal: Refusal | undefined
   /** Set once this end has refused the other's hello. */
   #ownRefusal: StoreError | undefined
@@ -146,35 +140,13 @@ export class Session {
 
   send(lane: LaneName, encode: (out: Writer) => void): boolean {
     if (this.#state !== 'open') return false
-    const nowMs = this.#options.clock.monotonicMs()
-    if (nowMs - this.#beatAtMs >= busyBeatMs) {
-      this.#beatAtMs = nowMs
-      // Deferred, so that the caller gets no close event from inside `send`.
-      this.#options.afterTurn(() => this.beat())
-    }
+    this.#heartbeat?.sending()
     return this.#lanes[lane]?.send(encode) ?? false
-  }
-
-  /** One heartbeat; closes the session when the other end is silent for too long. */
-  beat(): void {
-    if (this.#state !== 'open') return
-    this.#beatAtMs = this.#options.clock.monotonicMs()
-    this.#silentBeats++
-    if (this.#silentBeats > silentBeatsMax) return this.abort(new StoreError('ERR_WIRE_IDLE', 'The other end is silent.'))
-    for (const lane of Object.values(this.#lanes)) lane.ping()
   }
 
   /** Marks the connection as suspect: fast heartbeats then test whether it is alive. */
   doubt(): void {
-    if (this.#isDoubted || this.#state !== 'open') return
-    this.#isDoubted = true
-    this.#beatInDoubt(silentBeatsMax)
-  }
-
-  #beatInDoubt(further: number): void {
-    this.beat()
-    if (further > 0 && this.isOpen) this.#cancelTimeout = this.#options.clock.schedule(doubtBeatMs, () => this.#beatInDoubt(further - 1))
-    else this.#isDoubted = false
+    this.#heartbeat?.doubt()
   }
 
   /** Says goodbye with what can be sent synchronously. */
@@ -197,6 +169,7 @@ export class Session {
   abort(error: StoreError | undefined): void {
     if (this.#state === 'closed') return
     this.#state = 'closed'
+    this.#heartbeat?.stop()
     this.#cancelTimeout()
     const reason = error ?? new StoreError('ERR_CLOSED', 'The connection was closed.')
     // When both ends refuse, the other may close first. The dialler must still hear of the refusal, and not of a lost connection.
@@ -250,7 +223,7 @@ export class Session {
       creditBytes: name === 'request' ? requestCreditBytes : bulkCreditBytes,
       afterTurn: this.#options.afterTurn,
       nowMs: () => this.#options.clock.monotonicMs(),
-      heard: () => (this.#silentBeats = 0),
+      heard: () => this.#heartbeat?.heard(),
       partMoved: () => (this.#state === 'open' ? this.#options.events.partMoved(this) : undefined),
       frame: (kind, body) => this.#receive(name, kind, body),
       closed: error => this.#laneClosed(name, error)
@@ -298,6 +271,13 @@ export class Session {
     this.#state = 'open'
     this.#lanes.request?.limitFrames(frameBytesMax)
     this.#cancelTimeout()
+    this.#heartbeat = new Heartbeat({
+      clock: this.#options.clock,
+      isDialler: this.isOpener,
+      afterTurn: this.#options.afterTurn,
+      ping: () => this.#lanes.request?.ping(),
+      silent: () => this.abort(new StoreError('ERR_WIRE_IDLE', 'The other end is silent.'))
+    })
     const early = this.#earlyBulk
     this.#earlyBulk = undefined
     if (early !== undefined) this.#startLane('bulk', early)

@@ -41,7 +41,7 @@ test('further connections of a client take no place of a member', async () => {
   expect(await promise).toBe('connected')
 })
 
-test('a client hears gossip, and what it says is not even remembered as seen', async () => {
+test('a client that asks for gossip hears it, and what it says is not even remembered as seen', async () => {
   const listener = () => vi.fn<(from: PeerId) => 'ignore'>(() => 'ignore')
   const [atServer, atClient, atMember] = [listener(), listener(), listener()]
   const server = await run({}, { clients, gossip: atServer })
@@ -58,4 +58,17 @@ test('a client hears gossip, and what it says is not even remembered as seen', a
   }
   await until(() => atServer.mock.calls.length > 0)
   expect(atServer.mock.calls.map(([from]) => clients.has(from))).toEqual([false])
+})
+
+test('a peer that knows that it is a client is sent no gossip', async () => {
+  const [atClient, atMember] = [vi.fn<() => 'ignore'>(() => 'ignore'), vi.fn<() => 'ignore'>(() => 'ignore')]
+  const server = await run({}, { clients })
+  const client = await run({ seed, join: server.addresses() }, { isClient: true, gossip: atClient })
+  await until(() => client.connections().length === 1)
+  await run({ join: server.addresses() }, { gossip: atMember })
+  await eventually(() => {
+    server.publish(testRandom.bytes(8))
+    expect(atMember.mock.calls.length).toBeGreaterThan(5)
+  })
+  expect(atClient).not.toHaveBeenCalled()
 })

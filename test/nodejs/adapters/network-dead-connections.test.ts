@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { idleMs } from '../../../src/adapters/libp2p/heartbeat.ts'
 import type { Libp2pNetwork, Libp2pNetworkOptions } from '../../../src/adapters/libp2p/network.ts'
 import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs.ts'
 import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'
@@ -9,17 +10,13 @@ import type { Clock } from '../../../src/ports/clock.ts'
 import { testClock, testNetwork } from '../../setup/network-peers.ts'
 import { until } from '../../setup/until.ts'
 
-/** Twenty times as fast as real time. Its first 10 s timer, which drives the periodic check of idle connections, never fires. */
+/** Twenty times as fast as real time. The timers that check idle connections never fire. */
 function fastClock(): Clock {
-  let hasRounds = false
+  const idle: readonly number[] = Object.values(idleMs)
   return {
     monotonicMs: () => testClock.monotonicMs() * 20,
     wallMs: () => testClock.wallMs(),
-    schedule: (delayMs, wake) => {
-      const isOfRounds = delayMs === 10_000 && !hasRounds
-      hasRounds ||= isOfRounds
-      return isOfRounds ? () => undefined : testClock.schedule(delayMs / 20, wake)
-    }
+    schedule: (delayMs, wake) => (idle.includes(delayMs) ? () => undefined : testClock.schedule(delayMs / 20, wake))
   }
 }
 
@@ -108,7 +105,7 @@ describe('a dead connection', () => {
     const fast = fastClock()
     let sleptMs = 0
     let round: (() => void) | undefined
-    // The test fires one round of heartbeats, which alone would not end a connection.
+    // The test fires the one review in which the network sees that the wall clock has gone on.
     const schedule: Clock['schedule'] = (delayMs, wake) => {
       if (delayMs !== 10_000) return fast.schedule(delayMs, wake)
       round ??= wake
