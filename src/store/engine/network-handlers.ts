@@ -54,6 +54,7 @@ export function handlers(run: Omit<Run, 'seal'>, configuration: ClusterConfigura
       events.emit('peer:refused', { peer, code, message })
     },
     clients: ringPeer.gate.clients,
+    isClient: ringPeer.gate.isClient,
     distant: peer => (ringPeer.neighbourhood.isDistant(peer) ? ringPeer.view.get(peer)?.addresses : undefined),
     unreachable: peer => driver.step(() => ringPeer.detector.unreachable(peer)),
     gossip: (peer, bytes) =>
