@@ -409,6 +409,10 @@ export const keyFilterChangesMax = 262_144
 export const rangeLimitMax = 10_000
 /** Edits of data types with an unknown outcome that are remembered for a retry. The oldest are forgotten. */
 export const indeterminateEditsMax = 256
+/** Entries for which a page or process remembers its last edit. Its next edit of another entry begins a new actor. */
+export const editedEntriesMax = 10_000
+/** Actors of one device that a counter, set or map keeps apart. Each start of a page or process that edits it is one. Older ones are added up. */
+export const deviceActorsMax = 24
 /** Bytes of a visitor's name and state; more is refused with `ERR_VALUE_TOO_LARGE`. */
 export const presenceBytesMax = 1024
 /** Other visitors that a peer follows in one room; further ones are not shown until some leave. */

@@ -67,8 +67,7 @@ export class PublicPeer extends EventTarget implements Peer {
       peer: this,
       clock: link.clock,
       random: link.random,
-      update: (key, change, options, mayBeBlind) => rejecting(() => this.#update(keyBytes(key), change, options, mayBeBlind)),
-      nextDot: (key, seen) => link.call('nextDot', {}, keyBytes(key), seen)
+      update: (key, change, options, mayBeBlind) => rejecting(() => this.#update(keyBytes(key), change, options, mayBeBlind))
     })
     link.attach(this)
   }

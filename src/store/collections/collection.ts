@@ -23,12 +23,12 @@ import { codecFormat, dataTypeFormat, isEncrypted, jsonCopy, plain, type Format,
 import type { Peer } from '../api/peer.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Random } from '../../ports/random.ts'
-import type { EditDot } from '../local/edit-dots.ts'
+import { Actors } from './data-types/actors.ts'
 
 type Key = ReturnType<typeof entryKey>
 type Change<Value> = (value: Value | undefined) => Value | undefined
 
-/** Collections use a peer's public calls, and two more. */
+/** Collections use a peer's public calls, and one more. */
 interface CollectionParts {
   readonly peer: Peer
   readonly clock: Clock
@@ -40,8 +40,6 @@ interface CollectionParts {
     options: UpdateOptions | undefined,
     mayBeBlind: boolean
   ): Promise<PutResult>
-  /** To be called within the change of an update. */
-  nextDot(key: Key, seen: ReadonlyMap<string, number>): Promise<EditDot>
 }
 
 /** Ends an update whose change leaves the entry as it is. */
@@ -50,11 +48,13 @@ class Unchanged extends Error {}
 /** The collections of one peer. */
 export class Collections {
   readonly #parts: CollectionParts
+  readonly #actors: Actors
   /** Edits that may have been written. A retry sends the same dots again, so it counts once even if no read shows the first attempt. */
   readonly #indeterminate = new RecentMap<string, Uint8Array>(indeterminateEditsMax)
 
   constructor(parts: CollectionParts) {
     this.#parts = parts
+    this.#actors = new Actors(parts.peer, parts.random)
   }
 
   open<Value>(name: string, options: CollectionOptions<Value>): Collection<Value> {
@@ -169,10 +169,7 @@ export class Collections {
       if (written !== undefined) return format.merge(siblings)
       const earlier = options?.requestId === undefined ? undefined : this.#indeterminate.get(nameOf(options.requestId))
       written = earlier && format.rewrite?.(siblings, earlier)
-      written ??= await format.write(siblings, change(siblings), {
-        wallMs: Math.floor(parts.clock.wallMs()),
-        nextDot: seen => parts.nextDot(key, seen)
-      })
+      written ??= format.write(siblings, change(siblings), this.#actors.writer(key, parts.clock.wallMs(), mayBeBlind))
       return written
     }
     try {

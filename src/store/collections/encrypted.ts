@@ -90,7 +90,7 @@ function encryptedFormat<Value>(format: Format<Value>, keyring: Keyring, { peer,
       }
       return { ...format.read(readable), ...(error && { error }) }
     },
-    write: async (siblings, value, writer) => sealed(await format.write(siblings.map(opened), value, writer)),
+    write: (siblings, value, writer) => sealed(format.write(siblings.map(opened), value, writer)),
     merge: siblings => {
       const merged = format.merge(siblings.map(opened))
       return merged && sealed(merged)

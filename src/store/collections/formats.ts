@@ -8,7 +8,7 @@ import type { DataType } from '../api/data-types.ts'
 import { decodeStore, emptyNode, encodeStore, mergeStores, sortedJson, type DotStore } from './data-types/dot-store.ts'
 import type { DotNode } from '../api/data-types.ts'
 import { validated } from './data-types/schema.ts'
-import type { EditDot } from '../local/edit-dots.ts'
+import type { Writer } from './data-types/actors.ts'
 import { json } from './json-codec.ts'
 import { lastWritten } from './last-write-wins.ts'
 import { textOf, utf8 } from '../runtime/text.ts'
@@ -17,16 +17,11 @@ import type { Random } from '../../ports/random.ts'
 
 export type Decoded<Value> = Pick<Item<Value>, 'value' | 'values' | 'error'>
 
-export interface Writer {
-  readonly wallMs: number
-  nextDot(seen: ReadonlyMap<string, number>): Promise<EditDot>
-}
-
 export interface Format<Value> {
   /** Merges the siblings that can be read. Never throws. */
   read(siblings: readonly SiblingInfo[]): Decoded<Value>
   /** The bytes that replace the siblings with `value`. */
-  write(siblings: readonly SiblingInfo[], value: Value, writer: Writer): Promise<Uint8Array>
+  write(siblings: readonly SiblingInfo[], value: Value, writer: Writer): Uint8Array
   /** The bytes that replace the siblings with their merge. Throws if one cannot be read. */
   merge(siblings: readonly SiblingInfo[]): Uint8Array | undefined
   /** The same with an earlier result of `write` merged in, if the format can do that. */
@@ -70,12 +65,12 @@ export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }
         const value = validated(schema, valueOf(stores.reduce(mergeStores)), 'ERR_VALUE_MALFORMED')
         return { value, values: stores.length === 1 ? [value] : stores.map(valueOf) }
       }),
-    write: async (siblings, given, { wallMs, nextDot }) => {
+    write: (siblings, given, { wallMs, nextDot }) => {
       const value = jsonCopy(validated(schema, given, 'ERR_VALUE_TYPE'))
       const held = merged(storesOf(siblings))
       if (held !== undefined && held.version > version) validated(schema, valueOf(held), 'ERR_VALUE_MALFORMED')
       const seen = new Map(held?.seen)
-      const dot = of.needsDots ? await nextDot(seen) : { actor: '', counter: 0 }
+      const dot = of.needsDots ? nextDot(seen) : { actor: '', counter: 0 }
       if (of.needsDots) seen.set(dot.actor, dot.counter)
       const edit = { ...dot, wallMs, isNew: held === undefined, isInMap: false }
       const base = held !== undefined && held.version < version ? upgraded(of, held, valueOf(held), seen) : held?.root
@@ -136,7 +131,7 @@ export function codecFormat<Value>(options: CodecCollectionOptions<Value>): Form
     })
   return {
     read,
-    write: async (_siblings, value) => codec.encode(validated(schema, value, 'ERR_VALUE_TYPE')),
+    write: (_siblings, value) => codec.encode(validated(schema, value, 'ERR_VALUE_TYPE')),
     merge: siblings => {
       const { value, error } = read(siblings)
       if (error !== undefined) throw error

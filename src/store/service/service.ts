@@ -14,8 +14,6 @@ import { rememberedJoin, remembersJoin } from '../disk/remembered-join.ts'
 import type { Run } from '../engine/run.ts'
 import type { CheckedForgetting, CheckedListing, CheckedScope, ContextToken } from '../input/call-input.ts'
 import { checkJoin, sortAddresses, type CheckedRange, type CheckedRequestOptions as Request } from '../input/options.ts'
-import { nextEditDot } from '../local/edit-dots.ts'
-import { Turns } from '../requests/turns.ts'
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
 import { untilAborted } from '../runtime/wait.ts'
 import type { RangePatch } from '../watch/patches.ts'
@@ -36,7 +34,6 @@ export interface AskedCaller<Question = unknown, Answer = unknown> extends Calle
 export type Service = ReturnType<typeof serviceOf>
 
 export function serviceOf(peer: Lifecycle) {
-  const dots = new Turns(peer.run.clock)
   const running = (): Run => {
     peer.mustRun()
     return peer.run
@@ -55,9 +52,6 @@ export function serviceOf(peer: Lifecycle) {
       peer.requests.delete(key, context, served(request, caller)),
     update: (caller: AskedCaller<UpdateRound, PlannedWrite>, key: Uint8Array, mayBeBlind: boolean, request: Request) =>
       peer.requests.update(key, { decide: caller.back, mayBeBlind }, served(request, caller)),
-    // In turns of its own: a call that is repeated at the next leader arrives outside the turn of its update.
-    nextDot: (_caller: Caller, key: Uint8Array, seen: ReadonlyMap<string, number>) =>
-      dots.run(key, { signal: undefined, timeoutMs: undefined }, () => nextEditDot(peer.run, peer.run.protocol.replicaId, key, seen)),
     watch: ({ signal }: Caller, key: Uint8Array) => {
       peer.mustRun()
       return watchKey(peer, key, signal)

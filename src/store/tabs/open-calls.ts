@@ -57,8 +57,7 @@ export class OpenCalls {
 
   async run<Name extends CallName>(name: Name, input: InputOf<Name>, options: CallOptions<BackOf<Name>> = {}): Promise<ResultOf<Name>> {
     const requests = callTable[name].isCounted ? 1 : 0
-    // A dot belongs to an update that was already let in.
-    if (name !== 'nextDot' || this.#calls.size === 0) this.mustBeOpen()
+    this.mustBeOpen()
     const { signal, bytes = 0 } = options
     if (signal?.aborted === true) throw aborted(signal)
     if (this.#requests + requests > requestsInFlightMax || this.#bytes + bytes > requestBytesInFlightMax)

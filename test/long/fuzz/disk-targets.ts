@@ -19,7 +19,6 @@ import { parseTombstoneKey, tombstoneKey } from '../../../src/protocol/replica/t
 import { rowCodec } from '../../../src/protocol/wire/fields.ts'
 import { parts } from '../../../src/protocol/wire/messages.ts'
 import { heartbeatsOf } from '../../../src/store/collections/presence.ts'
-import { editRow } from '../../../src/store/local/edit-dots.ts'
 import { decodeKept, encodeKept } from '../../../src/store/local/kept-rows.ts'
 import { parseDescription } from '../../../src/store/disk/storage-state.ts'
 import type { Target } from './fuzz.ts'
@@ -96,7 +95,6 @@ export const targets: readonly Target[] = [
     { timeMs: 9, countedMs: 8, knownMs: 7, confirmedMs: 6, isInDoubt: true, vouchers: [{ owner: peerId, partitions }] }
   ]),
   rows('sum', { encode: encodeSum, decode: sumOfRow }, [{ high: 1, low: 2, count: 3 }]),
-  rows('edit dot', editRow, [{ replicaId: 'ab'.repeat(8), actor: 'cd'.repeat(8), counter: 7 }]),
   rows('closing note', { encode: encodeClosingNote, decode: decodeClosingNote }, [new Map([['000003.log', 77]])]),
   jsonRows('cluster description', parseDescription, ['shop', 1024, 3]),
   jsonRows('presence', bytes => heartbeatsOf(Buffer.from(bytes).toString()), [{ id: 'a', peerId, count: 1, name: 'Ada', state: { x: 1 } }]),

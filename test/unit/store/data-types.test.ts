@@ -58,7 +58,7 @@ function holds<Value>(
 ) {
   const format = dataTypeFormat({ of })
   const write = (siblings: SiblingInfo[], value: Value, actor: string, wallMs: number) =>
-    format.write(siblings, value, { wallMs, nextDot: async seen => ({ actor, counter: (seen.get(actor) ?? 0) + 1 }) })
+    format.write(siblings, value, { wallMs, isPut: false, nextDot: seen => ({ actor, counter: (seen.get(actor) ?? 0) + 1 }) })
   const run = async (all: readonly Step[]): Promise<void> => {
     const start = { bytes: await write([], first, 'first', 0), edits: [] as readonly Edit[] }
     const replicas = [start, start, start, start]

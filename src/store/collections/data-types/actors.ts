@@ -1,0 +1,93 @@
+/**
+ * Who makes an edit of a counter, a set or a map. An actor may go on only from its own last edit, or it would overwrite that edit's count.
+ *
+ * A disk cannot tell what the last edit was, because it may have been restored or copied. So an actor lives in memory, and ends with its
+ * page or process. It also ends when the value read lacks its last edit, as after a stale read, a refused write or a delete.
+ *
+ * An actor's name says on which device it began, and when. That lets a device retire its old actors (`retirement.ts`).
+ */
+import { toBase64Url } from '../../../core/bytes.ts'
+import { sha256 } from '../../../core/hash.ts'
+import { deviceActorsMax, editedEntriesMax } from '../../../core/limits.ts'
+import { RecentMap } from '../../../core/recent-map.ts'
+import type { Random } from '../../../ports/random.ts'
+import { utf8 } from '../../runtime/text.ts'
+
+export interface EditDot {
+  readonly actor: string
+  readonly counter: number
+}
+
+/** The circumstances of one write. */
+export interface Writer {
+  readonly wallMs: number
+  /** A put states the whole value. An update states only what it changes. */
+  readonly isPut: boolean
+  /** The dot for a value that has `seen` these actors. */
+  nextDot(seen: ReadonlyMap<string, number>): EditDot
+}
+
+export interface Origin {
+  readonly device: string
+  /** Later than that of every actor of the device that its first edit had seen. */
+  readonly beganMs: number
+}
+
+/** An actor ends long before it can be retired, by age and by the number of newer ones. So no edit is under way when that happens. */
+const inUse = { forMs: 3_600_000, newestActors: (deviceActorsMax * 2) / 3 } as const
+
+/** The device, a full stop, the time in base 36, and four random characters. */
+const actorName = /^([\w-]{6})\.([\da-z]{1,10})[\w-]{4}$/
+
+/** The actors of one page or process. */
+export class Actors {
+  readonly #peer: { readonly peerId: string }
+  readonly #random: Random
+  readonly #lastDots = new RecentMap<string, EditDot>(editedEntriesMax)
+
+  constructor(peer: { readonly peerId: string }, random: Random) {
+    this.#peer = peer
+    this.#random = random
+  }
+
+  /** The writer for one edit of the entry with this key. */
+  writer(key: string | readonly string[], wallMs: number, isPut: boolean): Writer {
+    const [entry, nowMs] = [JSON.stringify(key), Math.floor(wallMs)]
+    const nextDot = (seen: ReadonlyMap<string, number>): EditDot => {
+      const last = this.#lastDots.get(entry)
+      const dot =
+        last !== undefined && mayGoOn(last, seen, nowMs) ? { actor: last.actor, counter: last.counter + 1 } : this.#begin(seen, nowMs)
+      this.#lastDots.set(entry, dot)
+      return dot
+    }
+    return { wallMs: nowMs, isPut, nextDot }
+  }
+
+  #begin(seen: ReadonlyMap<string, number>, nowMs: number): EditDot {
+    const device = toBase64Url(sha256(utf8(this.#peer.peerId))).slice(0, 6)
+    const beganMs = Math.max(nowMs, (beginningsOf(device, seen)[0] ?? 0) + 1, (seen.get(device) ?? 0) + 1)
+    return { actor: `${device}.${beganMs.toString(36)}${toBase64Url(this.#random.bytes(3))}`, counter: 1 }
+  }
+}
+
+function mayGoOn({ actor, counter }: EditDot, seen: ReadonlyMap<string, number>, nowMs: number): boolean {
+  const origin = originOf(actor)
+  if (origin === undefined || seen.get(actor) !== counter || nowMs - origin.beganMs >= inUse.forMs) return false
+  const rank = beginningsOf(origin.device, seen).indexOf(origin.beganMs)
+  return rank >= 0 && rank < inUse.newestActors
+}
+
+/** `undefined` for the actors of upgrades and of commit 817c4ac, which have plain random names. */
+export function originOf(actor: string): Origin | undefined {
+  const [, device, time] = actorName.exec(actor) ?? []
+  return device === undefined || time === undefined ? undefined : { device, beganMs: Number.parseInt(time, 36) }
+}
+
+/** When the actors of a device began that are not retired, the newest first. */
+export function beginningsOf(device: string, seen: ReadonlyMap<string, number>): readonly number[] {
+  const retiredMs = seen.get(device) ?? 0
+  return [...seen.keys()]
+    .flatMap(actor => (actor.startsWith(device) ? (originOf(actor)?.beganMs ?? []) : []))
+    .filter(beganMs => beganMs > retiredMs)
+    .sort((a, b) => b - a)
+}
