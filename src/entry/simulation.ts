@@ -15,7 +15,14 @@ export type { SimulationOptions, SimulationResult, SimulationStatistics } from '
 export { Cluster, simulateCluster, type ClusterObserver, type ClusterOptions } from '../simulation/cluster/cluster.ts'
 export { type CallOptions, type GetAnswer, type PutAnswer, type PutInput } from '../simulation/run/client-call.ts'
 export { agreedRecord, divergences } from '../simulation/checks/convergence.ts'
-export { type FaultKind, faultKinds, lieKinds, type MessageFault, messageFaults } from '../simulation/faults/fault-kinds.ts'
+export {
+  deviceFaultKinds,
+  type FaultKind,
+  faultKinds,
+  lieKinds,
+  type MessageFault,
+  messageFaults
+} from '../simulation/faults/fault-kinds.ts'
 export type { FiredFault } from '../simulation/faults/fault-schedule.ts'
 export { replayFlags } from '../simulation/run/replay.ts'
 export type { FaultSelection, RunInput } from '../simulation/run/run-profile.ts'
