@@ -2,7 +2,7 @@
 import { availableParallelism } from 'node:os'
 import process from 'node:process'
 import { StoreError } from '../../core/errors.ts'
-import { faultKinds, lieKinds } from '../../entry/simulation.ts'
+import { deviceFaultKinds, faultKinds, lieKinds } from '../../entry/simulation.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
 import { printableJson } from '../terminal/escape.ts'
 import { exitCode, interruptedCode } from '../outcome/exit-code.ts'
@@ -36,6 +36,10 @@ export const simulateCommand: Command = {
       help: `Run all from A to B, on all cores. Default: ${seedsDefault.first}..${seedsDefault.last}.`
     },
     hours: { kind: 'text', value: 'HOURS', help: 'Run seed after seed for this time, like 1 or 0.25; from the A of --seeds on.' },
+    devices: {
+      kind: 'switch',
+      help: `Run an app on users' devices, and check what their screens show. These runs have further faults: ${deviceFaultKinds.join(', ')}.`
+    },
     peers: { kind: 'integer', value: 'COUNT', min: 1, max: 50, help: 'Peers at the start. Default: drawn from the seed, 1 to 7.' },
     ops: { kind: 'integer', value: 'COUNT', min: 0, help: `Calls of clients in each run. Default: ${operationsDefault}.` },
     faults: {
@@ -56,6 +60,7 @@ export const simulateCommand: Command = {
   examples: [
     ['dynamesh simulate --seeds 1..3000', 'many clusters, on all cores'],
     ['dynamesh simulate --seed 42 --peers 7 --ops 300 --trace', 'one of them, line by line'],
+    ['dynamesh simulate --devices --seeds 1..500', 'apps on devices that reload, go offline and lose their logins'],
     ['dynamesh simulate --hours 1 --seeds 10000..', 'as many as an hour allows'],
     ['dynamesh simulate --seeds 1..500 --faults crash,partition-halves,disk-loss', 'some kinds of faults only']
   ],

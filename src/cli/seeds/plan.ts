@@ -1,5 +1,13 @@
 /** What `dynamesh simulate` is asked to run, from its flags. */
-import { faultKinds, lieKinds, type FaultKind, type FaultSelection, messageFaults, type SimulationOptions } from '../../entry/simulation.ts'
+import {
+  deviceFaultKinds,
+  faultKinds,
+  lieKinds,
+  type FaultKind,
+  type FaultSelection,
+  messageFaults,
+  type SimulationOptions
+} from '../../entry/simulation.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Invocation } from '../invocation/command.ts'
 import { suggestion } from '../../core/did-you-mean.ts'
@@ -39,6 +47,7 @@ function commonOf(invocation: Invocation): Omit<SimulationOptions, 'seed'> {
   const only = invocation.text('only')
   return {
     operations: invocation.number('ops') ?? operationsDefault,
+    ...(invocation.switch('devices') ? { devices: true } : {}),
     ...(peers === undefined ? {} : { peers }),
     ...(faults === undefined ? {} : { faults: parseFaults(faults) }),
     ...(only === undefined ? {} : { only: parseOnly(only) }),
@@ -60,7 +69,7 @@ function parseHours(text: string): number {
 }
 
 function parseFaults(text: string): readonly FaultKind[] {
-  const kinds = [...faultKinds, ...lieKinds]
+  const kinds = [...faultKinds, ...lieKinds, ...deviceFaultKinds]
   return items(text).flatMap<FaultKind>(name => {
     if (name === 'lies') return lieKinds
     const kind = kinds.find(each => each === name)

@@ -225,9 +225,9 @@ export class Cluster {
   /** The first two peers that have not left, excluding `peer` itself. */
   #entrancesOf(peer: PeerId): readonly PeerId[] {
     const entrances: PeerId[] = []
-    for (const other of this.#members.keys()) {
+    for (const [other, { parts }] of this.#members) {
       if (entrances.length === 2) break
-      if (other !== peer && !this.departed.has(other)) entrances.push(other)
+      if (other !== peer && !this.departed.has(other) && parts.profile.isEntrance !== false) entrances.push(other)
     }
     return entrances
   }

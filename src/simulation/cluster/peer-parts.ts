@@ -22,6 +22,8 @@ export interface PeerProfile {
   readonly zone?: string
   /** How it gets in. @default an open cluster */
   readonly entry?: Pick<PeerOptions, 'secret' | 'authority' | 'ticket'>
+  /** False for a peer that no other joins by, as for a browser. @default true */
+  readonly isEntrance?: boolean
   /** Bytes of kept copies. @default `keptBytesMaxDefault` */
   readonly keptBytesMax?: number
   /** Time in contact before it owns anything. @default 0 */

@@ -197,9 +197,10 @@ export class SimulatedNetwork {
     this.#dialIfDue(from, to)
   }
 
-  /** Cuts a peer off from all others, those that come later included, until {@link reconnect} was called as often. */
-  isolate(peer: PeerId): void {
+  /** Cuts a peer off from all others, those that come later included, until {@link reconnect} was called as often. With `isSilent` its connections stay open, and carry nothing. */
+  isolate(peer: PeerId, isSilent = false): void {
     this.#faults.isolate(peer)
+    if (isSilent) return
     for (const other of this.#runs.keys()) {
       if (this.#isOpen(peer, other)) this.#noticeLater(peer, other, this.quality.detectionMs)
       if (this.#isOpen(other, peer)) this.#noticeLater(other, peer, this.quality.detectionMs)

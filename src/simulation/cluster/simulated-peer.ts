@@ -42,6 +42,9 @@ export class SimulatedPeer implements RunHost {
   timerLatenessMs = 0
   /** Timers fire only at multiples of it, as in a hidden tab; 0 for any time. */
   timerGrainMs = 0
+  /** Called when a run has begun, and when it has ended. */
+  onStart: () => void = () => undefined
+  onEnd: () => void = () => undefined
 
   /** `entrances` returns the peers to join by. */
   constructor(parts: SimulatedPeerParts, entrances: () => readonly PeerId[]) {
@@ -90,6 +93,7 @@ export class SimulatedPeer implements RunHost {
     const run = new PeerRun(this, this.parts.random.fork(`${this.peer}/${this.#runs}`))
     this.#run = run
     run.created.catch((error: unknown) => this.#couldNotStart(run, error))
+    this.onStart()
   }
 
   #couldNotStart(run: PeerRun, error: unknown): void {
@@ -284,5 +288,6 @@ export class SimulatedPeer implements RunHost {
     this.#timers.clear()
     run?.end()
     this.parts.network.detach(this.peer, goodbye)
+    this.onEnd()
   }
 }

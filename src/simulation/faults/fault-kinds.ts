@@ -55,9 +55,33 @@ export const lieKinds = [
   'forged-time'
 ] as const
 
+/** Faults of users' devices. They happen only in runs with devices (`devices/device-run.ts`). */
+export const deviceFaultKinds = [
+  'reload',
+  'reload-mid-call',
+  'app-closed',
+  'offline',
+  'silent-link',
+  'lost-answers',
+  'device-away',
+  'night',
+  'ticket-shrinks',
+  'login-expires',
+  'login-fails',
+  'device-restored',
+  'device-lost',
+  'app-upgrade'
+] as const
+
+export type DeviceFaultKind = (typeof deviceFaultKinds)[number]
+
 export type LieKind = (typeof lieKinds)[number]
 
-export type FaultKind = (typeof faultKinds)[number] | LieKind
+export type FaultKind = (typeof faultKinds)[number] | LieKind | DeviceFaultKind
+
+export function isOfDevices(kind: FaultKind): kind is DeviceFaultKind {
+  return deviceFaultKinds.some(each => each === kind)
+}
 
 export function isLie(kind: FaultKind): kind is LieKind {
   return lieKinds.some(lie => lie === kind)
@@ -99,6 +123,12 @@ export interface FaultProfile {
   readonly membersMax: number
   /** Minimum length of a long absence: the tombstone grace period. */
   readonly longAbsenceMs: number
+  /** The faults of users' devices, in a run that has such. */
+  readonly ofDevices?: Readonly<Record<DeviceFaultKind, FaultAction>>
+  /** True for a user's device. It does not leave the ring, and its disk takes no damage. */
+  isDevice?(peer: PeerId): boolean
+  /** True while the faults of the schedule are passed over. */
+  isSuspended?(): boolean
 }
 
 /** What a fault sees when it happens. */

@@ -17,14 +17,14 @@ import {
   slowDisk,
   tornWrite
 } from './disk-faults.ts'
-import { startAgain, type FaultAction, type FaultKind, type FaultProfile, isLie, type LieKind } from './fault-kinds.ts'
+import { startAgain, type FaultAction, type FaultKind, type faultKinds, type FaultProfile, isLie, isOfDevices } from './fault-kinds.ts'
 import type { FaultSchedule, FiredFault, ScheduledFault } from './fault-schedule.ts'
 import { absence, crashAtJoin, join, leave, leaveDeserted, longAbsence, mixedConfiguration, vanish } from './member-faults.ts'
 import { clog, flapping, oneWay, partitionBridge, partitionHalves, partitionOne, reset, slowLine } from './network-faults.ts'
 import { clockDrift, clockJump, crash, crashLoop, crashMidStep, lateTimers, mendPeer, pause, throttledTimers } from './peer-faults.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 
-const actions: Readonly<Record<Exclude<FaultKind, LieKind>, FaultAction>> = {
+const actions: Readonly<Record<(typeof faultKinds)[number], FaultAction>> = {
   'partition-halves': partitionHalves,
   'partition-one': partitionOne,
   'partition-bridge': partitionBridge,
@@ -125,14 +125,16 @@ export class Faults {
     if (fault === undefined) return
     this.#cluster.time.after(fault.afterMs, () => {
       if (this.#isOver) return
-      if (this.#schedule.happens(number)) this.#fire(fault)
+      if (this.#schedule.happens(number) && this.#profile.isSuspended?.() !== true) this.#fire(fault)
       this.#await(number + 1)
     })
   }
 
   /** The one peer whose disk takes damage; often a tab, as only those vanish. */
   #victimOf(random: Prng): SimulatedPeer | undefined {
-    const stores = this.#cluster.running().filter(({ ringPeer }) => (ringPeer?.membership.record?.weight ?? 0) > 0)
+    const stores = this.#cluster
+      .running()
+      .filter(({ peer, ringPeer }) => (ringPeer?.membership.record?.weight ?? 0) > 0 && this.#profile.isDevice?.(peer) !== true)
     const tabs = stores.filter(({ ringPeer }) => ringPeer?.membership.record?.durable === false)
     const likely = tabs.length > 0 && random.below(2) === 0 ? tabs : stores
     this.#victim ??= likely[random.below(Math.max(likely.length, 1))]
@@ -142,7 +144,8 @@ export class Faults {
   #fire({ number, kind, random }: ScheduledFault): void {
     const cluster = this.#cluster
     if (isLie(kind)) return
-    const what = actions[kind]({
+    const action = isOfDevices(kind) ? this.#profile.ofDevices?.[kind] : actions[kind]
+    const what = action?.({
       cluster,
       random,
       profile: this.#profile,

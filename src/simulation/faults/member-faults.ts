@@ -57,7 +57,10 @@ export const leaveDeserted: FaultAction = scene => {
 }
 
 function drawLeaver({ cluster, random, profile }: FaultScene): SimulatedPeer | undefined {
-  const up = cluster.running().filter(({ ringPeer }) => ringPeer?.status === 'up' && (ringPeer.membership.record?.weight ?? 0) > 0)
+  const up = cluster
+    .running()
+    .filter(({ peer }) => profile.isDevice?.(peer) !== true)
+    .filter(({ ringPeer }) => ringPeer?.status === 'up' && (ringPeer.membership.record?.weight ?? 0) > 0)
   const peer = up[random.below(Math.max(up.length, 1))]
   if (peer === undefined || up.length <= profile.membersMin || peer.isPaused) return undefined
   // A peer whose view has no remaining member may leave with its data, even if that view is stale.

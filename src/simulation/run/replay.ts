@@ -2,8 +2,9 @@
 import type { RunInput } from './run-profile.ts'
 
 /** The flags that give this run. */
-export function replayFlags({ seed, peers, operations, faults, only }: RunInput): string {
+export function replayFlags({ seed, devices, peers, operations, faults, only }: RunInput): string {
   const flags = [`--seed ${seed}`]
+  if (devices === true) flags.push('--devices')
   if (peers !== undefined) flags.push(`--peers ${peers}`)
   if (operations !== undefined) flags.push(`--ops ${operations}`)
   if (faults !== undefined) flags.push(`--faults ${faults.length === 0 ? 'none' : faults.join()}`)

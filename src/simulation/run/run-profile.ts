@@ -20,6 +20,8 @@ export type FaultSelection = readonly (number | MessageFault)[]
 /** The inputs that determine a run. */
 export interface RunInput {
   readonly seed: number | string
+  /** True runs an app on users' devices, with a user's checks, in place of callers of plain keys. @default false */
+  readonly devices?: boolean
   /** Peers at the start. @default drawn from the seed, 1..7 */
   readonly peers?: number
   /** Calls of clients. @default 200 */
@@ -267,7 +269,8 @@ function calmNetwork(random: Prng): Partial<NetworkQuality> {
   return { ...drawNetwork(random), lossPerMille: 0, duplicatePerMille: 0, tailPerMille: 0 }
 }
 
-function withOnly(drawn: Partial<NetworkQuality>, only: FaultSelection | undefined): Partial<NetworkQuality> {
+/** The network without the faults of messages that `only` leaves out. */
+export function withOnly(drawn: Partial<NetworkQuality>, only: FaultSelection | undefined): Partial<NetworkQuality> {
   if (only === undefined) return drawn
   return {
     ...drawn,

@@ -31,7 +31,8 @@ import { SafetyChecks } from '../checks/safety-checks.ts'
 import { ShownChecks } from '../checks/shown-checks.ts'
 import { SharedSet } from './shared-sets.ts'
 import { list, Workload } from './workload.ts'
-import { isLie } from '../faults/fault-kinds.ts'
+import { simulateDevices } from '../devices/device-run.ts'
+import { isLie, isOfDevices } from '../faults/fault-kinds.ts'
 import { simulateLies } from '../lies/lying-run.ts'
 import type { SimulationOptions, SimulationResult } from './simulation-api.ts'
 
@@ -46,6 +47,7 @@ const problemsMax = 20
 
 /** Runs one simulation. Never throws: failures are listed in the result. */
 export function simulate(options: SimulationOptions): Promise<SimulationResult> {
+  if (options.devices === true || options.faults?.some(isOfDevices) === true) return simulateDevices(options)
   return options.faults?.some(isLie) === true ? simulateLies(options) : new Simulation(options).run()
 }
 

@@ -1,0 +1,135 @@
+/** What happens to users' devices: reloads, bad links, long absences, changes of the login, backups that are restored, and new versions. */
+import { drawDuration, undoLater, type DeviceFaultKind, type FaultAction, type FaultScene } from '../faults/fault-kinds.ts'
+import { reapedRememberedMs } from '../../core/limits.ts'
+import type { Device, Outage } from './device.ts'
+import type { Login } from './login.ts'
+import type { Scene } from './scene.ts'
+
+type DeviceAction = (fault: FaultScene, device: Device) => string | undefined
+
+/** What the faults need of a run. */
+export interface DeviceStage {
+  readonly scene: Scene
+  readonly devices: readonly Device[]
+  /** Nobody edits anything, and no fault happens, for this long. */
+  rest(forMs: number): void
+}
+
+export function deviceActions(stage: DeviceStage): Readonly<Record<DeviceFaultKind, FaultAction>> {
+  const onDevice = (act: DeviceAction): FaultAction => {
+    return fault => {
+      const device = stage.devices[fault.random.below(stage.devices.length)]
+      const what = device?.page === undefined ? undefined : act(fault, device)
+      return what === undefined ? undefined : `${device?.name} ${what}`
+    }
+  }
+  return {
+    reload: onDevice(reload),
+    'reload-mid-call': onDevice(reloadMidCall),
+    'app-closed': onDevice((fault, device) => close(fault, device, drawDuration(fault))),
+    offline: onDevice(outage('offline', 2)),
+    'silent-link': onDevice(outage('silent', 1)),
+    'lost-answers': onDevice(outage('deaf', 1)),
+    'device-away': onDevice((fault, device) => away(fault, device, fault.profile.longAbsenceMs * (1.2 + fault.random.fraction()))),
+    night: fault => night(fault, stage),
+    'ticket-shrinks': onDevice(login('reader')),
+    'login-expires': onDevice(login('visitor')),
+    'login-fails': onDevice(login('signed out')),
+    'device-restored': onDevice((fault, device) => restore(fault, device, stage.scene)),
+    'device-lost': onDevice((_fault, device) => lose(device, stage.devices)),
+    'app-upgrade': onDevice(upgrade)
+  }
+}
+
+const reload: DeviceAction = (fault, device) => close(fault, device, fault.random.below(500))
+
+/** The page crashes while it works on the user's next edit. */
+const reloadMidCall: DeviceAction = ({ cluster, random, isOver }, device) => {
+  const afterMs = random.below(2 ** random.below(9))
+  device.onNextEdit = () =>
+    cluster.time.after(afterMs, () => {
+      if (isOver() || device.page === undefined) return
+      device.close('crash', () => cluster.time.after(random.below(500), () => device.start()))
+    })
+  return `${afterMs} ms into its next edit`
+}
+
+const upgrade: DeviceAction = (fault, device) => {
+  if (device.version === 2) return undefined
+  device.version = 2
+  return reload(fault, device)
+}
+
+function close({ cluster, random, isOver }: FaultScene, device: Device, forMs: number, closed: () => void = () => undefined): string {
+  const how = random.below(2) === 0 ? 'stop' : 'crash'
+  device.closedUntilMs = cluster.time.nowMs + forMs
+  device.close(how, () => {
+    if (!isOver()) closed()
+    cluster.time.after(device.closedUntilMs - cluster.time.nowMs + 1, () => device.start())
+  })
+  return `by a ${how}, for ${Math.round(forMs)} ms`
+}
+
+function outage(kind: Outage, stretch: number): DeviceAction {
+  return (fault, device) => (device.outage === undefined ? cut(fault, device, kind, drawDuration(fault) * stretch) : undefined)
+}
+
+function cut({ cluster }: FaultScene, device: Device, kind: Outage, forMs: number): string {
+  cluster.time.after(forMs, device.beginOutage(kind))
+  return `${kind} for ${Math.round(forMs)} ms`
+}
+
+/** The app is closed, or is used without a network. */
+function away(fault: FaultScene, device: Device, forMs: number): string {
+  return device.outage === undefined && fault.random.below(2) === 0 ? cut(fault, device, 'offline', forMs) : close(fault, device, forMs)
+}
+
+/**
+ * One device is put away, and the others soon after. It comes back when the owners have reaped what was deleted meanwhile, and no longer
+ * remember having done so. With all apps closed, that long time costs little to simulate.
+ */
+function night(fault: FaultScene, stage: DeviceStage): string | undefined {
+  const { cluster, random, profile, isOver } = fault
+  const first = stage.devices[random.below(stage.devices.length)]
+  if (first?.page === undefined || stage.scene.faults.events.some(({ kind }) => kind === 'night') || random.below(3) > 0) return undefined
+  const [eveningMs, nightMs] = [5000 + random.below(30_000), reapedRememberedMs + 2 * profile.longAbsenceMs]
+  cluster.time.after(eveningMs, () => {
+    if (isOver()) return
+    stage.rest(nightMs)
+    for (const device of stage.devices) if (device.page !== undefined) close(fault, device, nightMs - random.below(10_000))
+  })
+  return `${first.name} ${close(fault, first, eveningMs + nightMs)}, and the others ${eveningMs} ms later`
+}
+
+function login(to: Login): DeviceAction {
+  return (fault, device) => {
+    if (device.profile.role !== 'client' || device.login !== 'user') return undefined
+    const forMs = 2 * drawDuration(fault)
+    device.setLogin(to)
+    fault.cluster.time.after(forMs, () => device.setLogin('user'))
+    return `for ${forMs} ms`
+  }
+}
+
+/** The device's data is saved now, and put back a while later. What only the device had by then is lost, through no fault of the store. */
+function restore(fault: FaultScene, device: Device, scene: Scene): string {
+  const [backup, savedAtMs, unconfirmed] = [device.host.storage.snapshot(), scene.nowMs, device.unconfirmed()]
+  const putBack = (): void => {
+    if (device.host.isRunning) return
+    device.host.storage.restore(backup)
+    scene.note(device.name, () => 'is restored from its backup')
+    for (const screen of device.screens) screen.forget(0)
+    for (const edit of scene.edits.by(device.name)) {
+      if (edit.calledAtMs < savedAtMs && !unconfirmed.includes(edit)) continue
+      edit.wasWithdrawn = true
+      if (edit.confirmedAtMs === Infinity) edit.fate = 'in doubt'
+    }
+  }
+  return undoLater(fault, () => (fault.isOver() || device.page === undefined ? undefined : void close(fault, device, 100, putBack)))
+}
+
+function lose(device: Device, devices: readonly Device[]): string | undefined {
+  if (devices.some(({ life }) => life !== 'in use')) return undefined
+  device.life = 'to be lost'
+  return 'as soon as it says "on the server" again'
+}

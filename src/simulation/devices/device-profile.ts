@@ -1,0 +1,123 @@
+/** What a seed decides about a run with devices before it begins: the servers, the devices, their users, and which faults may happen. */
+import { tombstoneGraceMsDefault } from '../../core/limits.ts'
+import type { Prng } from '../../core/prng.ts'
+import type { NetworkQuality } from '../cluster/simulated-network.ts'
+import { damagingKinds, deviceFaultKinds, faultKinds, isLie, messageFaults, type FaultKind } from '../faults/fault-kinds.ts'
+import { isBearable } from '../run/forgetting.ts'
+import { withOnly, type RunInput } from '../run/run-profile.ts'
+import type { AppVersion } from './app.ts'
+
+export interface DeviceProfile {
+  /** A client has a ticket and holds no replicas. A member is a browser that owns a share of the ring once it has settled. */
+  readonly role: 'client' | 'member'
+  readonly settleMs: number
+  readonly ticketMs: number
+  /** The time that a message takes between the device and its provider. */
+  readonly distanceMs: number
+  readonly version: AppVersion
+}
+
+export interface DeviceRunProfile {
+  readonly servers: number
+  readonly devices: readonly DeviceProfile[]
+  readonly graceMs: number
+  readonly evictAfterMs: number
+  readonly network: Partial<NetworkQuality>
+  /** What `--ops` says. Each edit is read by many screens, so it counts for several calls. */
+  readonly operations: number
+  readonly edits: number
+  /** The mean time between two edits, of whichever users. */
+  readonly editEveryMs: number
+  /** The ids that all users edit in each list. */
+  readonly sharedIds: number
+  readonly deletesPerCent: number
+  readonly hasExpiry: boolean
+  readonly kinds: readonly FaultKind[]
+  readonly faultsEveryMs: number
+  readonly longestFaultMs: number
+  readonly areClocksRight: boolean
+  /** True if only devices have faults, and no message is lost or late. */
+  readonly isCalm: boolean
+}
+
+const callsPerEdit = 4
+/** The shortest grace period that a peer accepts. */
+const shortGraceMs = 60_000
+const clockKinds: readonly FaultKind[] = ['clock-jump', 'clock-drift']
+/** These are about peers without users, or have a counterpart among the faults of devices. */
+const unusedKinds: readonly FaultKind[] = ['leave-deserted', 'vanish', 'mixed-configuration', 'absence', 'long-absence']
+
+export function drawDeviceRun(random: Prng, input: RunInput): DeviceRunProfile {
+  const shape = random.fork('shape')
+  const [drawnServers, drawnDevices] = [1 + shape.below(3), 2 + shape.below(2)]
+  const peers = Math.max(input.peers ?? drawnServers + drawnDevices, 2)
+  const servers = Math.max(Math.min(drawnServers, peers - drawnDevices), 1)
+  const roles = (['client', 'member', undefined] as const)[shape.below(3)]
+  const devices = Array.from({ length: peers - servers }, (_, index) => drawDevice(random.fork(`device ${index}`), roles))
+  const forgets = shape.below(5) < 2 || input.faults?.includes('device-away') === true
+  const hasExpiry = shape.below(2) === 0
+  const hasServerFaults = shape.below(2) === 0
+  const isAllowed = (kind: FaultKind): boolean => {
+    if (isLie(kind) || unusedKinds.includes(kind) || (forgets && !isBearable('outliving', kind))) return false
+    if (kind === 'device-away' || kind === 'night') return forgets
+    // Tickets and expiries are times of the wall clock.
+    if (clockKinds.includes(kind)) return !hasExpiry && devices.every(({ role }) => role === 'member')
+    return servers > 1 || kind === 'disk-rollback' || !damagingKinds.includes(kind)
+  }
+  const kinds = (input.faults ?? drawKinds(random.fork('kinds'), hasServerFaults)).filter(isAllowed)
+  const network = withOnly(drawNetwork(random.fork('network'), hasServerFaults), input.only)
+  const operations = input.operations ?? 200
+  const lastsMs = forgets ? 2 * shortGraceMs + shape.below(shortGraceMs) : 10_000 + shape.below(60_000)
+  return {
+    servers,
+    devices,
+    graceMs: forgets ? shortGraceMs : tombstoneGraceMsDefault,
+    evictAfterMs: forgets && shape.below(4) > 0 ? 20_000 : 600_000,
+    network,
+    operations,
+    edits: Math.ceil(operations / callsPerEdit),
+    editEveryMs: lastsMs / 75,
+    sharedIds: 1 + shape.below(3),
+    deletesPerCent: forgets ? 15 : 5 * shape.below(3),
+    hasExpiry,
+    kinds,
+    faultsEveryMs: Math.ceil(lastsMs / (6 + shape.below(20))),
+    longestFaultMs: 1000 + shape.below(15_000),
+    areClocksRight: !kinds.some(kind => clockKinds.includes(kind)),
+    isCalm: !kinds.some(kind => faultKinds.some(other => other === kind)) && messageFaults.every(fault => rateOf(fault, network) === 0)
+  }
+}
+
+function drawDevice(random: Prng, role: DeviceProfile['role'] | undefined): DeviceProfile {
+  const drawnRole = random.below(2) === 0 ? 'client' : 'member'
+  return {
+    role: role ?? drawnRole,
+    settleMs: [0, 10_000, 60_000][random.below(3)] ?? 0,
+    ticketMs: random.below(2) === 0 ? 3_600_000 : 10_000 + random.below(30_000),
+    distanceMs: random.below(4) === 0 ? 0 : 60 + random.below(90),
+    version: random.below(4) === 0 ? 2 : 1
+  }
+}
+
+/** Most faults of devices, each twice as likely as one of the few faults of servers. */
+function drawKinds(random: Prng, hasServerFaults: boolean): readonly FaultKind[] {
+  const ofDevices = deviceFaultKinds.filter(kind => random.fork(kind).below(3) > 0)
+  const ofServers = faultKinds.filter(kind => hasServerFaults && random.fork(kind).below(kind === 'disk-rollback' ? 2 : 4) === 0)
+  return [...ofDevices, ...ofDevices, ...ofServers]
+}
+
+function drawNetwork(random: Prng, hasFaults: boolean): Partial<NetworkQuality> {
+  const sometimes = (max: number): number => (hasFaults && random.below(3) === 0 ? random.below(max) : 0)
+  return {
+    delayMaxMs: 2 + random.below(20),
+    detectionMs: 100 + random.below(5000),
+    lossPerMille: sometimes(40),
+    duplicatePerMille: sometimes(40),
+    tailPerMille: sometimes(20),
+    tailMs: 3000
+  }
+}
+
+function rateOf(fault: (typeof messageFaults)[number], network: Partial<NetworkQuality>): number | undefined {
+  return { lost: network.lossPerMille, repeated: network.duplicatePerMille, late: network.tailPerMille }[fault]
+}

@@ -1,0 +1,197 @@
+/**
+ * A run with users' devices. An app on each of them edits shared lists and shows them on screens, while devices and servers fail. The
+ * checks are those of a user, against a model of what each user did (`edits.ts`). Then the faults stop, and all must come to rest.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import { prng, type Prng } from '../../core/prng.ts'
+import type { BatchOperation } from '../../protocol/machine/effect.ts'
+import { Cluster } from '../cluster/cluster.ts'
+import type { PeerProfile } from '../cluster/peer-parts.ts'
+import { messageFaults } from '../faults/fault-kinds.ts'
+import { FaultSchedule } from '../faults/fault-schedule.ts'
+import { Faults } from '../faults/faults.ts'
+import { replayFlags } from '../run/replay.ts'
+import type { SimulationOptions, SimulationResult } from '../run/simulation-api.ts'
+import { marksIn } from './app.ts'
+import { deviceActions } from './device-faults.ts'
+import { drawDeviceRun, type DeviceProfile, type DeviceRunProfile } from './device-profile.ts'
+import { Device } from './device.ts'
+import { EditChecks } from './edit-checks.ts'
+import { checkEnding } from './ending.ts'
+import { entryBy, grantsOf } from './login.ts'
+import { Scene } from './scene.ts'
+import { SyncStatus } from './sync-status.ts'
+import { User } from './user.ts'
+import { ValueChecks } from './value-checks.ts'
+
+const lookEveryMs = 1000
+/** Users who cannot make all their edits in this time, because their devices are away, give up. */
+const playMsMax = 1_800_000
+
+export function simulateDevices(options: SimulationOptions): Promise<SimulationResult> {
+  return new DeviceRun(options).run()
+}
+
+class DeviceRun {
+  readonly #options: SimulationOptions
+  readonly #random: Prng
+  readonly #profile: DeviceRunProfile
+  readonly #cluster: Cluster
+  readonly #scene: Scene
+  readonly #values: ValueChecks
+  readonly #checks: EditChecks
+  readonly #faults: Faults
+  readonly #devices: Device[] = []
+  readonly #users: User[] = []
+  readonly #statuses = new Map<Device, SyncStatus>()
+  #restsUntilMs = 0
+
+  constructor(options: SimulationOptions) {
+    this.#options = options
+    this.#random = prng(`devices ${options.seed}`)
+    this.#profile = drawDeviceRun(this.#random, options)
+    this.#cluster = this.#createCluster()
+    this.#scene = new Scene(this.#cluster, this.#profile)
+    this.#values = new ValueChecks(this.#scene)
+    this.#checks = new EditChecks(this.#scene, this.#values)
+    this.#faults = this.#createFaults()
+    this.#scene.faults = this.#faults
+  }
+
+  async run(): Promise<SimulationResult> {
+    const scene = this.#scene
+    try {
+      for (let server = 0; server < this.#profile.servers; server++) this.#cluster.add()
+      await this.#cluster.comeUp()
+      this.#options.prepare?.(this.#cluster)
+      for (const profile of this.#profile.devices) this.#addDevice(profile)
+      await this.#cluster.run(2000)
+      this.#faults.start()
+      await this.#play()
+      for (const device of this.#devices) device.mend()
+      this.#faults.stop()
+      await checkEnding(scene, this.#values, this.#statuses)
+    } catch (error) {
+      scene.problems.push(`the run broke: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`)
+    }
+    return this.#result()
+  }
+
+  async #play(): Promise<void> {
+    const random = this.#random.fork('turns')
+    const { edits, editEveryMs } = this.#profile
+    const scene = this.#scene
+    const editsLeft = (): number => edits - scene.edits.all.length
+    const act = (user: User): void => {
+      const { device } = user
+      const page = device.usablePage
+      if (page === undefined || editsLeft() <= 0) return
+      user.act(page, editsLeft())
+      device.onNextEdit?.()
+      device.onNextEdit = undefined
+    }
+    // Users often edit something as soon as the app is open.
+    for (const user of this.#users)
+      user.device.onOpen.push(() => (random.below(2) === 0 ? this.#cluster.time.after(random.below(100), () => act(user)) : undefined))
+    while (editsLeft() > 0 && scene.nowMs < playMsMax) {
+      await this.#cluster.run(Math.max(random.below(Math.ceil(3 * editEveryMs)), this.#restsUntilMs - scene.nowMs))
+      const user = this.#users[random.below(this.#users.length)] as User
+      const page = user.device.usablePage
+      if (page === undefined) continue
+      this.#checks.noneOverdue(user.device)
+      if (random.below(8) === 0) user.device.navigate()
+      if (random.below(4) === 0) this.#statuses.get(user.device)?.decide(page)
+      act(user)
+    }
+    await this.#cluster.run(Math.max(lookEveryMs, this.#restsUntilMs - scene.nowMs))
+  }
+
+  #addDevice(profile: DeviceProfile): void {
+    const scene = this.#scene
+    const { role, ticketMs, settleMs, distanceMs } = profile
+    const terms = (): object =>
+      role === 'member' ? { role: 'replica' } : { role, grants: grantsOf(this.#deviceOf(name)?.login ?? 'user'), lifetimeMs: ticketMs }
+    const name: PeerId = this.#cluster.add({ weight: 1, durable: false, settleMs, isEntrance: false, ...this.#entry(terms) })
+    const random = this.#random.fork(`app of ${name}`)
+    const device = new Device(scene, this.#values, name, profile, random.fork('pages'))
+    this.#cluster.network.lines.set(name, { bytesPerMs: Infinity, distanceMs })
+    scene.note(name, () => `runs on ${JSON.stringify(profile)}`)
+    this.#devices.push(device)
+    this.#statuses.set(device, new SyncStatus(scene, this.#checks, device, random.fork('refusals')))
+    this.#users.push(new User(scene, this.#checks, device, random.fork('user')))
+  }
+
+  /** A cluster without clients is an open one. */
+  #entry(terms: () => object): Pick<PeerProfile, 'entry'> {
+    return this.#profile.devices.some(({ role }) => role === 'client') ? { entry: entryBy(() => this.#cluster, terms) } : {}
+  }
+
+  #deviceOf(peer: PeerId): Device | undefined {
+    return this.#devices.find(({ name }) => name === peer)
+  }
+
+  #createCluster(): Cluster {
+    const { seed, trace = false } = this.#options
+    const { graceMs, evictAfterMs, network } = this.#profile
+    const profile = (): PeerProfile => ({ weight: 4, mayRollBack: true, ...this.#entry(() => ({ role: 'operator' })) })
+    const cluster = new Cluster({ seed: `devices ${seed}`, peers: 0, trace, network, evictAfterMs, tombstoneGraceMs: graceMs, profile })
+    cluster.withholds = (effect, from) => effect.to !== from && this.#deviceOf(effect.to)?.outage === 'deaf'
+    cluster.observer = {
+      becameDurable: (peer, batch) => this.#noteStored(peer, batch),
+      threw: (peer, error) => this.#scene.problems.push(`${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
+    }
+    return cluster
+  }
+
+  #noteStored(peer: PeerId, batch: readonly BatchOperation[]): void {
+    const { edits, nowMs } = this.#scene
+    const isServer = this.#deviceOf(peer) === undefined
+    for (const edit of edits.marked(batch.flatMap(operation => (operation.type === 'put' ? marksIn(operation.value) : [])))) {
+      if (isServer && !edit.holders.has(peer)) edit.holders.set(peer, nowMs)
+      if (peer !== edit.device) continue
+      edit.storedAtMs = Math.min(edit.storedAtMs, nowMs)
+    }
+  }
+
+  #createFaults(): Faults {
+    const { kinds, faultsEveryMs, longestFaultMs, servers, devices, graceMs } = this.#profile
+    const only = this.#options.only && new Set(this.#options.only.filter(entry => typeof entry === 'number'))
+    const rest = (forMs: number): void => void (this.#restsUntilMs = this.#scene.nowMs + forMs)
+    return new Faults(this.#cluster, new FaultSchedule(this.#random.fork('faults'), kinds, faultsEveryMs, only), {
+      longestMs: longestFaultMs,
+      pauseMsMax: longestFaultMs,
+      membersMin: Math.min(servers, 2),
+      membersMax: servers + devices.length + 1,
+      longAbsenceMs: graceMs,
+      ofDevices: deviceActions({ scene: this.#scene, devices: this.#devices, rest }),
+      isDevice: peer => this.#deviceOf(peer) !== undefined,
+      isSuspended: () => this.#scene.nowMs < this.#restsUntilMs
+    })
+  }
+
+  #result(): SimulationResult {
+    const { network, trace, time } = this.#cluster
+    const { problems, outcomes } = this.#scene
+    const { servers, devices, operations } = this.#profile
+    const { lost, repeated, late, sent } = network.statistics
+    return {
+      ok: problems.length === 0,
+      problems,
+      peers: servers + devices.length,
+      operations,
+      schedule: this.#faults.events,
+      selection: [...messageFaults.filter(fault => network.statistics[fault] > 0), ...this.#faults.events.map(({ number }) => number)],
+      trace: trace.lines,
+      fingerprint: trace.fingerprint,
+      statistics: {
+        faults: { ...this.#faults.counts, lost, repeated, late },
+        outcomes,
+        events: time.happened,
+        virtualMs: time.nowMs,
+        messages: sent,
+        repeatedShown: 0
+      },
+      replay: `dynamesh simulate ${replayFlags(this.#options)} --trace`
+    }
+  }
+}

@@ -1,0 +1,123 @@
+/** The checks that follow an edit on its way: what it is made to, how soon it is shown and stored, and what its device says about it. */
+import type { StoreError } from '../../core/errors.ts'
+import type { Value } from './app.ts'
+import type { Device, Page } from './device.ts'
+import { namesOf, receivedAtMs, seconds, type Edit } from './edits.ts'
+import type { Scene } from './scene.ts'
+import { isOverdue, type ValueChecks } from './value-checks.ts'
+
+/** Time for a few operations of the disk, and less than the round trip of most devices. */
+const atOnceMs = 100
+/** After this time without a network, a device knows that it is offline. */
+const knowsOfflineMs = 12_000
+/** In a calm run, an edit has reached every connected device this long after it reached a server. */
+const spreadMs = 3000
+/** After this time a link that was down has no more effects. */
+const recoveredMs = 30_000
+/** A screen may show a value this much longer than it lasts. */
+const expiryLagMs = 1000
+
+export class EditChecks {
+  readonly #scene: Scene
+  readonly #values: ValueChecks
+
+  constructor(scene: Scene, values: ValueChecks) {
+    this.#scene = scene
+    this.#values = values
+  }
+
+  /** A call begins. If the device has no reason to wait for the owners, the edit must be made at once. */
+  called(device: Device, page: Page, edit: Edit): void {
+    const scene = this.#scene
+    const screens = device.screensOf(edit)
+    const isOffline = device.outage === 'offline' && scene.nowMs - Math.max(device.linkChangedAtMs, page.openedAtMs) > knowsOfflineMs
+    const isReady = screens.some(({ isCurrent }) => isCurrent) || (isOffline && screens.length > 0)
+    // An edit takes its turn behind the earlier ones of its entry.
+    const isBehind = scene.edits.at(edit).some(other => other !== edit && other.device === edit.device && isWaiting(other))
+    if (isBehind || !(isReady || edit.kind === 'create')) return
+    this.#soon(device, page, edit, () => {
+      if (edit.kind === 'update' && edit.madeAtMs === Infinity)
+        scene.found('UNSHOWN', `${device.name} has not made #${edit.number} after ${atOnceMs} ms, though it shows the entry`, edit, [edit])
+      else if (edit.kind !== 'update') this.#expectShownAndStored(device, edit)
+    })
+  }
+
+  /** The function of an update has made its edit. From here on nothing needs the network. */
+  made(device: Device, page: Page, edit: Edit): void {
+    this.#soon(device, page, edit, () => this.#expectShownAndStored(device, edit))
+  }
+
+  /** The function of an update is called with `value`. Returns the edits in it. */
+  madeTo(device: Device, page: Page, edit: Edit, value: Value | undefined): readonly Edit[] {
+    const scene = this.#scene
+    const saw = this.#values.editsIn(edit, value, `in ${device.name}'s update #${edit.number}`)
+    if (!page.isAlive) return saw
+    if (isOverdue(saw, edit.calledAtMs - 1)) scene.found('OVERDUE', `#${edit.number} is made to ${namesOf(saw)}`, edit, saw)
+    const isLinkWell = device.outage === undefined && scene.nowMs - device.linkChangedAtMs > recoveredMs && !device.hadLoginTrouble
+    const isOwed = (other: Edit): boolean => {
+      if (other.device === device.name) return other.number < edit.number && !other.wasWithdrawn
+      return scene.profile.isCalm && isLinkWell && receivedAtMs(other) < edit.calledAtMs - spreadMs
+    }
+    const missed = scene.edits.at(edit).filter(other => isOwed(other) && !saw.includes(other) && this.#values.mustCount(other))
+    if (missed.length > 0 && !scene.hadFailingDisk(device.name))
+      scene.found('OLD-BASE', `${device.name} makes #${edit.number} to ${namesOf(saw)}, without ${namesOf(missed)}`, edit, missed)
+    return saw
+  }
+
+  /** A device says that a server has these edits. */
+  confirmed(edits: readonly Edit[], how: string): void {
+    const scene = this.#scene
+    for (const edit of edits) {
+      edit.confirmedAtMs = Math.min(edit.confirmedAtMs, scene.nowMs)
+      scene.count('checked: on the server')
+      if (edit.holders.size === 0 && this.#values.mustCount(edit))
+        scene.found('UNSENT', `no server has had ${edit.device}'s #${edit.number}, and ${how}`, edit, [edit])
+    }
+  }
+
+  /** A device with a sound disk and a user's login takes every write that it can make. */
+  failed(device: Device, edit: Edit, error: StoreError): void {
+    const scene = this.#scene
+    if (error.code === 'ERR_NOT_KNOWN_YET' ? edit.kind !== 'put' && edit.kind !== 'create' : device.hadLoginTrouble) return
+    if (scene.profile.isCalm || error.code === 'ERR_NOT_KNOWN_YET' || error.code === 'ERR_INTERNAL')
+      scene.found('REFUSED', `#${edit.number} fails with ${error.code}: ${error.message}`, edit, [edit])
+  }
+
+  /** No open screen shows a value whose time is over. */
+  noneOverdue(device: Device): void {
+    const scene = this.#scene
+    if (scene.isHampered(device.name)) return
+    for (const place of scene.edits.placesIn('offers')) {
+      for (const screen of device.screensOf(place)) {
+        const edits = screen.editsAt(place)
+        if (isOverdue(edits, scene.nowMs - expiryLagMs)) scene.found('OVERDUE', `${screen.name} shows ${namesOf(edits)}`, place, edits)
+      }
+    }
+  }
+
+  #soon(device: Device, page: Page, edit: Edit, check: () => void): void {
+    const scene = this.#scene
+    scene.cluster.time.after(atOnceMs, () => {
+      if (page.isAlive && !edit.wasWithdrawn && edit.fate !== 'void' && !scene.isHampered(device.name)) check()
+    })
+  }
+
+  #expectShownAndStored(device: Device, edit: Edit): void {
+    const scene = this.#scene
+    if (edit.kind !== 'delete' && this.#values.mayBeGone(edit)) return
+    scene.count('checked: at once')
+    const after = `${seconds(scene.nowMs - edit.calledAtMs)} after the call`
+    if (edit.kind !== 'delete' && edit.storedAtMs === Infinity)
+      scene.found('UNSAVED', `${device.name} has not stored #${edit.number} ${after}`, edit, [edit])
+    for (const screen of device.screensOf(edit)) {
+      const shown = screen.editsAt(edit)
+      const isShown = edit.kind === 'delete' ? shown.length === 0 || shown.some(other => !edit.saw.has(other)) : shown.includes(edit)
+      if (!isShown) scene.found('UNSHOWN', `${screen.name} does not show #${edit.number} ${after}`, edit, [edit])
+    }
+  }
+}
+
+/** True for an edit that may still be waiting for the owners' state of its entry. */
+function isWaiting({ fate, storedAtMs }: Edit): boolean {
+  return fate === 'under way' && storedAtMs === Infinity
+}

@@ -1,0 +1,173 @@
+/** The reference model of a run with devices: every edit that a user made, what it was made to, and what became of it. */
+import type { PeerId } from '../../core/identifiers.ts'
+import { markOf, type Change, type List } from './app.ts'
+
+/** What the app knows of an edit. It may or may not count unless it is `accepted`, which must, or `void`, which must not. */
+export type Fate = 'under way' | 'accepted' | 'in doubt' | 'refused' | 'void'
+
+/** One entry of a list. */
+export interface Place {
+  readonly list: List
+  readonly id: string
+}
+
+export interface Edit extends Place {
+  readonly number: number
+  readonly mark: string
+  readonly device: PeerId
+  /** A `create` is a put of an id that nobody has used. */
+  readonly kind: 'create' | 'put' | 'update' | 'delete'
+  readonly calledAtMs: number
+  change: Change
+  /** The edits in the value that it was made to. For a put or a delete these are the ones on the screen, and there may be more. */
+  saw: ReadonlySet<Edit>
+  /** Whether it was made to no value, and if so, whether by the second version of the app. */
+  begins: 'no' | 'without stock' | 'with stock'
+  /** By this time it was settled what the edit is made to. */
+  madeAtMs: number
+  /** In virtual time. */
+  expiresAtMs: number
+  fate: Fate
+  /** When its device first had it on the disk. */
+  storedAtMs: number
+  /** When its device was first told that a server has it. */
+  confirmedAtMs: number
+  /** True once a refusal, or a restored backup, has taken it out of its device's view. */
+  wasWithdrawn: boolean
+  /** The servers that ever had it on their disks, and since when. */
+  readonly holders: Map<PeerId, number>
+}
+
+interface Span {
+  readonly fromMs: number
+  untilMs: number
+}
+
+export function keyOf({ list, id }: Place): string {
+  return `${list}/${id}`
+}
+
+/** True for an edit that takes away all that it was made to. */
+export function replaces({ kind }: Edit): boolean {
+  return kind === 'put' || kind === 'delete'
+}
+
+/** When a server first had the edit; `Infinity` if none ever had. */
+export function receivedAtMs({ holders }: Edit): number {
+  return Math.min(...holders.values())
+}
+
+/** The edits that none of the others had seen. They are the reason why a value is there. */
+export function newestOf(edits: readonly Edit[]): readonly Edit[] {
+  return edits.filter(edit => !edits.some(other => other.saw.has(edit)))
+}
+
+export function namesOf(edits: Iterable<Edit>): string {
+  return [...edits].map(({ number }) => `#${number}`).join(' ') || 'nothing'
+}
+
+/** Edits that a story tells. */
+const toldMax = 12
+
+export class Edits {
+  readonly #byMark = new Map<string, Edit>()
+  readonly #byKey = new Map<string, Edit[]>()
+  /** The times in which a device could exchange nothing. */
+  readonly #cuts = new Map<PeerId, Span[]>()
+
+  add(device: PeerId, { list, id }: Place, kind: Edit['kind'], nowMs: number): Edit {
+    const number = this.#byMark.size + 1
+    const edit: Edit = {
+      list,
+      id,
+      number,
+      mark: markOf(number),
+      device,
+      kind,
+      calledAtMs: nowMs,
+      change: {},
+      saw: new Set(),
+      begins: 'no',
+      madeAtMs: Infinity,
+      expiresAtMs: Infinity,
+      fate: 'under way',
+      storedAtMs: Infinity,
+      confirmedAtMs: Infinity,
+      wasWithdrawn: false,
+      holders: new Map()
+    }
+    this.#byMark.set(edit.mark, edit)
+    this.#byKey.set(keyOf(edit), [...this.at(edit), edit])
+    return edit
+  }
+
+  get all(): readonly Edit[] {
+    return [...this.#byMark.values()]
+  }
+
+  /** The entries of a list that anybody has edited. */
+  placesIn(list: List): readonly Place[] {
+    return [...this.#byKey.values()].flatMap(([first]) => (first?.list === list ? [{ list, id: first.id }] : []))
+  }
+
+  /** The edits of one entry, in the order of their calls. */
+  at(place: Place): readonly Edit[] {
+    return this.#byKey.get(keyOf(place)) ?? []
+  }
+
+  by(device: PeerId): readonly Edit[] {
+    return this.all.filter(edit => edit.device === device)
+  }
+
+  /** The edits with these marks. Marks that nobody made are left out. */
+  marked(marks: readonly string[]): readonly Edit[] {
+    return marks.flatMap(mark => this.#byMark.get(mark) ?? [])
+  }
+
+  /** Notes that a device can exchange nothing from now on. Returns the function that notes the end. */
+  cutOff(device: PeerId, fromMs: number): (untilMs: number) => void {
+    const span: Span = { fromMs, untilMs: Infinity }
+    this.#cuts.set(device, [...(this.#cuts.get(device) ?? []), span])
+    return untilMs => void (span.untilMs = Math.min(span.untilMs, untilMs))
+  }
+
+  /** The puts and deletes that may have been made to a value with `edit` in it, and so may have taken it away. */
+  replacersOf(edit: Edit): readonly Edit[] {
+    return this.at(edit).filter(other => replaces(other) && other !== edit && this.#mayHaveSeen(other, edit))
+  }
+
+  /** The last edits of an entry, one in each line, with the ones that a problem is about. */
+  story(place: Place, about: readonly Edit[]): string {
+    const latest = this.at(place).slice(-toldMax)
+    const told = this.at(place).filter(edit => latest.includes(edit) || about.slice(0, toldMax).includes(edit))
+    return told.map(edit => `\n      ${describeEdit(edit)}`).join('')
+  }
+
+  #mayHaveSeen(later: Edit, edit: Edit): boolean {
+    if (later.device === edit.device) return edit.number < later.number
+    const leftAtMs = this.#cutAt(edit.device, edit.calledAtMs)?.untilMs ?? edit.calledAtMs
+    const heardUntilMs = this.#cutAt(later.device, later.madeAtMs)?.fromMs ?? later.madeAtMs
+    return leftAtMs <= heardUntilMs
+  }
+
+  #cutAt(device: PeerId, atMs: number): Span | undefined {
+    return this.#cuts.get(device)?.find(({ fromMs, untilMs }) => fromMs < atMs && atMs < untilMs)
+  }
+}
+
+export function seconds(ms: number): string {
+  return `${(ms / 1000).toFixed(3)} s`
+}
+
+export function describeEdit(edit: Edit): string {
+  const { number, device, kind, change, saw, fate } = edit
+  const times = [
+    ['stored', edit.storedAtMs],
+    ['at a server', receivedAtMs(edit)],
+    ['confirmed', edit.confirmedAtMs],
+    ['expires', edit.expiresAtMs]
+  ] as const
+  const what = kind === 'delete' ? '' : ` ${JSON.stringify(change)}`
+  const known = times.filter(([, atMs]) => atMs < Infinity).map(([name, atMs]) => `, ${name} ${seconds(atMs)}`)
+  return `#${number} ${seconds(edit.calledAtMs)} ${device} ${kind}${what} on top of ${namesOf(newestOf([...saw]))}: ${fate}${known.join('')}`
+}

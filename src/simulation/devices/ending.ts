@@ -1,0 +1,101 @@
+/**
+ * The end of a run with devices. The faults have stopped, and every app is open with all its screens. Soon every call has ended, every
+ * device says "on the server", and every screen is current and shows what the owners have.
+ */
+import { isStoreError } from '../../core/errors.ts'
+import { sortedJson } from '../../store/collections/data-types/dot-store.ts'
+import { lists, openList, type AppVersion, type Value } from './app.ts'
+import type { Device } from './device.ts'
+import { keyOf, namesOf, type Place } from './edits.ts'
+import type { Checker, Scene } from './scene.ts'
+import type { SyncStatus } from './sync-status.ts'
+import type { ValueChecks } from './value-checks.ts'
+
+type Statuses = ReadonlyMap<Device, SyncStatus>
+/** The owners' entries by their keys, as the second version of the app reads them. */
+type Owned = ReadonlyMap<string, Value>
+
+interface Unrest {
+  readonly checker: Checker
+  readonly what: string
+  readonly place?: Place
+}
+
+const lookEveryMs = 2000
+/** A watcher whose notification was lost is up to a minute late. */
+const restWithinMs = 150_000
+/** Longer than a round of anti-entropy, which may still bring something back. */
+const staysAtRestMs = 12_000
+
+export async function checkEnding(scene: Scene, values: ValueChecks, statuses: Statuses): Promise<void> {
+  const untilMs = scene.nowMs + restWithinMs
+  let owned: Owned | undefined
+  let unrest: readonly Unrest[] = []
+  for (let looksAtRest = 0; looksAtRest < 2 && (scene.nowMs < untilMs || looksAtRest > 0);) {
+    for (const [device, status] of statuses) tidy(device, status)
+    await scene.cluster.run(looksAtRest === 0 ? lookEveryMs : staysAtRestMs)
+    unrest = [...statuses].flatMap(([device, status]) => (device.life === 'lost' ? [] : unrestOf(scene, device, status)))
+    if (unrest.length === 0 || scene.nowMs >= untilMs) {
+      owned = await readOwners(scene, statuses)
+      unrest = [...unrest, ...differences(scene, [...statuses.keys()], owned)]
+    }
+    looksAtRest = unrest.length === 0 ? looksAtRest + 1 : 0
+  }
+  for (const { checker, what, place } of unrest) scene.found(checker, what, place)
+  if (owned === undefined) return
+  for (const list of lists) for (const place of scene.edits.placesIn(list)) values.finalState(place, owned.get(keyOf(place)))
+}
+
+function tidy(device: Device, status: SyncStatus): void {
+  const page = device.usablePage
+  if (page === undefined) return device.start()
+  for (const screen of device.screens) device.show(screen)
+  status.decide(page)
+}
+
+function unrestOf(scene: Scene, device: Device, status: SyncStatus): readonly Unrest[] {
+  const open = device.unconfirmed().filter(({ fate }) => fate === 'under way')
+  // An offer that expires while the owners are read would look like a difference.
+  const isExpiring = scene.edits.all.some(({ expiresAtMs }) => expiresAtMs < Infinity && expiresAtMs > scene.nowMs - lookEveryMs)
+  return [
+    ...(isExpiring ? ['an offer has yet to expire'] : []),
+    ...(open.length > 0 ? [`the calls of ${namesOf(open)} never end`] : []),
+    ...(status.isAtRest ? [] : [`${device.name} still says "${device.sync}", with ${namesOf(device.unconfirmed())} unconfirmed`]),
+    ...device.screens.filter(({ isCurrent }) => !isCurrent).map(({ name }) => `${name} is not whole and current`)
+  ].map(what => ({ checker: 'STUCK', what }))
+}
+
+async function readOwners({ cluster }: Scene, statuses: Statuses): Promise<Owned | undefined> {
+  const server = cluster
+    .running()
+    .find(({ peer }) => !cluster.departed.has(peer) && ![...statuses.keys()].some(({ name }) => name === peer))
+  if (server === undefined) return undefined
+  try {
+    const read = await cluster.ask(server.peer, peer => Promise.all(lists.map(list => openList(peer, list, 2).entries())))
+    if (read.some(({ from }) => from !== 'owners')) return undefined
+    return new Map(lists.flatMap((list, index) => read[index]?.entries.map(({ id, value }) => [keyOf({ list, id }), value] as const) ?? []))
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    return undefined
+  }
+}
+
+function differences(scene: Scene, devices: readonly Device[], owned: Owned | undefined): readonly Unrest[] {
+  if (owned === undefined) return [{ checker: 'STUCK', what: 'the owners cannot be read' }]
+  const found: Unrest[] = []
+  for (const place of lists.flatMap(list => scene.edits.placesIn(list))) {
+    for (const device of devices) {
+      const wanted = asText(owned.get(keyOf(place)), device.page?.version)
+      for (const screen of device.screensOf(place)) {
+        const shown = asText(screen.valueAt(place), device.page?.version)
+        if (screen.isCurrent && shown !== wanted)
+          found.push({ checker: 'OUTDATED', what: `${screen.name} shows ${shown}, and the owners have ${wanted}`, place })
+      }
+    }
+  }
+  return found
+}
+
+function asText(value: Value | undefined, version: AppVersion | undefined): string {
+  return value === undefined ? 'nothing' : sortedJson(version === 2 ? value : { ...value, stock: undefined })
+}

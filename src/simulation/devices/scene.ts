@@ -1,0 +1,101 @@
+/** What the devices, the faults and the checks of one run share: the cluster, the model, the faults so far, and the problems found. */
+import type { PeerId } from '../../core/identifiers.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { damagingKinds, type FaultKind } from '../faults/fault-kinds.ts'
+import type { FiredFault } from '../faults/fault-schedule.ts'
+import type { DeviceRunProfile } from './device-profile.ts'
+import { Edits, keyOf, receivedAtMs, seconds, type Edit, type Place } from './edits.ts'
+
+/** The checks, by the word with which their problems begin. */
+export const checkers = {
+  INVENTED: 'a value that nobody wrote',
+  BACKWARDS: 'a screen goes back',
+  UNDELETED: 'a deleted value is back',
+  VANISHED: 'an accepted edit is lost',
+  UNWANTED: 'a failed or discarded edit counts',
+  UNSENT: '"on the server" is not true',
+  OUTDATED: 'a current view differs from the owners',
+  'OLD-BASE': 'an edit is made to an old state',
+  UNSHOWN: 'an own edit is not shown at once',
+  UNSAVED: 'an own edit is not on the disk at once',
+  OVERDUE: 'an overdue value is shown or edited',
+  REFUSED: 'an edit fails or is refused without cause',
+  STUCK: 'a device never comes to rest'
+} as const
+
+export type Checker = keyof typeof checkers
+
+export interface FaultsSoFar {
+  readonly events: readonly FiredFault[]
+  readonly victim: PeerId | undefined
+}
+
+/** Problems that each checker reports. The first is the one to read, and later ones tend to follow from it. */
+const problemsPerCheckerMax = 2
+const failingDiskKinds: readonly FaultKind[] = ['disk-error-once', 'disk-error-lasting', 'disk-full']
+const slowingKinds: readonly FaultKind[] = ['slow-disk', 'pause', 'late-timers', 'throttled-timers']
+/** A fault that slows a peer down has its effects for this long after its end. */
+const aftermathMs = 5000
+
+export class Scene {
+  readonly cluster: Cluster
+  readonly profile: DeviceRunProfile
+  readonly edits: Edits = new Edits()
+  readonly problems: string[] = []
+  /** How calls ended, and how often each check had something to judge. */
+  readonly outcomes: Record<string, number> = {}
+  faults: FaultsSoFar = { events: [], victim: undefined }
+  readonly #told = new Map<Checker, Set<string>>()
+
+  constructor(cluster: Cluster, profile: DeviceRunProfile) {
+    this.cluster = cluster
+    this.profile = profile
+  }
+
+  get nowMs(): number {
+    return this.cluster.time.nowMs
+  }
+
+  note(who: string, what: () => string): void {
+    if (this.cluster.trace.isOn) this.cluster.trace.add(this.nowMs, who, `APP ${what()}`)
+  }
+
+  count(outcome: string): void {
+    this.outcomes[outcome] = (this.outcomes[outcome] ?? 0) + 1
+  }
+
+  /** Reports a problem. With a `place`, the story of that entry follows, and includes the edits that the problem is `about`. */
+  found(checker: Checker, what: string, place?: Place, about: readonly Edit[] = []): void {
+    const told = this.#told.get(checker) ?? new Set()
+    const subject = place === undefined ? what : keyOf(place)
+    if (told.has(subject) || told.size === problemsPerCheckerMax) return
+    this.#told.set(checker, told.add(subject))
+    const problem = `${checker}: at ${seconds(this.nowMs)}, ${place === undefined ? '' : `${subject}: `}${what}`
+    this.problems.push(place === undefined ? problem : problem + this.edits.story(place, about))
+    this.cluster.trace.add(this.nowMs, '', `PROBLEM ${problem}`)
+  }
+
+  /** True if the disk of a peer has failed or was full at some time. What it was to store then may be missing. */
+  hadFailingDisk(peer: PeerId): boolean {
+    return this.faults.events.some(({ kind, what }) => failingDiskKinds.includes(kind) && what.includes(peer))
+  }
+
+  /** True if a fault may have kept a peer from doing at once what needs no network. */
+  isHampered(peer: PeerId): boolean {
+    const sinceMs = this.nowMs - this.profile.longestFaultMs - aftermathMs
+    const isSlowed = ({ kind, what, atMs }: FiredFault): boolean => atMs > sinceMs && slowingKinds.includes(kind) && what.includes(peer)
+    return this.hadFailingDisk(peer) || this.faults.events.some(isSlowed)
+  }
+
+  /** True if the damage of a server's disk may have destroyed the only copy of an edit that a server had. */
+  mayBeDestroyed(edit: Edit): boolean {
+    if ([...edit.holders.keys()].some(holder => holder !== this.faults.victim)) return false
+    // A delete leaves no mark on a disk, so only its call and its confirmation say when it arrived.
+    const [fromMs, untilMs] = edit.kind === 'delete' ? [edit.calledAtMs, edit.confirmedAtMs] : [receivedAtMs(edit), receivedAtMs(edit)]
+    return this.faults.events.some(({ kind, atMs }) => {
+      if (!damagingKinds.includes(kind) || fromMs > atMs + this.profile.longestFaultMs + aftermathMs) return false
+      // A rollback returns to the moment at which the fault began.
+      return kind !== 'disk-rollback' || untilMs >= atMs
+    })
+  }
+}

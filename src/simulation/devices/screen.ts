@@ -1,0 +1,187 @@
+/**
+ * A part of the app's page that shows one entry, a whole list, or the first entries of a list. It remembers what its user has seen in it,
+ * also across reloads, and checks that it never goes back.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import type { DataTypeCollection, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
+import type { List, Value } from './app.ts'
+import { namesOf, newestOf, replaces, type Edit, type Place } from './edits.ts'
+import type { Scene } from './scene.ts'
+import type { ValueChecks } from './value-checks.ts'
+
+export interface Subject {
+  readonly list: List
+  /** For one entry. */
+  readonly id?: string
+  readonly limit?: number
+}
+
+/** What a screen shows at one moment. */
+interface Picture {
+  readonly values: ReadonlyMap<string, Value>
+  readonly isCurrent: boolean
+  /** False for a list of which the device knows only a part. */
+  readonly isWhole: boolean
+  /** The last id of a window that is full. The picture says nothing about later ones. */
+  readonly lastId: string | undefined
+}
+
+/** What the user has seen of one entry: since when each edit is shown, and since when each earlier one is gone. */
+interface Memory {
+  readonly shown: Map<Edit, number>
+  readonly gone: Map<Edit, number>
+}
+
+export class Screen {
+  readonly subject: Subject
+  readonly name: string
+  readonly #scene: Scene
+  readonly #checks: ValueChecks
+  readonly #device: PeerId
+  readonly #memories = new Map<string, Memory>()
+  #picture: Picture | undefined
+  #unsubscribe: (() => void) | undefined
+
+  constructor(scene: Scene, checks: ValueChecks, device: PeerId, subject: Subject) {
+    const { list, id, limit } = subject
+    this.#scene = scene
+    this.#checks = checks
+    this.#device = device
+    this.subject = subject
+    this.name = `${device}'s screen of ${id === undefined ? (limit === undefined ? 'all' : `the first ${limit}`) : `${id} in`} ${list}`
+  }
+
+  get isOpen(): boolean {
+    return this.#unsubscribe !== undefined
+  }
+
+  /** True while it says that it shows what the owners have. */
+  get isCurrent(): boolean {
+    return this.#picture?.isCurrent === true && this.#picture.isWhole
+  }
+
+  /** `isAlive` turns false when the page is gone. Whatever its code does after that, nobody sees. */
+  open(collection: DataTypeCollection<Value>, isAlive: () => boolean): void {
+    const { id, limit } = this.subject
+    const show = (picture: Picture | undefined): void => (isAlive() ? this.#show(picture) : undefined)
+    this.#unsubscribe =
+      id === undefined
+        ? collection.live({ limit }).subscribe(entries => show(this.#pictureOfList(entries)))
+        : collection.liveEntry(id).subscribe(entry => show(pictureOfEntry(id, entry)))
+  }
+
+  close(): void {
+    this.#unsubscribe?.()
+    this.#unsubscribe = undefined
+    this.#picture = undefined
+  }
+
+  /** The user expects no more what was shown, or taken away, from `sinceMs` on: the device may not have stored it. */
+  forget(sinceMs: number): void {
+    for (const { shown, gone } of this.#memories.values())
+      for (const times of [shown, gone]) for (const [edit, atMs] of times) if (atMs >= sinceMs) times.delete(edit)
+  }
+
+  /** True if the screen now says whether this entry exists, and what it is. */
+  covers({ list, id }: Place): boolean {
+    const picture = this.#picture
+    if (picture === undefined || list !== this.subject.list || id !== (this.subject.id ?? id)) return false
+    return picture.values.has(id) || (picture.isWhole && id <= (picture.lastId ?? id))
+  }
+
+  valueAt({ id }: Place): Value | undefined {
+    return this.#picture?.values.get(id)
+  }
+
+  /** The edits that it shows of an entry, or showed last. */
+  editsAt({ list, id }: Place): readonly Edit[] {
+    return list === this.subject.list ? [...(this.#memories.get(id)?.shown.keys() ?? [])] : []
+  }
+
+  #pictureOfList(list: LiveEntries<Value>): Picture | undefined {
+    if (!list.isKnown) return undefined
+    const { entries, unreadable, from, next } = list
+    const { limit = Infinity } = this.subject
+    const ids = entries.map(({ id }) => id)
+    if (unreadable.length > 0 || ids.length > limit || ids.join() !== [...new Set(ids)].sort().join())
+      this.#scene.found('INVENTED', `${this.name} has the entries ${ids.join()}, and ${unreadable.length} that cannot be read`)
+    return {
+      values: new Map(entries.map(({ id, value }) => [id, value])),
+      isCurrent: from === 'owners',
+      isWhole: !('isWhole' in list) || list.isWhole === true,
+      // A kept window may end early, where the device's knowledge ends.
+      lastId: ids.length === limit || (next !== undefined && from === 'kept') ? (ids.at(-1) ?? '') : undefined
+    }
+  }
+
+  #show(picture: Picture | undefined): void {
+    const before = this.#picture
+    this.#picture = picture
+    if (picture === undefined) return
+    const { list } = this.subject
+    this.#scene.note(this.#device, () => `${this.name} shows ${describePicture(picture)}`)
+    for (const id of new Set([...picture.values.keys(), ...this.#memories.keys()])) {
+      const value = picture.values.get(id)
+      if (value !== undefined && value === before?.values.get(id)) continue
+      // A part of a list that lacks an entry must still not have lost it, unless the window may have moved.
+      if (this.covers({ list, id }) || this.subject.limit === undefined) this.#compare({ list, id }, value)
+    }
+  }
+
+  #compare(place: Place, value: Value | undefined): void {
+    const scene = this.#scene
+    const edits = this.#checks.editsIn(place, value, `on ${this.name}`)
+    const memory = this.#memories.get(place.id) ?? { shown: new Map<Edit, number>(), gone: new Map<Edit, number>() }
+    this.#memories.set(place.id, memory)
+    const { shown, gone } = memory
+    const missing = [...shown.keys()].filter(edit => !edits.includes(edit))
+    const lost = missing.filter(edit => !this.#mayDisappear(edit))
+    const from = this.#picture?.isCurrent === true ? 'current' : 'kept'
+    if (lost.length > 0)
+      scene.found('BACKWARDS', `${this.name} (${from}) shows ${namesOf(edits)}, and no more ${namesOf(lost)}`, place, lost)
+    const back = newestOf(edits).filter(edit => gone.has(edit) && !this.#mayReappear(edit))
+    if (back.length > 0) scene.found('UNDELETED', `${this.name} (${from}) shows ${namesOf(back)} again`, place, back)
+    for (const edit of missing) {
+      shown.delete(edit)
+      if (!lost.includes(edit) && !this.#isShaky(edit)) gone.set(edit, scene.nowMs)
+    }
+    for (const edit of edits) {
+      gone.delete(edit)
+      if (!shown.has(edit)) shown.set(edit, scene.nowMs)
+    }
+  }
+
+  #mayDisappear(edit: Edit): boolean {
+    const { edits } = this.#scene
+    const isShaky = (other: Edit): boolean => this.#isShaky(other)
+    // A value that was shown only because a later edit contained it goes with that edit.
+    const carriers = edits.at(edit).filter(other => other.saw.has(edit))
+    return (
+      this.#checks.mayBeGone(edit) ||
+      isShaky(edit) ||
+      edits.replacersOf(edit).some(isShaky) ||
+      carriers.some(each => this.#scene.mayBeDestroyed(each))
+    )
+  }
+
+  #mayReappear(edit: Edit): boolean {
+    const replacers = this.#scene.edits.at(edit).filter(other => replaces(other) && other.madeAtMs >= edit.calledAtMs)
+    return this.#isShaky(edit) || replacers.some(other => this.#isShaky(other)) || this.#checks.mayReturn(edit)
+  }
+
+  /** True for an edit that this device may show and then take back: its own that did not go through, or one that a server has lost. */
+  #isShaky(edit: Edit): boolean {
+    if (edit.device === this.#device && (edit.wasWithdrawn || edit.fate === 'in doubt' || edit.fate === 'void')) return true
+    return edit.device !== this.#device && edit.fate === 'in doubt' && edit.holders.size === 0 ? true : this.#scene.mayBeDestroyed(edit)
+  }
+}
+
+function pictureOfEntry(id: string, { isKnown, value, from }: LiveEntry<Value>): Picture | undefined {
+  if (!isKnown) return undefined
+  return { values: new Map(value === undefined ? [] : [[id, value]]), isCurrent: from === 'owners', isWhole: true, lastId: undefined }
+}
+
+function describePicture({ values, isCurrent, isWhole }: Picture): string {
+  const entries = [...values].map(([id, { marks }]) => `${id}=${marks.join('').replaceAll('~~', ',').replaceAll('~', '')}`)
+  return `${entries.join(' ') || 'nothing'} (${isCurrent ? 'current' : 'kept'}${isWhole ? '' : ', a part'})`
+}

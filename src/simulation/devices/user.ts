@@ -1,0 +1,166 @@
+/** The user of a device, who edits its entries. Each edit is written into the model as it is made, and as its call ends. */
+import { toHex } from '../../core/bytes.ts'
+import { isStoreError } from '../../core/errors.ts'
+import type { Prng } from '../../core/prng.ts'
+import { blankValue, changed, hasStock, type Change, type List, type Value } from './app.ts'
+import { sharedId, type Device, type Page } from './device.ts'
+import type { EditChecks } from './edit-checks.ts'
+import { describeEdit, keyOf, type Edit, type Place } from './edits.ts'
+import { wallMsAt } from './login.ts'
+import type { Scene } from './scene.ts'
+
+type Call = (page: Page) => Promise<{ readonly durable: boolean } | undefined>
+
+const tags = ['new', 'sale']
+const goods = ['eggs', 'milk']
+/** An app repeats a call whose answer it missed only if it is opened again this soon. */
+const repeatsWithinMs = 10_000
+
+export class User {
+  readonly device: Device
+  readonly #scene: Scene
+  readonly #checks: EditChecks
+  readonly #random: Prng
+  /** Calls with a request id that the app has noted, until they are answered. */
+  readonly #noted = new Map<Edit, Call>()
+
+  constructor(scene: Scene, checks: EditChecks, device: Device, random: Prng) {
+    this.#scene = scene
+    this.#checks = checks
+    this.device = device
+    this.#random = random
+    device.onOpen.push(page => this.#repeatNoted(page))
+  }
+
+  /** Makes up to `editsMax` edits of one entry without waiting for any of them, as one who types. */
+  act(page: Page, editsMax: number): void {
+    const random = this.#random
+    const { sharedIds, hasExpiry, deletesPerCent } = this.#scene.profile
+    const list = this.#oneOf<List>(['carts', 'carts', 'carts', 'notes', hasExpiry ? 'offers' : 'notes'])
+    if (random.below(10) === 0)
+      return this.#put(page, { list, id: `${this.#oneOf(['a', 'k', 'x'])}${this.#scene.edits.all.length}` }, 'create')
+    const known = this.#scene.edits.placesIn(list)
+    const place = known.length > 0 && random.below(3) === 0 ? this.#oneOf(known) : { list, id: sharedId(random.below(sharedIds)) }
+    for (let left = Math.min(random.below(4) === 0 ? 2 + random.below(3) : 1, editsMax); left > 0; left--) {
+      if (random.below(100) < deletesPerCent) this.#delete(page, place)
+      else if (list !== 'carts' && random.below(2) === 0) this.#put(page, place, 'put')
+      else this.#update(page, place)
+    }
+  }
+
+  #put(page: Page, place: Place, kind: 'put' | 'create'): void {
+    const edit = this.#begin(place, kind)
+    if (kind === 'create') edit.begins = hasStock(place.list, page.version) ? 'with stock' : 'without stock'
+    edit.change = this.#firstChange(edit)
+    if (place.list === 'offers') edit.expiresAtMs = Math.floor(edit.calledAtMs) + 1000 + this.#random.below(20_000)
+    const options = place.list === 'offers' ? { expiresAt: wallMsAt(edit.expiresAtMs, this.#scene.cluster) } : undefined
+    const value = changed(blankValue(place.list, page.version), edit.change, edit.mark)
+    this.#call(page, edit, ({ lists }) => lists[place.list].put(place.id, value, options))
+  }
+
+  #delete(page: Page, place: Place): void {
+    this.#call(page, this.#begin(place, 'delete'), ({ lists }) => lists[place.list].delete(place.id))
+  }
+
+  #update(page: Page, place: Place): void {
+    const edit = this.#begin(place, 'update')
+    const random = this.#random.fork(edit.mark)
+    const isNoted = place.list === 'carts' && random.below(8) === 0
+    const requestId = isNoted ? toHex(Uint8Array.from({ length: 16 }, () => random.below(256))) : undefined
+    const mayCreate = !isNoted && random.below(4) > 0
+    const call: Call = calling => {
+      const change = (value: Value | undefined): Value | undefined => {
+        const isRepeated = edit.madeAtMs < Infinity
+        const saw = this.#checks.madeTo(this.device, calling, edit, value)
+        // Of an edit that was made twice, either version may be the one that counts.
+        edit.saw = new Set(isRepeated ? saw.filter(seen => edit.saw.has(seen)) : saw)
+        edit.madeAtMs = this.#scene.nowMs
+        if (value === undefined && !mayCreate) return undefined
+        if (value === undefined) edit.begins = hasStock(place.list, calling.version) ? 'with stock' : 'without stock'
+        else edit.expiresAtMs = Math.max(...saw.map(({ expiresAtMs }) => expiresAtMs))
+        if (isNoted) edit.change = { addToCount: edit.number }
+        else edit.change = value === undefined ? this.#firstChange(edit) : drawChange(random, edit, value)
+        this.#checks.made(this.device, calling, edit)
+        return changed(value ?? blankValue(place.list, calling.version), edit.change, edit.mark)
+      }
+      return calling.lists[place.list].update(place.id, change, requestId === undefined ? undefined : { requestId })
+    }
+    if (isNoted) this.#noted.set(edit, call)
+    this.#call(page, edit, call, !isNoted)
+  }
+
+  /** The first value of an entry states all its registers. */
+  #firstChange({ number, list }: Edit): Change {
+    const registers = { title: `t${number}`, done: this.#random.below(2) === 0 }
+    return list === 'carts' ? { ...registers, amount: amountOf(number), addToCount: number } : { ...registers, amount: 0 }
+  }
+
+  #begin(place: Place, kind: Edit['kind']): Edit {
+    const { device } = this
+    const edit = this.#scene.edits.add(device.name, place, kind, this.#scene.nowMs)
+    if (kind !== 'update') edit.saw = new Set(device.screensOf(place).flatMap(screen => screen.editsAt(place)))
+    return edit
+  }
+
+  #call(page: Page, edit: Edit, call: Call, isPlain = true): void {
+    const scene = this.#scene
+    const { name } = this.device
+    scene.note(name, () => `calls ${edit.kind} #${edit.number} of ${keyOf(edit)}`)
+    const ended = (outcome: string, fate: Edit['fate']): void => {
+      if (edit.kind !== 'update') edit.madeAtMs = scene.nowMs
+      if (!page.isAlive) return
+      const isRepeated = edit.fate !== 'under way'
+      this.#noted.delete(edit)
+      // The failure of a repeated call says nothing about the first one, and an edit may be listed as refused before its call ends.
+      if (!isRepeated || (fate === 'accepted' && edit.fate !== 'refused')) edit.fate = fate
+      scene.count(`${edit.kind} ${outcome}`)
+      scene.note(name, () => `${outcome}: ${describeEdit(edit)}`)
+    }
+    const answered = (result: Awaited<ReturnType<Call>>): void => {
+      ended(result === undefined ? 'left alone' : 'ok', result === undefined ? 'void' : 'accepted')
+      if (page.isAlive && result?.durable === true) this.#checks.confirmed([edit], 'its call says that it is durable')
+    }
+    const failed = (error: unknown): void => {
+      if (!isStoreError(error)) throw error
+      if (error.outcome === 'none') edit.wasWithdrawn = true
+      ended(error.code, error.outcome === 'none' ? 'void' : 'in doubt')
+      if (page.isAlive) this.#checks.failed(this.device, edit, error)
+    }
+    if (isPlain) this.#checks.called(this.device, page, edit)
+    scene.cluster.time.watch(call(page).then(answered, failed))
+  }
+
+  #repeatNoted(page: Page): void {
+    for (const [edit, call] of this.#noted) {
+      if (this.#scene.nowMs - edit.calledAtMs < repeatsWithinMs && edit.fate !== 'refused') this.#call(page, edit, call, false)
+      else this.#noted.delete(edit)
+    }
+  }
+
+  #oneOf<Item>(items: readonly Item[]): Item {
+    return items[this.#random.below(items.length)] as Item
+  }
+}
+
+/** Amounts are far apart, so that the sum of two is never taken for a third one plus some counts. */
+function amountOf(edit: number): number {
+  return 1_000_000 + edit * 1000
+}
+
+/** Every change alters the value, since an `update` states only what it changed. */
+function drawChange(random: Prng, { number, list }: Edit, value: Value): Change {
+  const [tag, good] = [tags[random.below(tags.length)] as string, goods[random.below(goods.length)] as string]
+  const quantity = value.goods[good]
+  const ofRegisters: readonly Change[] = [{ title: `t${number}` }, { done: !value.done }]
+  const addToGood: Change = { addToGood: { name: good, by: 2 + random.below(20) } }
+  const ofCarts: readonly Change[] = [
+    { addToCount: number },
+    value.stock === undefined ? { amount: amountOf(number) } : { addToStock: 1 + random.below(9) },
+    value.tags.includes(tag) && random.below(3) > 0 ? { removeTag: tag } : { addTag: tag },
+    addToGood,
+    quantity !== undefined && quantity > 1 ? { addToGood: { name: good, by: -1 - random.below(quantity - 1) } } : addToGood,
+    quantity === undefined ? addToGood : { removeGood: good }
+  ]
+  const changes = list === 'carts' ? [...ofRegisters, ...ofCarts] : ofRegisters
+  return changes[random.below(changes.length)] as Change
+}

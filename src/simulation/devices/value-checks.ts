@@ -1,0 +1,90 @@
+/** The checks of one value of an entry, wherever it is seen: on a screen, in the function of an `update`, or at the owners in the end. */
+import type { Value } from './app.ts'
+import { keyOf, namesOf, newestOf, receivedAtMs, replaces, type Edit, type Place } from './edits.ts'
+import { unexplained } from './merged-value.ts'
+import type { Scene } from './scene.ts'
+
+export class ValueChecks {
+  readonly #scene: Scene
+  /** Most values are seen many times, and judged once. */
+  readonly #judged = new Set<string>()
+
+  constructor(scene: Scene) {
+    this.#scene = scene
+  }
+
+  /** Checks that a value is the merge of edits that users made, and returns these. */
+  editsIn(place: Place, value: Value | undefined, where: string): readonly Edit[] {
+    if (value === undefined) return []
+    const scene = this.#scene
+    const edits = scene.edits.marked(value.marks).toSorted((a, b) => a.number - b.number)
+    const text = keyOf(place) + JSON.stringify(value)
+    if (this.#judged.has(text)) return edits
+    this.#judged.add(text)
+    scene.count('checked: values')
+    const [problem] = [...this.#incomplete(place, value, edits), ...unexplained(value, edits, scene.profile.areClocksRight)]
+    if (problem !== undefined) scene.found('INVENTED', `${where}, ${problem}`, place, edits)
+    return edits
+  }
+
+  /** Checks what the owners have once everything is at rest. */
+  finalState(place: Place, value: Value | undefined): void {
+    const scene = this.#scene
+    const edits = this.editsIn(place, value, 'at the owners')
+    const lost = scene.edits.at(place).filter(edit => this.mustCount(edit) && !edits.includes(edit))
+    if (lost.length > 0) scene.found('VANISHED', `the owners end with ${namesOf(edits)}, without ${namesOf(lost)}`, place, lost)
+    const unwanted = edits.filter(({ fate }) => fate === 'void')
+    if (unwanted.length > 0) scene.found('UNWANTED', `the owners end with ${namesOf(unwanted)}`, place, unwanted)
+    if (isOverdue(edits, scene.nowMs)) scene.found('OVERDUE', `the owners end with ${namesOf(edits)}`, place, edits)
+    for (const edit of newestOf(edits)) {
+      const by = scene.edits.at(place).find(other => replaces(other) && other.saw.has(edit) && this.#isBinding(other))
+      if (by !== undefined && !this.mayReturn(edit))
+        scene.found('UNDELETED', `the owners end with #${edit.number}, which the ${by.kind} #${by.number} had seen`, place, [edit, by])
+    }
+  }
+
+  /** True for an edit that the owners must have, or get: it was accepted, and nothing can have taken it away. */
+  mustCount(edit: Edit): boolean {
+    return edit.kind !== 'delete' && this.#isBinding(edit) && !this.mayBeGone(edit)
+  }
+
+  /** True if a put, a delete or its expiry may have taken an edit away. */
+  mayBeGone(edit: Edit): boolean {
+    const scene = this.#scene
+    // An edit that failed was shown on its own device until then, so it counts here too.
+    return edit.expiresAtMs <= scene.nowMs + 1 || scene.edits.replacersOf(edit).some(other => other.fate !== 'void')
+  }
+
+  /**
+   * True for the one story in which a deleted value may come back by itself. Its device never heard that the write had arrived, and sends
+   * it again when the owners may have forgotten the delete. Neither side can tell that from a write that is new.
+   */
+  mayReturn(edit: Edit): boolean {
+    const scene = this.#scene
+    const isUnanswered = Math.min(edit.confirmedAtMs, scene.nowMs) - receivedAtMs(edit) > scene.profile.graceMs / 2
+    if (isUnanswered) scene.count('excused: an unanswered write came back')
+    return isUnanswered
+  }
+
+  #isBinding(edit: Edit): boolean {
+    return edit.fate === 'accepted' && !this.#scene.mayBeDestroyed(edit)
+  }
+
+  /** A value is made of whole edits of its own entry, each with all that it was made to, unless a put has replaced that. */
+  #incomplete(place: Place, value: Value, edits: readonly Edit[]): readonly string[] {
+    if (edits.length === 0 || edits.length < value.marks.length || edits.some(edit => keyOf(edit) !== keyOf(place)))
+      return [`nobody wrote ${JSON.stringify(value)}`]
+    const isReplaced = (edit: Edit): boolean => this.#scene.edits.replacersOf(edit).some(({ kind }) => kind === 'put')
+    return edits
+      .filter(({ kind }) => kind === 'update')
+      .flatMap(edit => {
+        const missing = [...edit.saw].filter(seen => !edits.includes(seen) && !isReplaced(seen))
+        return missing.length === 0 ? [] : [`#${edit.number} is there without ${namesOf(missing)}, to which it was made`]
+      })
+  }
+}
+
+/** True for a value whose time had come at `atMs`. */
+export function isOverdue(edits: readonly Edit[], atMs: number): boolean {
+  return edits.length > 0 && edits.every(({ expiresAtMs }) => expiresAtMs < atMs)
+}
