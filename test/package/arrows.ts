@@ -57,6 +57,7 @@ const folderOrder: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'engine',
     'cluster',
     'local',
+    'outbox',
     'feed',
     'requests',
     'watch',

@@ -69,6 +69,7 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
       case prefixes.member[0]:
         return yield* this.io.write([membership.rowAt(storageKey) ?? gone])
       case prefixes.edit[0]:
+      case prefixes.outbox[0]:
       case prefixes.kept[0]:
         return yield* this.io.write([gone])
       default:

@@ -4,7 +4,7 @@
  * `m` meta rows by name · `z` spares of some meta rows · `r` replica rows by key · `t` their hashes by position and key · `s` sums of the
  * hashes by partition · `h` hints by target and key · `x` large values by key and dot · `d` tombstones by time and key · `v` member records
  * by peer id · `e` expiring values by time and key · of the store: `k` kept copies by key, `a` the dots of its last edits by key,
- * `n` the new rows during a migration.
+ * `o` the entries of the outbox by number, `n` the new rows during a migration.
  *
  * A change of any row is a new format: see `core/stored-format.ts`.
  */
@@ -18,7 +18,7 @@ import { readRecord, recordBytesGuess, writeRecord } from '../../core/versions/r
 
 export const prefixes: {
   readonly [
-    Kind in 'meta' | 'row' | 'value' | 'index' | 'sum' | 'hint' | 'tombstone' | 'member' | 'kept' | 'expiry' | 'edit' | 'draft'
+    Kind in 'meta' | 'row' | 'value' | 'index' | 'sum' | 'hint' | 'tombstone' | 'member' | 'kept' | 'expiry' | 'edit' | 'draft' | 'outbox'
   ]: Uint8Array
 } = {
   meta: letter('m'),
@@ -32,6 +32,7 @@ export const prefixes: {
   kept: letter('k'),
   expiry: letter('e'),
   edit: letter('a'),
+  outbox: letter('o'),
   draft: letter('n')
 }
 

@@ -28,6 +28,9 @@ type ConnectivityState = 'connecting' | 'online' | 'offline' | 'refused'
 /** How long a peer is `connecting` after its start. Shorter on a device, where a user is waiting. */
 const firstPatienceMs = { device: 250, server: waits.replyMs } as const
 
+/** The longest wait of an edit for a connection that is being dialled: one takes about eight round trips. And how often the dials are looked at. */
+const diallingMs = { longest: 4000, look: 50 } as const
+
 /** Events after which a starting peer looks again whether it has waited enough. */
 const news = ['members:known', 'member:up', 'member:reachable', 'connection:opened', 'join:refused'] as const
 
@@ -50,12 +53,19 @@ export class Connectivity {
   #refusal: JoinRefusal | undefined
   /** True while a refusal may still fail the start. Keeps it from being reported twice. */
   #isStarting = true
+  readonly #listeners = new Set<() => void>()
+  /** Until then a connection may be on its way, unless all dials have failed. */
+  #diallingUntilMs = 0
+  /** {@link isReaching}, until the members or the connections change. */
+  #isReaching: boolean | undefined
+  #cancelLook: (() => void) | undefined
+  #isStopped = false
 
   /** `added` has the addresses that `join()` gave to earlier runs of this peer. */
   constructor(parts: ConnectivityParts, added: readonly string[]) {
     this.#parts = parts
     this.#added = added
-    this.dialling()
+    this.#bePatient()
   }
 
   get state(): ConnectivityState {
@@ -72,6 +82,26 @@ export class Connectivity {
   get isOnItsOwn(): boolean {
     const { state } = this
     return state === 'offline' || state === 'refused'
+  }
+
+  /** True while a request would get to a member: another one that answers, or this peer if it expects no other. */
+  get isReaching(): boolean {
+    const { ringPeer } = this.#parts
+    const hasMetNobody = ringPeer.status === 'joining' && ringPeer.view.size <= 1
+    const isAlone = (): boolean => !ringPeer.gate.isClient && ringPeer.ring().members.every(({ peerId }) => peerId === ringPeer.self)
+    return !hasMetNobody && (this.#isReaching ??= isAlone() || (this.isOnline && !this.isIsolated))
+  }
+
+  /**
+   * True when this peer knows that it reaches nobody. It is more patient than {@link isOnItsOwn} while a dial is under way, because an edit
+   * that is made to a stale copy does harm, and a read of one does not. It is also true on a link that is open and silent.
+   */
+  get isOffline(): boolean {
+    if (this.isReaching) return false
+    const { clock, network, ringPeer } = this.#parts
+    if (network.obstacle?.(ringPeer.self)?.reason === 'offline') return true
+    const isDialling = clock.monotonicMs() < this.#diallingUntilMs && this.#refusal === undefined && this.#hasHope()
+    return !isDialling && this.state !== 'connecting'
   }
 
   /** True while other members are expected and none answers. A connection to a client, or a silent one, does not change that. */
@@ -101,12 +131,75 @@ export class Connectivity {
   join(addresses: readonly string[]): void {
     this.#added = [...new Set([...this.#added, ...addresses])].slice(-joinAddressesMax)
     this.#parts.network.join(addresses)
+    this.redialling()
   }
 
   /** The network has started. The time for a first connection counts from now. */
   dialling(): void {
+    this.#bePatient()
+    this.redialling()
+  }
+
+  /** There are new addresses, or the network was cut or restored. */
+  redialling(): void {
+    const { clock, options } = this.#parts
+    if (!options.durable && !this.isReaching) this.#diallingUntilMs = clock.monotonicMs() + Math.min(diallingMs.longest, options.timeoutMs)
+    this.changed()
+  }
+
+  /** Calls `listener` soon after {@link isReaching} or {@link isOffline} may have changed. Returns a function that unsubscribes. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  /** Resolves when `isSo`, which may depend on this object only, or when the signal aborts or the run ends. */
+  async when(isSo: () => boolean, signal: AbortSignal | undefined): Promise<void> {
+    const isOver = (): boolean => this.#isStopped || signal?.aborted === true || isSo()
+    if (isOver()) return
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const look = (): void => (isOver() ? resolve() : undefined)
+    const unsubscribe = this.onChange(look)
+    signal?.addEventListener('abort', look)
+    await promise
+    unsubscribe()
+    signal?.removeEventListener('abort', look)
+  }
+
+  /** The members, the connections, or who answers on them have changed. */
+  changed(): void {
+    this.#isReaching = undefined
+    // This is called within steps of the protocol, and listeners begin steps of their own.
+    void Promise.resolve().then(() => this.#tell())
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#tell()
+  }
+
+  #bePatient(): void {
     const { clock, options } = this.#parts
     if (!this.isOnline) this.#patientUntilMs = clock.monotonicMs() + firstPatienceMs[options.durable ? 'server' : 'device']
+  }
+
+  #tell(): void {
+    this.#isReaching = undefined
+    if (this.isOnline && this.isReaching) this.#diallingUntilMs = 0
+    this.#cancelLook?.()
+    this.#cancelLook = undefined
+    const { clock, options } = this.#parts
+    // The network does not report failed dials, so an undecided device looks at them.
+    if (!this.#isStopped && !options.durable && !this.isReaching && !this.isOffline)
+      this.#cancelLook = clock.schedule(diallingMs.look, () => this.#tell())
+    for (const listener of [...this.#listeners]) listener()
+  }
+
+  /** True if some address or durable member has not failed to answer yet. */
+  #hasHope(): boolean {
+    const { network, ringPeer } = this.#parts
+    const servers = ringPeer.view.all().filter(({ peerId, status, durable }) => peerId !== ringPeer.self && durable && !isGone(status))
+    return [...this.addresses, ...servers.map(({ peerId }) => peerId)].some(target => network.obstacle?.(target) === undefined)
   }
 
   /** The start is over, whether or not this peer was let in. */
@@ -122,11 +215,13 @@ export class Connectivity {
     if (this.#parts.network.connections().length === 0) return
     this.#patientUntilMs = Infinity
     for (const go of this.#waiting) go()
+    this.changed()
   }
 
   disconnected(): void {
     const { clock, network } = this.#parts
     if (network.connections().length === 0) this.#patientUntilMs = clock.monotonicMs() + waits.replyMs
+    this.changed()
   }
 
   /** Records that a peer which this one dialled has refused it. Returns false for a refusal that will pass by itself. */

@@ -37,7 +37,7 @@ interface Audience {
 const unheard = 'No member confirmed that this peer left: members that wait for it are blocked until it is evicted (dynamesh evict).'
 
 export function reporter(
-  { ringPeer, events, metrics, options }: Pick<Run, 'ringPeer' | 'events' | 'metrics' | 'options'>,
+  { ringPeer, events, metrics, options, connectivity }: Pick<Run, 'ringPeer' | 'events' | 'metrics' | 'options' | 'connectivity'>,
   { watchers, reclaimer, expiry, copies, describe }: Audience
 ): (event: ProtocolEvent) => void {
   // Bounded, because clients keep coming and going. At worst, a forgotten status is reported twice.
@@ -84,15 +84,19 @@ export function reporter(
       case 'watched-changed':
         return tellWatchers(event.name)
       case 'members-changed':
+        connectivity.changed()
         return event.peers.forEach(memberChanged)
       case 'members-known':
+        connectivity.changed()
         return events.emit('members:known', { members: ringPeer.view.size })
       case 'revoked':
         return events.emit('peer:revoked', { peer: event.peer })
       case 'ring-changed':
+        connectivity.changed()
         metrics.count('ring.changed')
         return events.hears('ring:changed') ? events.emit('ring:changed', describe.ring()) : undefined
       case 'reachability':
+        connectivity.changed()
         return emitMember(event.reachable ? 'member:reachable' : 'member:suspect', event.peer)
       case 'reply-overdue':
         return metrics.count('reply.overdue')

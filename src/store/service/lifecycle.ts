@@ -122,6 +122,7 @@ export class Lifecycle {
     if (isCut === this.#isCut) return
     this.#isCut = isCut
     this.run.network.cut(isCut)
+    this.run.connectivity.redialling()
     this.run.events.emit('network:cut', { cut: isCut })
   }
 

@@ -224,6 +224,7 @@ async function startOn(
     await network.start(handlers(parts, configuration, helloSeal(issuers, random)))
   } catch (error) {
     hasIndexed()
+    connectivity.stop()
     expiry.stop()
     tickets?.stop()
     await network.stop()
@@ -240,6 +241,7 @@ async function startOn(
     watchers,
     seed: state.seed,
     release: () => {
+      connectivity.stop()
       reclaimer.stop()
       tickets?.stop()
       expiry.stop()

@@ -1,0 +1,151 @@
+/** An entry of the outbox: one finished put or delete, and how far it has come. */
+import { toMapKey } from '../../core/bytes.ts'
+import type { RequestId } from '../../core/identifiers.ts'
+import { seenWritesMax } from '../../core/limits.ts'
+import { afterPut, covers, joinContexts } from '../../core/versions/causal-context.ts'
+import type { Dot } from '../../core/versions/dot.ts'
+import { hybridTime } from '../../core/versions/hybrid-clock.ts'
+import { deltaOf, expiring, mergeRecords, writeOf, type Seen, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { provisionalDot, unknownDot } from './provisional.ts'
+
+/**
+ * - `waiting`: no peer has acknowledged it.
+ * - `held`: peers have, but none that is durable, although the cluster has one.
+ * - `delivered`: it is as safe as the cluster can make it.
+ * - `refused`: the owners will not take it. It is not in the view.
+ */
+export const stages = ['waiting', 'held', 'delivered', 'refused'] as const
+export type Stage = (typeof stages)[number]
+
+/** The answers of owners that trying again does not change. */
+export const refusalReasons = ['forbidden', 'max-keys', 'too-many-siblings'] as const
+export type RefusalReason = (typeof refusalReasons)[number]
+
+/** A finished put. */
+export interface Write {
+  readonly key: Uint8Array
+  readonly seen: Seen
+  /** `undefined` deletes. */
+  readonly value: Uint8Array | undefined
+  readonly request: RequestId
+  readonly isUpdate: boolean
+  readonly expiresAtMs: number
+}
+
+/** What a coordinator has told of a write, and when. Not a literal, for the reason given in `core/in-flight-map.ts`. */
+export class Receipt implements Dot {
+  readonly actor: Dot['actor']
+  readonly counter: number
+  readonly stamp: number
+  readonly wallTime: number
+  wallMs = 0
+  clusterMs = 0
+  /** Monotonic time. For a receipt of an earlier run it is long ago. */
+  atMs = Number.NEGATIVE_INFINITY
+  /** How often this peer had been away for long. */
+  absences = 0
+
+  constructor({ actor, counter }: Dot, stamp: number, wallTime: number) {
+    this.actor = actor
+    this.counter = counter
+    this.stamp = stamp
+    this.wallTime = wallTime
+  }
+
+  get dot(): Dot {
+    return { actor: this.actor, counter: this.counter }
+  }
+}
+
+const noRequests: readonly RequestId[] = []
+
+export class Entry implements Write {
+  /** Entries of one key go in the order of their numbers. */
+  readonly number: number
+  readonly key: Uint8Array
+  /** The key, by {@link toMapKey}. */
+  readonly name: string
+  readonly value: Uint8Array | undefined
+  readonly request: RequestId
+  readonly isUpdate: boolean
+  readonly expiresAtMs: number
+  /** Wall time of the call. */
+  readonly madeAtMs: number
+  /** What its writer had seen, with real dots only. */
+  seen: Seen
+  /** The writes that its writer had seen before they had a dot, latest first. */
+  follows = noRequests
+  stage: Stage = 'waiting'
+  /** True once it may have reached another peer. This is on the disk before the entry is sent. */
+  mayBeStored = false
+  /** True if a caller relies on it: its call has resolved, or no longer waits. */
+  isAccepted = false
+  /** False for a delivered write that is remembered only briefly, and has no row. */
+  isKept = true
+  receipt: Receipt | undefined
+  reason: RefusalReason | undefined
+
+  constructor(number: number, { key, seen, value, request, isUpdate, expiresAtMs }: Write, madeAtMs: number) {
+    this.number = number
+    this.key = key
+    this.name = toMapKey(key)
+    this.seen = seen
+    this.value = value
+    this.request = request
+    this.isUpdate = isUpdate
+    this.expiresAtMs = expiresAtMs
+    this.madeAtMs = madeAtMs
+  }
+
+  /** Bytes of its key and value. */
+  get bytes(): number {
+    return this.key.length + (this.value?.length ?? 0)
+  }
+
+  /** True if its writer had seen the other write, so that it supersedes it. */
+  hasSeen({ request, receipt }: Entry): boolean {
+    if (this.follows.includes(request) || this.seen.writes.some(write => write.request === request)) return true
+    return receipt !== undefined && covers(this.seen.context, receipt)
+  }
+
+  /** Takes over what an earlier write had seen, and its dot if it has one. */
+  inherit({ seen, request, receipt }: Entry): void {
+    const joined = joinContexts(this.seen.context, seen.context)
+    const own = receipt === undefined ? [] : [{ request, dot: receipt.dot }]
+    const names = new Map([...own, ...this.seen.writes, ...seen.writes].map(write => [write.request, write]))
+    const context = receipt === undefined ? joined : afterPut(joined, receipt.dot, receipt.stamp, Infinity)
+    this.seen = { context, writes: [...names.values()].slice(0, seenWritesMax) }
+  }
+
+  /** What owners are told that it has seen. Writes without a dot get at most half of the names, unless there is room. */
+  get told(): Seen {
+    const { context, writes } = this.seen
+    if (this.follows.length === 0) return this.seen
+    const unnamed = this.follows.filter(request => !writes.some(write => write.request === request))
+    const named = unnamed.slice(0, Math.max(seenWritesMax / 2, seenWritesMax - writes.length))
+    return { context, writes: [...writes.slice(0, seenWritesMax - named.length), ...named.map(request => ({ request, dot: unknownDot }))] }
+  }
+
+  /** True if the record has this write, or one that superseded it. */
+  isIn(record: StoredRecord): boolean {
+    return (this.receipt !== undefined && covers(record.context, this.receipt)) || writeOf(record, this.request) !== undefined
+  }
+
+  /** The write and what its writer had seen, as owners hold it. */
+  recordWith({ dot, stamp, wallTime }: Receipt): WholeRecord {
+    const { request, value, expiresAtMs, told } = this
+    const sibling = { dot, request, wallTime, clusterMs: 0, value, superseded: told.writes, ...expiring(expiresAtMs) }
+    return { context: afterPut(told.context, dot, stamp), siblings: [sibling] }
+  }
+
+  /** The record after this write, which it does not have yet. */
+  onTopOf(record: WholeRecord): WholeRecord {
+    const { request, value, expiresAtMs, seen, receipt } = this
+    if (receipt !== undefined) return mergeRecords(record, this.recordWith(receipt))
+    const dot = provisionalDot(request)
+    if (covers(record.context, dot)) return record
+    const writes = [...this.follows.map(earlier => ({ request: earlier, dot: provisionalDot(earlier) })), ...seen.writes]
+    const write = { dot, request, wallTime: hybridTime(this.madeAtMs, []), clusterMs: 0, value, expiresAtMs }
+    return mergeRecords(record, deltaOf(record, { context: seen.context, writes }, write))
+  }
+}
