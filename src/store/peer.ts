@@ -28,7 +28,6 @@ import type {
   RangeChange,
   RangeOptions,
   RangeResult,
-  SiblingInfo,
   UpdateChange,
   UpdateOptions,
   WatchChange,
@@ -43,31 +42,35 @@ import { planChange } from './cluster/change-plan.ts'
 import { placement, ringInfo } from './cluster/peer-view.ts'
 import { deleteList } from './collections/clearing.ts'
 import { Collections } from './collections/collection.ts'
+import { Editor } from './collections/editor.ts'
 import { presenceOf } from './collections/presence.ts'
 import { chunksOf } from './device/backup-source.ts'
 import { checkEviction, checkForgetting, checkImport, checkListing, checkRevocation, checkScope, checkSignal } from './input/call-input.ts'
 import { contextInput, keyBytes, valueBytes } from './input/key-input.ts'
 import { checkJoinList, checkRange, checkRequestOptions, type CheckedRequestOptions, type requestOptions } from './input/options.ts'
+import { checkRangeWatch } from './input/watch-input.ts'
+import { Mirrors } from './mirror/mirrors.ts'
+import { watchKey, watchRange } from './mirror/raw-watches.ts'
 import type { PlannedWrite, UpdateRound } from './requests/update.ts'
 import type { Live } from './runtime/live.ts'
 import { kindOf } from './runtime/text.ts'
 import type { Link } from './service/link.ts'
 
-/** Makes the bytes that an update writes; `undefined` deletes. */
-type Change = (siblings: readonly SiblingInfo[]) => Uint8Array | undefined | Promise<Uint8Array | undefined>
-
 export class PublicPeer extends EventTarget implements Peer {
   readonly #link: Link
+  readonly #mirrors: Mirrors
   readonly #collections: Collections
 
   constructor(link: Link) {
     super()
     this.#link = link
+    this.#mirrors = new Mirrors(link)
     this.#collections = new Collections({
       peer: this,
-      clock: link.clock,
       random: link.random,
-      update: (key, change, options, mayBeBlind) => rejecting(() => this.#update(keyBytes(key), change, options, mayBeBlind))
+      mirrors: this.#mirrors,
+      editor: new Editor(link, this.#mirrors.edits),
+      mustRun: () => link.mustRun()
     })
     link.attach(this)
   }
@@ -126,28 +129,25 @@ export class PublicPeer extends EventTarget implements Peer {
       const bytes = keyBytes(key)
       if (typeof change !== 'function')
         throw new StoreError('ERR_OPTIONS', `update needs a function that makes the new value of the old ones, got ${kindOf(change)}.`)
-      const changed: Change = siblings => {
+      const request = this.#request('update', options)
+      const back = async ({ siblings, plan }: UpdateRound): Promise<PlannedWrite> => {
         const values = siblings.flatMap(({ value }) => (value === undefined ? [] : [value]))
         const value = change(values, siblings)
-        return value === undefined ? undefined : valueBytes(value)
+        return { ...plan, value: value === undefined ? undefined : valueBytes(value) }
       }
-      return this.#update(bytes, changed, options, false)
+      return this.#link.call('update', { signal: request.signal, back }, bytes, false, request)
     })
   }
 
   watch(key: KeyInput, options?: WatchOptions): AsyncIterable<WatchChange> {
     this.#link.mustRun()
-    const bytes = keyBytes(key)
-    return this.#link.call('watch', { signal: checkSignal('watch', options) }, bytes)
+    return watchKey(this.#mirrors, keyBytes(key), checkSignal('watch', options))
   }
 
   watchRange(list: KeyPart, options?: WatchRangeOptions): AsyncIterable<RangeChange> {
     this.#link.mustRun()
-    const signal = checkSignal('watchRange', options, ['from', 'to', 'limit', 'reverse'])
-    const range = checkRange(list, options)
-    // Throws for a name that leaves no room for an item.
-    keyBytes([range.list, Uint8Array.of(0)])
-    return this.#link.call('watchRange', { signal }, range)
+    const { range, signal } = checkRangeWatch(list, options)
+    return watchRange(this.#mirrors, range, signal)
   }
 
   keys(options?: Parameters<Peer['keys']>[0]): AsyncIterable<KeyInfo> {
@@ -286,12 +286,6 @@ export class PublicPeer extends EventTarget implements Peer {
   #request(kind: keyof typeof requestOptions, options: unknown): CheckedRequestOptions {
     this.#link.mustRun()
     return checkRequestOptions(this.#link.options, kind, options)
-  }
-
-  #update(key: Uint8Array, change: Change, options: UpdateOptions | undefined, mayBeBlind: boolean): Promise<PutResult> {
-    const request = this.#request('update', options)
-    const back = async ({ siblings, plan }: UpdateRound): Promise<PlannedWrite> => ({ ...plan, value: await change(siblings) })
-    return this.#link.call('update', { signal: request.signal, back }, key, mayBeBlind, request)
   }
 }
 

@@ -61,9 +61,10 @@ const folderOrder: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'feed',
     'requests',
     'watch',
-    'collections',
     'device',
     'service',
+    'mirror',
+    'collections',
     'operations',
     'tabs'
   ]

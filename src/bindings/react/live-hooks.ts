@@ -20,14 +20,16 @@ export interface Synced {
 
 /**
  * All entries in order, kept up to date. The collection may be made anew in each render: it is known by its peer, name and group.
+ * An entry that has not changed stays the same object. With a larger `limit`, what is shown stays while the rest is loaded.
  *
  * @example const { entries, isKnown, sync } = useEntries(items?.in('groceries'))
  */
 export function useEntries<Value>(
   collection: CollectionReads<Value> | undefined,
-  { suspend, ...range }: ReadOptions & Omit<WatchRangeOptions, 'signal'> = {}
+  { suspend, limit, ...range }: ReadOptions & Omit<WatchRangeOptions, 'signal'> = {}
 ): LiveEntries<Value> & Synced {
-  const state = useRead<Value, LiveEntries<Value>>(collection, range, each => each.live(range), unknownEntries, suspend)
+  const open = (each: CollectionReads<Value>): Live<LiveEntries<Value>> => each.live({ ...range, limit })
+  const state = useRead(collection, { part: range, limit, suspend }, open, unknownEntries)
   return { ...state, sync: useSyncState(collection) }
 }
 
@@ -41,7 +43,7 @@ export function useEntry<Value>(
   id: string,
   { suspend }: ReadOptions = {}
 ): LiveEntry<Value> & Synced {
-  const state = useRead<Value, LiveEntry<Value>>(collection, id, each => each.liveEntry(id), unknownEntry, suspend)
+  const state = useRead<Value, LiveEntry<Value>>(collection, { part: id, suspend }, each => each.liveEntry(id), unknownEntry)
   return { ...state, sync: useSyncState(collection, id) }
 }
 
@@ -83,45 +85,64 @@ function useLive<Value>(live: Live<Value> | undefined, absent: Value): Value {
 
 type Read = Pick<LiveEntry<unknown>, 'isKnown' | 'error'>
 
-interface FirstRead<State> {
+/** A live value, and the collection that made it. */
+interface Opened<Value, State> {
+  readonly collection: CollectionReads<Value>
   readonly live: Live<State>
-  readonly done: Promise<void>
+  /** Resolves after the first read, for a component that suspends. */
+  readonly done?: Promise<void>
 }
-
-/** React forgets the state of a component that suspends before it mounts. So its watch waits here, by peer and name. */
-const firstReads = new WeakMap<object, Map<string, FirstRead<Read>>>()
-/** After this time a waiting watch ends. A component that is still suspended then starts another. */
-const firstReadMs = 30_000
 
 function useRead<Value, State extends Read>(
   collection: CollectionReads<Value> | undefined,
-  part: unknown,
+  { part, limit, suspend = false }: ReadOptions & { readonly part: unknown; readonly limit?: number | undefined },
   open: (collection: CollectionReads<Value>) => Live<State>,
-  unknown: State,
-  suspend = false
+  unknown: State
 ): State {
   const name = JSON.stringify([collection?.list, part])
-  const read = useMemo((): Partial<FirstRead<State>> => {
-    if (collection === undefined) return {}
-    return suspend ? firstRead(collection.peer, name, () => open(collection)) : { live: open(collection) }
-  }, [collection?.peer, name, suspend])
-  if (read.done !== undefined) use(read.done)
-  return useLive(read.live, unknown)
+  // This outlasts a change of the limit. A collection remembers what it has decoded, so the first one stays in use.
+  const drawn = useMemo((): { collection?: CollectionReads<Value> | undefined; state?: State } => ({}), [collection?.peer, name])
+  const opened = useMemo((): Opened<Value, State> | undefined => {
+    const used = drawn.collection ?? collection
+    if (used === undefined) return undefined
+    return suspend && drawn.state === undefined ? firstRead(used, `${name}${limit}`, open) : { collection: used, live: open(used) }
+  }, [drawn, limit, suspend])
+  if (opened?.done !== undefined) use(opened.done)
+  const state = useLive(opened?.live, unknown)
+  useEffect(() => {
+    drawn.collection = opened?.collection
+    if (isRead(state)) drawn.state = state
+  })
+  // A live value knows nothing until React has subscribed to it, which is after this render.
+  return isRead(state) ? state : (drawn.state ?? state)
 }
 
-function firstRead<State extends Read>(peer: object, name: string, open: () => Live<State>): FirstRead<State> {
-  const reads = firstReads.get(peer) ?? new Map<string, FirstRead<Read>>()
-  firstReads.set(peer, reads)
+function isRead({ isKnown, error }: Read): boolean {
+  return isKnown || error !== undefined
+}
+
+/** React forgets the state of a component that suspends before it mounts. So its watch waits here, by peer and name. */
+const firstReads = new WeakMap<object, Map<string, unknown>>()
+/** After this time a waiting watch ends. A component that is still suspended then starts another. */
+const firstReadMs = 30_000
+
+function firstRead<Value, State extends Read>(
+  collection: CollectionReads<Value>,
+  name: string,
+  open: (collection: CollectionReads<Value>) => Live<State>
+): Opened<Value, State> {
+  const reads = firstReads.get(collection.peer) ?? new Map<string, unknown>()
+  firstReads.set(collection.peer, reads)
   if (!reads.has(name)) {
-    const live = open()
+    const live = open(collection)
     const { promise: done, resolve } = Promise.withResolvers<void>()
-    const stop = live.subscribe(({ isKnown, error }) => (isKnown || error !== undefined ? resolve() : undefined))
-    reads.set(name, { live, done })
+    const stop = live.subscribe(state => (isRead(state) ? resolve() : undefined))
+    reads.set(name, { collection, live, done })
     setTimeout(() => {
       reads.delete(name)
       stop()
       resolve()
     }, firstReadMs)
   }
-  return reads.get(name) as FirstRead<State>
+  return reads.get(name) as Opened<Value, State>
 }

@@ -79,7 +79,7 @@ export interface Entry<Value> {
   readonly value: Value
 }
 
-export interface Entries<Value> extends Pick<RangeResult, 'from' | 'next'> {
+export interface Entries<Value> extends Pick<RangeResult, 'from' | 'next' | 'isWhole'> {
   /** In the order of the UTF-8 bytes of their ids. */
   readonly entries: readonly Entry<Value>[]
   /** Entries with a value that this client cannot read. They stay stored. */
@@ -92,7 +92,7 @@ export type EntriesOptions = RangeOptions
 export interface Known {
   /** False until the first read. Show "loading" then, not "empty". */
   readonly isKnown: boolean
-  /** Why it cannot be read or watched. */
+  /** Why it cannot be read or watched. A live value tries again by itself, unless the peer has stopped or an argument is wrong. */
   readonly error: StoreError | undefined
 }
 
@@ -123,7 +123,8 @@ export interface CollectionReads<Value> {
    */
   keys(options?: EntriesOptions): Promise<readonly string[]>
   /**
-   * Yields the entries now and after every change on any peer. It gives at most 10,000, and `next` says if there are more.
+   * Yields the entries now and after every change on any peer. Without a `limit` it gives all of them. An entry that has not
+   * changed stays the same object.
    *
    * @example for await (const { entries } of items.watch()) render(entries)
    */
@@ -135,13 +136,14 @@ export interface CollectionReads<Value> {
    */
   watch(id: string, options?: WatchOptions): AsyncIterable<Item<Value>>
   /**
-   * Returns what `watch()` yields as a live value, to which a UI framework can subscribe.
+   * Returns what `watch()` yields as a live value, to which a UI framework can subscribe. It shows this tab's edits within their calls.
+   * A live value with a larger `limit` takes over what another one shows, and loads only the rest.
    *
    * @example items.live().subscribe(({ entries }) => render(entries))
    */
   live(options?: Omit<WatchRangeOptions, 'signal'>): Live<LiveEntries<Value>>
   /**
-   * Returns what `watch(id)` yields as a live value, to which a UI framework can subscribe.
+   * Returns what `watch(id)` yields as a live value, to which a UI framework can subscribe. It shows this tab's edits within their calls.
    *
    * @example items.liveEntry('milk').subscribe(({ value }) => render(value))
    */
@@ -175,7 +177,8 @@ export interface Collection<Value> extends CollectionReads<Value> {
     ...write: [value: Value, options?: UpdateOptions | undefined] | [context: ContextInput, value: Value, options?: PutOptions | undefined]
   ): Promise<PutResult>
   /**
-   * Calls `change` once and writes its result.
+   * Calls `change` once and writes its result. If a live value of this tab shows the entry, and is current or the device is offline,
+   * `change` gets that value within the call. Otherwise, and with the option `r` or `requestId`, it is called when the entry has been read.
    * Fails with `ERR_NOT_KNOWN_YET` offline if the entry was never read, and with `ERR_VALUE_MALFORMED` if it cannot be read.
    *
    * @example await likes.update('post', (count = 0) => count + 1)

@@ -1,14 +1,22 @@
 /** Reads and watches a collection: one entry, or all in order. An entry that cannot be read stops no other. */
 import { StoreError } from '../../core/errors.ts'
-import { keyBytesMax, rangeLimitMax } from '../../core/limits.ts'
-import type { CollectionReads, Entries, EntriesOptions, Entry, Item, Known } from '../api/collections.ts'
+import { keyBytesMax } from '../../core/limits.ts'
+import type { CollectionReads, Entries, EntriesOptions, Entry, Item, LiveEntries, LiveEntry } from '../api/collections.ts'
 import type { Context, ContextInput } from '../api/keys.ts'
-import type { GetResult, RangeChange, WatchOptions, WatchRangeOptions } from '../api/requests.ts'
-import { live, type Live } from '../runtime/live.ts'
-import { kindOf, utf8Bytes } from '../runtime/text.ts'
-import type { Decoded, Formats } from './formats.ts'
 import type { Peer } from '../api/peer.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { GetResult, RangeOptions, Source, WatchOptions, WatchRangeOptions } from '../api/requests.ts'
+import { checkSignal } from '../input/call-input.ts'
+import { keyBytes } from '../input/key-input.ts'
+import { checkRangeWatch } from '../input/watch-input.ts'
+import { noContext } from '../mirror/edits.ts'
+import type { Mirrors } from '../mirror/mirrors.ts'
+import type { Projected, Reading, Turned } from '../mirror/projection.ts'
+import { keySubject, rangeSubject } from '../mirror/subjects.ts'
+import { kindOf, textOf, utf8Bytes } from '../runtime/text.ts'
+import type { ViewItem } from '../watch/patches.ts'
+import type { Formats } from './formats.ts'
+import { following } from './live-reads.ts'
+import { isSameData } from './same-data.ts'
 import { unknownEntries, unknownEntry } from './unknown.ts'
 
 /**
@@ -37,33 +45,55 @@ export function usableContext(context: ContextInput): ContextInput {
   )
 }
 
-export function collectionReads<Value>(peer: Peer, clock: Clock, list: string, formats: Formats<Value>): CollectionReads<Value> {
-  const itemOf = (id: string, { siblings, context, from }: Pick<GetResult, 'siblings' | 'context' | 'from'>): Item<Value> => {
+export interface ReadParts {
+  readonly peer: Peer
+  readonly mirrors: Mirrors
+  /** Throws while the peer does not run. */
+  mustRun(): void
+}
+
+export function collectionReads<Value>(
+  { peer, mirrors, mustRun }: ReadParts,
+  list: string,
+  formats: Formats<Value>
+): CollectionReads<Value> {
+  const itemOf = (id: string, { siblings, context }: Pick<GetResult, 'siblings' | 'context'>): Omit<Item<Value>, 'from'> => {
     const read = formats(id).read(siblings)
-    return { ...read, context: read.error?.code === 'ERR_DECRYPTION' ? withheldContext : context, from }
+    return { ...read, context: read.error?.code === 'ERR_DECRYPTION' ? withheldContext : context }
   }
-  const watchOne = (id: string, options?: WatchOptions): AsyncIterable<Item<Value>> =>
-    mapAsync(peer.watch(entryKey(list, id), options), change => itemOf(id, change))
-  const watchAll = (options?: WatchRangeOptions): AsyncIterable<Entries<Value>> =>
-    mapAsync(peer.watchRange(list, { ...options, limit: options?.limit ?? rangeLimitMax }), rangeDecoder(formats))
+  const entryOf = entryDecoder(formats)
+  const watchOne = (id: string, options?: WatchOptions): AsyncIterable<Item<Value>> => {
+    mustRun()
+    const subject = keySubject(keyBytes(entryKey(list, id)))
+    return mirrors.watch(subject, { limit: 1, turn: row => ({ row }) }, checkSignal('watch', options), ({ rows: [only], from }) => ({
+      ...itemOf(id, only as ViewItem),
+      from
+    }))
+  }
+  const watchAll = (options?: WatchRangeOptions): AsyncIterable<Entries<Value>> => {
+    mustRun()
+    const { range, signal } = checkRangeWatch(list, options, Infinity)
+    return mirrors.watch(rangeSubject(range), { limit: range.limit, turn: entryOf }, signal, entriesOf)
+  }
   const entries = async (options?: EntriesOptions): Promise<Entries<Value>> => {
-    const pages: Entries<Value>[] = []
-    let next: Uint8Array | undefined
+    const read: Turned<Entry<Value>, Unreadable>[] = []
+    let [next, from, isWhole]: [Uint8Array | undefined, Source, boolean] = [undefined, 'owners', true]
     do {
-      const cursor = next && { [options?.reverse === true ? 'to' : 'from']: next }
+      const cursor: RangeOptions | undefined = next && { [options?.reverse === true ? 'to' : 'from']: next }
       const page = await peer.range(list, { ...options, limit: options?.limit ?? pageEntries, ...cursor })
-      pages.push(rangeDecoder(formats)(page))
+      for (const item of page.entries) read.push(entryOf(item, undefined))
       next = page.next
-      if (options?.limit !== undefined) break
-    } while (next !== undefined)
-    const from = pages.some(page => page.from === 'kept') ? 'kept' : 'owners'
-    return { entries: pages.flatMap(page => page.entries), unreadable: pages.flatMap(page => page.unreadable), next, from }
+      if (page.from === 'kept') from = 'kept'
+      isWhole &&= page.isWhole
+    } while (next !== undefined && options?.limit === undefined)
+    return { entries: read.flatMap(({ row }) => row ?? []), unreadable: read.flatMap(({ fault }) => fault ?? []), next, from, isWhole }
   }
   return {
     peer,
     list,
     get: async (id, options) => {
-      const item = itemOf(id, await peer.get(entryKey(list, id), options))
+      const result = await peer.get(entryKey(list, id), options)
+      const item = { ...itemOf(id, result), from: result.from }
       if (item.error !== undefined && item.value === undefined) throw item.error
       return item
     },
@@ -71,8 +101,25 @@ export function collectionReads<Value>(peer: Peer, clock: Clock, list: string, f
     keys: async options => (await entries(options)).entries.map(({ id }) => id),
     watch: ((id?: string | WatchRangeOptions, options?: WatchOptions) =>
       typeof id === 'object' || id === undefined ? watchAll(id) : watchOne(id, options)) as CollectionReads<Value>['watch'],
-    live: options => following<Entries<Value>>(clock, unknownEntries, signal => watchAll({ ...options, signal })),
-    liveEntry: id => following<Pick<Item<Value>, 'value' | 'from'>>(clock, unknownEntry, signal => watchOne(id, { signal })),
+    live: options =>
+      following<LiveEntries<Value>, Entry<Value>, Unreadable>(unknownEntries, {
+        follow: (signal, follower) => {
+          const { range } = checkRangeWatch(list, options, Infinity)
+          mirrors.follow(rangeSubject(range), { limit: range.limit, turn: entryOf }, signal, follower)
+        },
+        stateOf: projected => ({ ...entriesOf(projected), error: undefined })
+      }),
+    liveEntry: id =>
+      following<LiveEntry<Value>, Omit<Item<Value>, 'from'>, never>(unknownEntry, {
+        follow: (signal, follower) =>
+          mirrors.follow(
+            keySubject(keyBytes(entryKey(list, id))),
+            { limit: 1, turn: (item, before) => ({ row: continued(before, itemOf(id, item)) }) },
+            signal,
+            follower
+          ),
+        stateOf: ({ rows: [only], from }) => ({ ...unknownEntry, ...only, from })
+      }),
     sync: id => peer.sync(id === undefined ? { list } : { key: entryKey(list, id) })
   }
 }
@@ -80,73 +127,30 @@ export function collectionReads<Value>(peer: Peer, clock: Clock, list: string, f
 /** Entries that `entries()` reads and decodes at a time. */
 const pageEntries = 500
 
-/** Decodes the states of one range. An unchanged entry stays the same object, so a view need not render it again. */
-function rangeDecoder<Value>(formats: Formats<Value>): (range: RangeChange) => Entries<Value> {
-  let known = new Map<string, { readonly id: string; readonly entry: Entry<Value> | undefined; readonly error: Decoded<Value>['error'] }>()
-  return ({ entries, next, from }) => {
-    const before = known
-    known = new Map()
-    for (const { itemText: id, siblings } of entries) {
-      if (id === undefined) continue
-      const version = `${siblings.map(({ dot }) => dot).join()} ${id}`
-      let read = before.get(version)
-      if (read === undefined) {
-        const { value, error } = formats(id).read(siblings)
-        read = { id, entry: value === undefined ? undefined : { id, value }, error }
-      }
-      known.set(version, read)
-    }
-    const all = [...known.values()]
-    return {
-      entries: all.flatMap(({ entry }) => entry ?? []),
-      unreadable: all.flatMap(({ id, error }) => (error === undefined ? [] : [{ id, error }])),
-      next,
-      from
-    }
+type Unreadable = Entries<unknown>['unreadable'][number]
+
+/** Decodes each version of an item once for all readers of a collection. An entry whose value is as before stays the same object. */
+function entryDecoder<Value>(formats: Formats<Value>): Reading<Entry<Value>, Unreadable>['turn'] {
+  const decoded = new WeakMap<ViewItem, Turned<Entry<Value>, Unreadable>>()
+  return (item, before) => {
+    const known = decoded.get(item)
+    if (known !== undefined) return known
+    const id = textOf(item.item)
+    if (id === undefined) return {}
+    const { value, error } = formats(id).read(item.siblings)
+    const row = value === undefined ? undefined : before !== undefined && isSameData(before.value, value) ? before : { id, value }
+    const turned = { row, fault: error && { id, error } }
+    decoded.set(item, turned)
+    return turned
   }
 }
 
-/** How often a refused live value asks again: the next ticket may have the grant. */
-const refusedRetryMs = 1000
-
-function following<State>(clock: Clock, unknown: State & Known, watch: (signal: AbortSignal) => AsyncIterable<State>): Live<State & Known> {
-  const follow = async (set: (state: State & Known) => void, signal: AbortSignal, wasRefused?: boolean): Promise<void> => {
-    let showsRefusal = wasRefused
-    try {
-      for await (const state of watch(signal)) {
-        showsRefusal = false
-        set({ error: undefined, ...state, isKnown: true })
-      }
-    } catch (error) {
-      const isRefused = (error as StoreError).code === 'ERR_FORBIDDEN'
-      if (!isRefused || showsRefusal !== true) set({ ...unknown, error: error as StoreError })
-      if (isRefused && !signal.aborted) clock.schedule(refusedRetryMs, () => void follow(set, signal, true))
-    }
-  }
-  return live(unknown, (set, signal) => void follow(set, signal))
+function entriesOf<Value>({ rows, faults, next, from, isWhole }: Projected<Entry<Value>, Unreadable>): Entries<Value> {
+  return { entries: rows, unreadable: faults, next, from, isWhole }
 }
 
-/** Not an async generator: that would let `return` wait for the next item. */
-function mapAsync<From, To>(source: AsyncIterable<From>, map: (from: From) => To): AsyncIterableIterator<To> {
-  const items = source[Symbol.asyncIterator]()
-  const end = async (): Promise<IteratorReturnResult<undefined>> => {
-    await items.return?.()
-    return { done: true, value: undefined }
-  }
-  return {
-    next: async () => {
-      const item = await items.next()
-      if (item.done === true) return { done: true, value: undefined }
-      try {
-        return { done: false, value: map(item.value) }
-      } catch (error) {
-        await end()
-        throw error
-      }
-    },
-    return: end,
-    [Symbol.asyncIterator]() {
-      return this
-    }
-  }
+/** The next state of one entry, with the same value object if that is as before. An edit keeps the context that it was made to. */
+function continued<State extends Omit<Item<unknown>, 'from'>>(before: State | undefined, now: State): State {
+  const value = isSameData(before?.value, now.value) ? before?.value : now.value
+  return { ...now, value, context: now.context === noContext ? before?.context : now.context }
 }

@@ -1,9 +1,7 @@
-/** Collections: typed entries under the keys `[name, id]`, or `[name:group, id]`. This file has their options and writes. */
+/** Collections: typed entries under the keys `[name, id]`, or `[name:group, id]`. This file has their options, and says what each write does. */
 import { toHex } from '../../core/bytes.ts'
-import { isStoreError, StoreError } from '../../core/errors.ts'
+import { StoreError } from '../../core/errors.ts'
 import { requestOf, withoutValue, type RequestId } from '../../core/identifiers.ts'
-import { indeterminateEditsMax } from '../../core/limits.ts'
-import { RecentMap } from '../../core/recent-map.ts'
 import { folded, retryIdOf } from '../../core/request-names.ts'
 import type {
   CodecCollection,
@@ -13,33 +11,23 @@ import type {
   DataTypeCollection,
   DataTypeCollectionOptions
 } from '../api/collections.ts'
-import type { DeleteResult, PutResult, SiblingInfo, UpdateOptions, WriteOptions } from '../api/requests.ts'
+import type { DeleteResult, PutResult, SiblingInfo, UpdateChange, UpdateOptions, WriteOptions } from '../api/requests.ts'
 import { validated } from './data-types/schema.ts'
 import { OptionReader } from '../input/option-reader.ts'
 import { kindOf, utf8 } from '../runtime/text.ts'
 import { clearCollection } from './clearing.ts'
-import { checkedId, collectionReads, entryKey, usableContext, withheldContext } from './collection-reads.ts'
+import { checkedId, collectionReads, entryKey, usableContext, withheldContext, type ReadParts } from './collection-reads.ts'
+import type { Editor, Expected } from './editor.ts'
 import { codecFormat, dataTypeFormat, isEncrypted, jsonCopy, plain, type Format, type Formats } from './formats.ts'
-import type { Peer } from '../api/peer.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { ContextInput } from '../api/keys.ts'
 import type { Random } from '../../ports/random.ts'
-import { Actors } from './data-types/actors.ts'
 
 type Key = ReturnType<typeof entryKey>
 type Change<Value> = (value: Value | undefined) => Value | undefined
 
-/** Collections use a peer's public calls, and one more. */
-interface CollectionParts {
-  readonly peer: Peer
-  readonly clock: Clock
+interface CollectionParts extends ReadParts {
   readonly random: Random
-  /** `Peer.update` with a change that may wait. With `mayBeBlind`, a key that is not known yet counts as absent. */
-  update(
-    key: Key,
-    change: (siblings: readonly SiblingInfo[]) => Promise<Uint8Array | undefined>,
-    options: UpdateOptions | undefined,
-    mayBeBlind: boolean
-  ): Promise<PutResult>
+  readonly editor: Editor
 }
 
 /** Ends an update whose change leaves the entry as it is. */
@@ -48,13 +36,9 @@ class Unchanged extends Error {}
 /** The collections of one peer. */
 export class Collections {
   readonly #parts: CollectionParts
-  readonly #actors: Actors
-  /** Edits that may have been written. A retry sends the same dots again, so it counts once even if no read shows the first attempt. */
-  readonly #indeterminate = new RecentMap<string, Uint8Array>(indeterminateEditsMax)
 
   constructor(parts: CollectionParts) {
     this.#parts = parts
-    this.#actors = new Actors(parts.peer, parts.random)
   }
 
   open<Value>(name: string, options: CollectionOptions<Value>): Collection<Value> {
@@ -67,46 +51,58 @@ export class Collections {
   }
 
   #ofDataType<Value>(list: string, given: DataTypeCollectionOptions<Value>): DataTypeCollection<Value> {
+    const { peer, editor } = this.#parts
     const formats = this.#formats(list, given.of, dataTypeFormat(given))
     return {
-      ...collectionReads(this.#parts.peer, this.#parts.clock, list, formats),
+      ...collectionReads(this.#parts, list, formats),
       in: group => this.#ofDataType(groupOf(list, group), given),
-      clear: options => clearCollection(this.#parts.peer, list, group => groupOf(list, group), options),
+      clear: options => clearCollection(peer, list, group => groupOf(list, group), options),
       put: async (id, value, options) => {
         const copy = jsonCopy(value)
-        return this.#write(entryKey(list, id), formats(id), () => copy, { ...options, expiresAt: options?.expiresAt ?? Infinity }, true)
+        const change = { isPut: true, valueAfter: () => copy }
+        return editor.write(entryKey(list, id), formats(id), change, { ...options, expiresAt: options?.expiresAt ?? Infinity })
       },
       update: this.#updateOf(list, formats),
-      delete: async (id, options) =>
-        isEncrypted(given.of)
-          ? this.#deleteOpened(entryKey(list, id), formats(id), options)
-          : this.#parts.peer.delete(entryKey(list, id), null, { ...options, force: true })
+      delete: async (id, options) => {
+        const [key, format] = [entryKey(list, id), formats(id)]
+        if (!isEncrypted(given.of))
+          return editor.showing(key, { staying: () => [] }, options, () => peer.delete(key, null, { ...options, force: true }))
+        const staying: Expected['staying'] = shown => (format.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : [])
+        return editor.showing(key, { staying }, options, () => this.#deleteOpened(key, format, options))
+      }
     }
   }
 
   #ofCodec<Value>(list: string, given: CodecCollectionOptions<Value>): CodecCollection<Value> {
-    const { peer, random } = this.#parts
+    const { peer, random, editor } = this.#parts
     const formats = this.#formats(list, given.codec, codecFormat(given))
     return {
-      ...collectionReads(this.#parts.peer, this.#parts.clock, list, formats),
+      ...collectionReads(this.#parts, list, formats),
       in: group => this.#ofCodec(groupOf(list, group), given),
-      clear: options => clearCollection(this.#parts.peer, list, group => groupOf(list, group), options),
+      clear: options => clearCollection(peer, list, group => groupOf(list, group), options),
       put: async (id, context, value, options) => {
         const bytes = plain(given.codec).encode(validated(given.schema, value, 'ERR_VALUE_TYPE'))
-        const format = formats(id)
-        if (format.sealed === undefined) return peer.put(entryKey(list, id), context, bytes, options)
+        const [key, { sealed }] = [entryKey(list, id), formats(id)]
+        const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> =>
+          editor.showing(key, { staying: stayingBeside(context), value: stored }, options, () => peer.put(key, context, stored, named))
+        if (sealed === undefined) return put(bytes, options)
+        usableContext(context)
         const requestId = (options?.requestId ?? retryIdOf((peer.replicaId + toHex(random.bytes(4))) as RequestId)) as RequestId
-        return peer.put(entryKey(list, id), usableContext(context), sealedFor(requestId, bytes, format.sealed), { ...options, requestId })
+        return put(sealedFor(requestId, bytes, sealed), { ...options, requestId })
       },
       update: this.#updateOf(list, formats),
-      delete: async (id, context, options) => peer.delete(entryKey(list, id), usableContext(context), options)
+      delete: async (id, context, options) => {
+        const key = entryKey(list, id)
+        const staying = options?.force === true ? () => [] : stayingBeside(usableContext(context))
+        return editor.showing(key, { staying }, options, () => peer.delete(key, usableContext(context), options))
+      }
     }
   }
 
   /** A forced delete that is refused if a value does not open. */
   async #deleteOpened(key: Key, format: Format<unknown>, options: WriteOptions | undefined): Promise<DeleteResult> {
     let rounds = 0
-    const round = async (siblings: readonly SiblingInfo[]): Promise<Uint8Array | undefined> => {
+    const round: UpdateChange = (_values, siblings) => {
       if (rounds++ > 0) return format.merge(siblings)
       const { error } = format.read(siblings)
       if (error?.code === 'ERR_DECRYPTION') throw error
@@ -114,7 +110,7 @@ export class Collections {
       return undefined
     }
     try {
-      const { durable, context } = await this.#parts.update(key, round, options, false)
+      const { durable, context } = await this.#parts.peer.update(key, round, options)
       return { existed: true, durable, context }
     } catch (error) {
       if (!(error instanceof Unchanged)) throw error
@@ -138,7 +134,7 @@ export class Collections {
   ): Promise<PutResult | undefined> {
     if (typeof change !== 'function')
       throw new StoreError('ERR_OPTIONS', `update needs a function that makes the new value of the old one, got ${kindOf(change)}.`)
-    const changed = (siblings: readonly SiblingInfo[]): Value => {
+    const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
       const { value, error } = format.read(siblings)
       // The write would supersede the sibling that could not be read.
       if (error !== undefined) throw error
@@ -147,39 +143,17 @@ export class Collections {
       return next
     }
     try {
-      return await this.#write(key, format, changed, options, false)
+      return await this.#parts.editor.write(key, format, { isPut: false, valueAfter }, options)
     } catch (error) {
       if (error instanceof Unchanged) return undefined
       throw error
     }
   }
+}
 
-  /** Calls `change` once. After a concurrent write its result is among the siblings of the next read, so those are only merged. */
-  async #write<Value>(
-    key: Key,
-    format: Format<Value>,
-    change: (siblings: readonly SiblingInfo[]) => Value,
-    options: UpdateOptions | undefined,
-    mayBeBlind: boolean
-  ): Promise<PutResult> {
-    const parts = this.#parts
-    const nameOf = (request: unknown): string => JSON.stringify([key, folded(String(request))])
-    let written: Uint8Array | undefined
-    const round = async (siblings: readonly SiblingInfo[]): Promise<Uint8Array | undefined> => {
-      if (written !== undefined) return format.merge(siblings)
-      const earlier = options?.requestId === undefined ? undefined : this.#indeterminate.get(nameOf(options.requestId))
-      written = earlier && format.rewrite?.(siblings, earlier)
-      written ??= format.write(siblings, change(siblings), this.#actors.writer(key, parts.clock.wallMs(), mayBeBlind))
-      return written
-    }
-    try {
-      return await parts.update(key, round, options, mayBeBlind)
-    } catch (error) {
-      if (written !== undefined && isStoreError(error) && error.outcome !== 'none')
-        this.#indeterminate.set(nameOf(error.details['requestId']), written)
-      throw error
-    }
-  }
+/** Only the running peer can look into a context. It is most likely that of what is shown, and a write without one supersedes nothing. */
+function stayingBeside(context: ContextInput): Expected['staying'] {
+  return shown => (context === undefined || context === null ? shown : [])
 }
 
 /**

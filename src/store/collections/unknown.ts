@@ -7,6 +7,7 @@ export const unknownEntries: LiveEntries<never> = {
   unreadable: [],
   next: undefined,
   from: 'kept',
+  isWhole: false,
   isKnown: false,
   error: undefined
 }

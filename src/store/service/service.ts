@@ -17,7 +17,7 @@ import { checkJoin, sortAddresses, type CheckedRange, type CheckedRequestOptions
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
 import { untilAborted } from '../runtime/wait.ts'
 import type { RangePatch } from '../watch/patches.ts'
-import { resizeWatch, watchKey, watchList, watchRange } from '../watch/subjects.ts'
+import { markWatch, resizeWatch, watchKey, watchList } from '../watch/subjects.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
 /** Whoever makes a call. */
@@ -52,19 +52,16 @@ export function serviceOf(peer: Lifecycle) {
       peer.requests.delete(key, context, served(request, caller)),
     update: (caller: AskedCaller<UpdateRound, PlannedWrite>, key: Uint8Array, mayBeBlind: boolean, request: Request) =>
       peer.requests.update(key, { decide: caller.back, mayBeBlind }, served(request, caller)),
-    watch: ({ signal }: Caller, key: Uint8Array) => {
+    watch: ({ signal }: Caller, key: Uint8Array, id: string) => {
       peer.mustRun()
-      return watchKey(peer, key, signal)
-    },
-    watchRange: ({ signal }: Caller, range: CheckedRange) => {
-      peer.mustRun()
-      return watchRange(peer, range, signal)
+      return watchKey(peer, key, id, signal)
     },
     watchList: ({ signal }: Caller, range: CheckedRange, id: string): AsyncIterable<RangePatch> => {
       peer.mustRun()
       return watchList(peer, range, id, signal)
     },
     resizeWatch: (_caller: Caller, id: string, limit: number) => resizeWatch(id, limit),
+    markWatch: (_caller: Caller, id: string, mark: number) => markWatch(id, mark),
     async *keys(_caller: Caller, listing: CheckedListing) {
       yield* keysOf(running(), listing)
     },

@@ -17,9 +17,8 @@ import type { Link } from '../service/link.ts'
 import type { AskedCaller } from '../service/service.ts'
 import type { EarlyReads } from './early-reads.ts'
 import { pulled, type Push } from './pulled.ts'
-import type { RangePatch } from '../watch/patches.ts'
+import type { KeyPatch, RangePatch } from '../watch/patches.ts'
 import type { Tab } from './tab.ts'
-import type { RangeChange } from '../api/requests.ts'
 
 type Carry<Name extends CallName> = (
   caller: CallerOf<Name>,
@@ -65,8 +64,8 @@ function oneAttempt<Question, Answer>(back: (question: Question) => Promise<Answ
 type Careful = { readonly [Name in CallName]?: Carry<Name> }
 
 function reads(tab: Tab): Careful {
-  /** The ranges that are watched, by id. The next leader gets each with its latest limit. */
-  const windows = new Map<string, { limit: number }>()
+  /** The watches, by id. The next leader gets each with its latest limit and mark. */
+  const streams = new Map<string, { readonly window: { limit: number } | undefined; mark: number }>()
   const early = async <Result>(request: CheckedRequestOptions, read: EarlyRead<Result>): Promise<Result | undefined> => {
     const mayBeKept = !mustBeMet(request, 'r') && (await tab.isLoadingSlowly()) && request.signal?.aborted !== true
     return mayBeKept ? tab.readEarly(read) : undefined
@@ -74,16 +73,27 @@ function reads(tab: Tab): Careful {
   const watching = <Item>(
     signal: AbortSignal | undefined,
     read: EarlyRead<Item>,
-    follow: (options: { signal: AbortSignal; attempt: () => Push<Item> }) => Promise<void>
+    id: string,
+    follow: (options: { signal: AbortSignal; attempt: () => Push<Item> }) => Promise<void>,
+    window?: { limit: number }
   ): AsyncIterable<Item> =>
     pulled<Item>(signal, async (push, signal) => {
-      const kept = await tab.readEarly(read)
-      if (kept !== undefined) void push(kept)
+      const stream = { window, mark: 0 }
+      streams.set(id, stream)
+      const attempt = (): Push<Item> => {
+        // The mark must arrive after the watch, which is sent once this function has returned.
+        if (stream.mark > 0) queueMicrotask(() => tab.unawaited(tab.calls.run('markWatch', [id, stream.mark])))
+        return push
+      }
       try {
-        await follow({ signal, attempt: () => push })
+        const kept = await tab.readEarly(read)
+        if (kept !== undefined) void push(kept)
+        await follow({ signal, attempt })
       } catch (error) {
         // A watch ends when its peer stops.
         if (!isStoreError(error) || error.code !== 'ERR_CLOSED') throw error
+      } finally {
+        streams.delete(id)
       }
     })
   return {
@@ -93,31 +103,32 @@ function reads(tab: Tab): Careful {
     range: async (_, range, request) =>
       (tab.isEarly ? await early(request, rows => rows.range(range)) : undefined) ??
       tab.calls.run('range', [range, sent(request)], waitOf(request)),
-    watch: ({ signal }, key) =>
-      watching(
+    watch: ({ signal }, key, id) =>
+      watching<KeyPatch>(
         signal,
-        rows => rows.get(key).then(found => found && { ...found, key: key.slice() }),
-        options => tab.calls.run('watch', [key], options)
-      ),
-    watchRange: ({ signal }, range) =>
-      watching<RangeChange>(
-        signal,
-        rows => rows.range(range),
-        options => tab.calls.run('watchRange', [range], options)
+        rows => rows.get(key).then(found => found && { ...found, key: key.slice(), isKnown: true, isEditable: false, mark: 0 }),
+        id,
+        options => tab.calls.run('watch', [key, id], options)
       ),
     watchList: ({ signal }, range, id) => {
       const window = { ...range }
-      windows.set(id, window)
       return watching<RangePatch>(
         signal,
         rows => rows.listing(window),
-        options => tab.calls.run('watchList', [window, id], options).finally(() => windows.delete(id))
+        id,
+        options => tab.calls.run('watchList', [window, id], options),
+        window
       )
     },
     resizeWatch: (_, id, limit) => {
-      const window = windows.get(id)
+      const { window } = streams.get(id) ?? {}
       if (window !== undefined) window.limit = limit
       tab.unawaited(tab.calls.run('resizeWatch', [id, limit]))
+    },
+    markWatch: (_, id, mark) => {
+      const stream = streams.get(id)
+      if (stream !== undefined) stream.mark = mark
+      tab.unawaited(tab.calls.run('markWatch', [id, mark]))
     },
     keys: (_, listing) =>
       pulled<KeyInfo>(undefined, async (push, signal) => {

@@ -72,7 +72,14 @@ export class EarlyReads {
   /** What a watch of the range shows first. */
   async listing(range: CheckedRange): Promise<RangePatch | undefined> {
     const found = await this.range(range)
-    return found && { isFirst: true, changed: found.entries, removed: [], view: { from: 'kept', isWhole: found.isWhole, next: found.next } }
+    return (
+      found && {
+        isFirst: true,
+        changed: found.entries,
+        removed: [],
+        view: { from: 'kept', isWhole: found.isWhole, next: found.next, isKnown: true, isEditable: false, mark: 0 }
+      }
+    )
   }
 
   #result(key: Uint8Array, record: WholeRecord): GetResult {

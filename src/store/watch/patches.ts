@@ -1,11 +1,23 @@
 /** What the watch of a range sends to the tab that asked for it: changes, and never the whole list again. */
-import type { RangeChange, RangeEntry } from '../api/requests.ts'
+import type { RangeChange, RangeEntry, WatchChange } from '../api/requests.ts'
 
 /** An item as a tab needs it, to show it and to make an edit to it. */
 export type ViewItem = Pick<RangeEntry, 'item' | 'siblings' | 'context'>
 
+/** What a tab needs to know of a view beside what applications see. */
+interface Standing {
+  /** False on a device that knows that it is offline, and has nothing of the key or the range. */
+  readonly isKnown: boolean
+  /** True if an edit may be made to it at once: it is current, or the device knows that it is offline. */
+  readonly isEditable: boolean
+  /** The view has every write that was answered before `markWatch` was called with this number. It is 0 at first. */
+  readonly mark: number
+}
+
+export type KeyPatch = WatchChange & Standing
+
 /** What a view is: current or kept, whole or a part, and where the items beyond its limit begin. */
-export type RangeState = Omit<RangeChange, 'entries'>
+export type RangeState = Omit<RangeChange, 'entries'> & Standing
 
 export interface RangePatch {
   /** True when a full listing begins. Whatever is not named from here up to the next `view` is gone. */

@@ -1,6 +1,5 @@
 /** Connects a watch to a running peer: how it reads a key or a range there, and how it hears of changes. */
-import { toMapKey } from '../../core/bytes.ts'
-import type { RangePatch } from './patches.ts'
+import type { KeyPatch, RangePatch } from './patches.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { watchName, type Watched } from '../../protocol/requests/watch-server.ts'
 import type { RangeChange, WatchChange } from '../api/requests.ts'
@@ -20,7 +19,7 @@ interface WatchedPeer {
   readonly isStopped: boolean
 }
 
-export function watchKey(peer: WatchedPeer, key: Uint8Array, signal: AbortSignal | undefined): AsyncIterable<WatchChange> {
+function keyChanges(peer: WatchedPeer, key: Uint8Array, signal: AbortSignal | undefined): AsyncIterable<WatchChange> {
   return watch(peer, { key, isList: false }, signal, {
     read: (shown, asked) => peer.requests.peek(key, shown?.record, asked),
     kept: () => peer.requests.kept(key),
@@ -30,7 +29,7 @@ export function watchKey(peer: WatchedPeer, key: Uint8Array, signal: AbortSignal
   })
 }
 
-export function watchRange(peer: WatchedPeer, range: CheckedRange, signal: AbortSignal | undefined): AsyncIterable<RangeChange> {
+function rangeChanges(peer: WatchedPeer, range: CheckedRange, signal: AbortSignal | undefined): AsyncIterable<RangeChange> {
   return watch<RangeReading, RangeChange>(peer, { key: listPrefix(range.list), isList: true }, signal, {
     read: (shown, asked) => peer.requests.peekRange(range, shown, asked),
     kept: () => peer.requests.keptRange(range),
@@ -41,10 +40,44 @@ export function watchRange(peer: WatchedPeer, range: CheckedRange, signal: Abort
   })
 }
 
-const windows = new Map<string, (limit: number) => void>()
+interface Stream {
+  limit: number
+  mark: number
+  restart(): void
+}
+
+const streams = new Map<string, Stream>()
 
 export function resizeWatch(id: string, limit: number): void {
-  windows.get(id)?.(limit)
+  if (streams.has(id)) Object.assign(streams.get(id) as Stream, { limit }).restart()
+}
+
+export function markWatch(id: string, mark: number): void {
+  if (streams.has(id)) Object.assign(streams.get(id) as Stream, { mark }).restart()
+}
+
+async function* restarting<Change extends Sourced>(
+  peer: WatchedPeer,
+  { id, limit, signal }: { id: string; limit: number; signal: AbortSignal | undefined },
+  changes: (limit: number, signal: AbortSignal) => AsyncIterable<Change>
+): AsyncGenerator<Change & { isKnown: boolean; isEditable: boolean; mark: number }> {
+  let restarted = new AbortController()
+  const stream: Stream = { limit, mark: 0, restart: () => restarted.abort() }
+  streams.set(id, stream)
+  try {
+    for (; ; restarted = new AbortController()) {
+      const { mark } = stream
+      for await (const change of changes(stream.limit, AbortSignal.any([signal ?? restarted.signal, restarted.signal])))
+        yield Object.assign(change, { isKnown: true, isEditable: change.from === 'owners' || peer.run.connectivity.isOnItsOwn, mark })
+      if (!restarted.signal.aborted || signal?.aborted === true) return
+    }
+  } finally {
+    streams.delete(id)
+  }
+}
+
+export function watchKey(peer: WatchedPeer, key: Uint8Array, id: string, signal: AbortSignal | undefined): AsyncIterable<KeyPatch> {
+  return restarting(peer, { id, limit: 1, signal }, (_limit, over) => keyChanges(peer, key, over))
 }
 
 export async function* watchList(
@@ -53,25 +86,10 @@ export async function* watchList(
   id: string,
   signal: AbortSignal | undefined
 ): AsyncGenerator<RangePatch> {
-  let { limit } = range
-  let shown: Map<string, { readonly item: Uint8Array; readonly version: string }> | undefined
-  try {
-    for (let resized = new AbortController(); ; resized = new AbortController()) {
-      windows.set(id, to => ((limit = to), resized.abort()))
-      const over = AbortSignal.any(signal === undefined ? [resized.signal] : [signal, resized.signal])
-      for await (const { entries, ...view } of watchRange(peer, { ...range, limit }, over)) {
-        const before = shown
-        const now = new Map(entries.map(({ item, siblings }) => [toMapKey(item), { item, version: siblings.map(({ dot }) => dot).join() }]))
-        shown = now
-        const changed = entries.filter(({ item }) => before?.get(toMapKey(item))?.version !== now.get(toMapKey(item))?.version)
-        const removed = [...(before ?? [])].flatMap(([name, { item }]) => (now.has(name) ? [] : [item]))
-        yield { isFirst: before === undefined, changed, removed, view }
-      }
-      if (!resized.signal.aborted) return
-    }
-  } finally {
-    windows.delete(id)
-  }
+  const changes = restarting(peer, { id, limit: range.limit, signal }, (limit, over) =>
+    rangeChanges(peer, { ...range, limit: Math.min(limit, 10_000) }, over)
+  )
+  for await (const { entries, ...view } of changes) yield { isFirst: true, changed: entries, removed: [], view }
 }
 
 function watch<State extends Sourced, Change>(

@@ -1,0 +1,141 @@
+/**
+ * Makes the edits of entries. An edit is shown within its call (`mirror/edits.ts`), and then written by a call of the running peer.
+ *
+ * An edit is made to what this tab shows, if that is fit for it, and otherwise to what the running peer reads. Either way the application's
+ * function runs once. What others have written meanwhile is merged with the result, like any concurrent write.
+ */
+import { equalBytes } from '../../core/bytes.ts'
+import { hybridTime, wallTimeMs } from '../../core/versions/hybrid-clock.ts'
+import type { PutResult, SiblingInfo } from '../api/requests.ts'
+import { keyBytes } from '../input/key-input.ts'
+import { checkRequestOptions, type CheckedRequestOptions, type requestOptions } from '../input/options.ts'
+import { Edit, type Edits, type Shown } from '../mirror/edits.ts'
+import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
+import { textOf } from '../runtime/text.ts'
+import { pause } from '../runtime/wait.ts'
+import type { Link } from '../service/link.ts'
+import { Actors } from './data-types/actors.ts'
+import type { Format } from './formats.ts'
+
+type Siblings = readonly SiblingInfo[]
+type Key = string | readonly [list: string, id: string]
+
+export interface Change<Value> {
+  /** A put needs no earlier value, so it takes a key that is not known yet as absent. */
+  readonly isPut: boolean
+  /** Makes the new value. It may throw, which ends the edit. */
+  valueAfter(siblings: Siblings): Value
+}
+
+/** What a plain put or delete is expected to leave of an entry. */
+export interface Expected {
+  /** The siblings that stay, of those that are shown. */
+  staying(shown: Siblings): Siblings
+  readonly value?: Uint8Array
+}
+
+export class Editor {
+  readonly #link: Link
+  readonly #edits: Edits
+  readonly #actors: Actors
+
+  constructor(link: Link, edits: Edits) {
+    this.#link = link
+    this.#edits = edits
+    this.#actors = new Actors(link, link.random)
+  }
+
+  /** Writes the value that `change` makes. */
+  async write<Value>(key: Key, format: Format<Value>, change: Change<Value>, options: unknown): Promise<PutResult> {
+    const edit = new Edit(keyBytes(key))
+    const request = this.#request('update', options)
+    const bytesAfter = (siblings: Siblings): Uint8Array =>
+      format.write(siblings, change.valueAfter(siblings), this.#actors.writer(key, this.#link.clock.wallMs(), change.isPut))
+    const make = (base: Siblings): Made => {
+      const own = this.#sibling(bytesAfter(base), base)
+      edit.leadsTo([own], true)
+      return { base, own }
+    }
+    const shown = this.#shown(edit, request)
+    let made: Made | undefined
+    if (shown?.isEditable === true && !request.named.includes('r')) {
+      made = make(shown.siblings)
+      edit.previous = shown.edit
+    } else if (shown !== undefined && change.isPut) this.#foresee(edit, shown, bytesAfter)
+
+    let rounds = 0
+    const back = async ({ siblings, plan }: UpdateRound): Promise<PlannedWrite> => {
+      // After a concurrent write the result is among the siblings of the next round, so those are only merged.
+      if (rounds++ > 0) return { ...plan, value: format.merge(siblings) }
+      // The edit before this one may have failed just now, and the news may still be on its way.
+      if (edit.previous?.isAmong(siblings) === false) await pause(this.#link.clock, 0)
+      if (edit.failure !== undefined) throw edit.failure
+      const value = this.#withUnseen(format, made ?? make(siblings), siblings)
+      edit.isWrittenAs(plan.requestId)
+      if (made === undefined) this.#edits.show(edit)
+      return { ...plan, value }
+    }
+    return this.#edits.during(edit, () => this.#link.call('update', { signal: request.signal, back }, edit.key, change.isPut, request))
+  }
+
+  /** Makes a call whose value does not depend on what is stored, and shows what it is expected to leave. */
+  async showing<Result>(key: Key, { staying, value }: Expected, options: unknown, call: () => Promise<Result>): Promise<Result> {
+    const edit = new Edit(keyBytes(key))
+    const shown = this.#shown(edit, this.#request(value === undefined ? 'delete' : 'put', options))
+    if (shown !== undefined)
+      edit.leadsTo([...staying(shown.siblings), ...(value === undefined ? [] : [this.#sibling(value, shown.siblings)])], true)
+    return this.#edits.during(edit, call)
+  }
+
+  #request(kind: keyof typeof requestOptions, options: unknown): CheckedRequestOptions {
+    this.#link.mustRun()
+    return checkRequestOptions(this.#link.options, kind, options)
+  }
+
+  /** A retry is not shown ahead of the running peer, which alone knows whether its first attempt has counted. */
+  #shown({ key }: Edit, { requestId, signal }: CheckedRequestOptions): Shown | undefined {
+    return requestId === undefined && signal?.aborted !== true ? this.#edits.shown(key) : undefined
+  }
+
+  /** Shows the value of a put whose bytes will be made again, of the state that the running peer reads. */
+  #foresee(edit: Edit, { siblings }: Shown, bytesAfter: (siblings: Siblings) => Uint8Array): void {
+    try {
+      edit.leadsTo([this.#sibling(bytesAfter(siblings), siblings)], false)
+    } catch {
+      // What is shown may be stale. If the fault is real, the second attempt reports it.
+    }
+  }
+
+  /** The write supersedes all of `siblings`, so it must contain those that the change did not see. */
+  #withUnseen(format: Format<unknown>, { base, own }: Made, siblings: Siblings): Uint8Array | undefined {
+    const isSeen = (value: Uint8Array): boolean => base.some(seen => seen.value !== undefined && equalBytes(seen.value, value))
+    const unseen = siblings === base ? [] : siblings.filter(({ value }) => value !== undefined && !isSeen(value))
+    return unseen.length === 0 ? own.value : format.merge([...unseen, this.#sibling(own.value, unseen)])
+  }
+
+  /** A value of this tab as a merge gets it. Like a stored one, it is later than the siblings beside it. */
+  #sibling(value: Uint8Array, beside: Siblings): Made['own'] {
+    const { peerId, replicaId, clock } = this.#link
+    const time = hybridTime(
+      clock.wallMs(),
+      beside.map(sibling => sibling.hybridTime)
+    )
+    return {
+      value,
+      text: textOf(value),
+      writer: peerId,
+      writerReplica: replicaId,
+      wallTimeMs: wallTimeMs(time),
+      hybridTime: time,
+      expiresAt: undefined,
+      requestId: '',
+      dot: `${replicaId}:0`
+    }
+  }
+}
+
+/** The result of a change, and the siblings that it saw. */
+interface Made {
+  readonly base: Siblings
+  readonly own: SiblingInfo & { readonly value: Uint8Array }
+}

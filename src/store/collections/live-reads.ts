@@ -1,0 +1,46 @@
+/** The live values of a collection: what they show before the first read, and while there is an error. */
+import { StoreError } from '../../core/errors.ts'
+import type { Known } from '../api/collections.ts'
+import type { Follower } from '../mirror/mirrors.ts'
+import type { Projected } from '../mirror/projection.ts'
+import { live, type Live } from '../runtime/live.ts'
+
+interface Followed<State, Row, Fault> {
+  /** Throws for bad arguments. */
+  follow(signal: AbortSignal, follower: Follower<Row, Fault>): void
+  stateOf(projected: Projected<Row, Fault>): Omit<State, 'isKnown'>
+}
+
+export function following<State extends Known, Row, Fault>(unknown: State, followed: Followed<State, Row, Fault>): Live<State> {
+  const value: Live<State> = live(unknown, (set, signal) => {
+    let shown: Projected<Row, Fault> | undefined
+    const show = (projected: Projected<Row, Fault>): void => {
+      const { isKnown, isUnavailable, rows } = projected
+      const now = value.snapshot()
+      // While a read is on its way there are only this tab's edits. They replace neither an earlier read nor a refusal.
+      const isNoNews = now.isKnown || now.error?.code === 'ERR_FORBIDDEN' || (now === unknown && rows.length === 0)
+      if (projected === shown || (!isKnown && !isUnavailable && isNoNews)) return
+      shown = projected
+      set({ ...unknown, ...followed.stateOf(projected), isKnown, ...(isUnavailable && { error: unavailable() }) })
+    }
+    const fail = (error: StoreError): void => {
+      const now = value.snapshot()
+      if (now.error?.code === error.code) return
+      // What the user may no longer read leaves the screen. After another error, it is the best that there is.
+      set(error.code === 'ERR_FORBIDDEN' ? { ...unknown, error } : { ...now, from: 'kept', error })
+    }
+    try {
+      followed.follow(signal, { show, fail })
+    } catch (error) {
+      fail(error as StoreError)
+    }
+  })
+  return value
+}
+
+function unavailable(): StoreError {
+  return new StoreError(
+    'ERR_NOT_KNOWN_YET',
+    'This device is offline, and has never read this list or entry. It is shown once the device is online. You can put entries meanwhile.'
+  )
+}

@@ -1,0 +1,166 @@
+/**
+ * The edits that this tab has made and its mirrors may not have yet. There is one rule: a live value shows the last edit of an entry in
+ * place of the mirror's item, until the mirror has that edit or the edit has failed.
+ *
+ * A mirror has an edit when it gets a sibling with the edit's request id. A delete leaves no such sibling, and neither does a write that is
+ * superseded at once. So after the call has been answered, the mirrors are asked to catch up.
+ */
+import { toMapKey } from '../../core/bytes.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import { withoutValue, type RequestId } from '../../core/identifiers.ts'
+import { folded } from '../../core/request-names.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
+import type { Context } from '../api/keys.ts'
+import type { SiblingInfo } from '../api/requests.ts'
+import type { ViewItem } from '../watch/patches.ts'
+import type { Mirror } from './mirror.ts'
+import { nameIn } from './subjects.ts'
+
+type Siblings = readonly SiblingInfo[]
+
+/** What a live value shows of an entry. */
+export interface Shown {
+  readonly siblings: Siblings
+  /** The edit that they come from, unless they are the mirror's. */
+  readonly edit: Edit | undefined
+  /** False if an edit must not be made to it, because the owners may be about to say something else. */
+  readonly isEditable: boolean
+}
+
+/** The context of an edit that the running peer has not got yet. */
+export const noContext: Context = new Uint8Array(0)
+
+export class Edit {
+  readonly key: Uint8Array
+  /** The entry as it is shown after this edit; `undefined` while that is not known. */
+  item: ViewItem | undefined
+  /** False until `item` is what the edit writes. No later edit may build on it before. */
+  isMade = false
+  /** The edit whose result this one was made to, until the running peer has this one. */
+  previous: Edit | undefined
+  /** Why it must not be written any more. */
+  failure: StoreError | undefined
+  /** The mirrors that have it. */
+  readonly mirrors = new WeakSet<Mirror>()
+  #request: string | undefined
+
+  constructor(key: Uint8Array) {
+    this.key = key
+  }
+
+  leadsTo(siblings: Siblings, isMade: boolean): void {
+    this.item = { item: partsOf(this.key)?.[1] ?? new Uint8Array(0), siblings, context: noContext }
+    this.isMade = isMade
+  }
+
+  /** The running peer is about to get it under this request id. */
+  isWrittenAs(request: RequestId): void {
+    this.previous = undefined
+    this.#request = withoutValue(folded(request))
+  }
+
+  isAmong(siblings: Siblings): boolean {
+    return siblings.some(({ requestId }) => withoutValue(requestId as RequestId) === this.#request)
+  }
+}
+
+export class Edits {
+  /** The edits of each key, in the order of their calls. */
+  readonly #queues = new Map<string, Edit[]>()
+  readonly #mirrorsOf: (key: Uint8Array) => readonly (readonly [Mirror, name: string])[]
+
+  constructor(mirrorsOf: (key: Uint8Array) => readonly (readonly [Mirror, name: string])[]) {
+    this.#mirrorsOf = mirrorsOf
+  }
+
+  /** What this tab's live values show of a key; `undefined` if none of them would show it. */
+  shown(key: Uint8Array): Shown | undefined {
+    const queue = this.#queues.get(toMapKey(key)) ?? []
+    const isAnyWaiting = queue.some(({ isMade }) => !isMade)
+    const all = this.#mirrorsOf(key).flatMap(([mirror, name]): Shown[] => {
+      if (![...mirror.readers].some(reader => reader.showsEdits)) return []
+      const { state, items, subject } = mirror
+      const edit = onTopOf(mirror, queue)
+      const siblings = (edit?.item ?? items.get(name))?.siblings
+      const isAbsent = state?.isWhole === true && subject.order.isBefore(name, mirror.reach(Infinity))
+      const isKnown = edit !== undefined || (state?.isKnown === true && (siblings !== undefined || isAbsent))
+      return [{ siblings: siblings ?? [], edit, isEditable: state?.isEditable === true && isKnown && !isAnyWaiting }]
+    })
+    // A mirror that has the last edit may also have what others wrote since.
+    return all.find(({ isEditable, edit }) => isEditable && edit === undefined) ?? all.find(({ isEditable }) => isEditable) ?? all[0]
+  }
+
+  /** What is shown in place of a mirror's item, if anything. */
+  onTop(mirror: Mirror, name: string): ViewItem | undefined {
+    return this.#queues.size === 0 ? undefined : onTopOf(mirror, this.#queues.get(mirror.subject.prefix + name) ?? [])?.item
+  }
+
+  /** The names in a mirror's range that have edits. */
+  namesIn({ subject }: Mirror): readonly string[] {
+    return [...this.#queues.keys()].flatMap(key => nameIn(subject, key) ?? [])
+  }
+
+  /** Makes the call that writes an edit, and shows the edit meanwhile. */
+  during<Result>(edit: Edit, write: () => Promise<Result>): Promise<Result> {
+    const key = toMapKey(edit.key)
+    const writing = write()
+    this.#queues.set(key, [...(this.#queues.get(key) ?? []), edit])
+    writing.then(
+      () => this.#answered(edit),
+      (error: unknown) => this.#failed(edit, error)
+    )
+    // Only now, because a listener may make the next edit, whose call must come after this one.
+    this.show(edit)
+    return writing
+  }
+
+  show({ key }: Edit): void {
+    for (const [mirror, name] of this.#mirrorsOf(key)) for (const reader of mirror.readers) if (reader.showsEdits) reader.showEdit(name)
+  }
+
+  /** A mirror has got these siblings. If they have an edit, they also have those before it. */
+  told(mirror: Mirror, key: string, siblings: Siblings): void {
+    const queue = this.#queues.get(key)
+    if (queue === undefined) return
+    const last = queue.findLastIndex(edit => edit.isAmong(siblings))
+    for (const edit of queue.slice(0, last + 1)) edit.mirrors.add(mirror)
+  }
+
+  async #answered(edit: Edit): Promise<void> {
+    const behind = this.#mirrorsOf(edit.key).filter(([mirror]) => !edit.mirrors.has(mirror))
+    if (behind.length > 0) await Promise.all(behind.map(([mirror]) => mirror.caughtUp()))
+    // An earlier edit may still wait for its quorum. It must not come back on top.
+    this.#remove(edit, (each, isEarlier) => isEarlier && each.isMade)
+  }
+
+  /** A value contains the edits that it was made to. So those that build on a failed edit, and are not written yet, fail with it. */
+  #failed(edit: Edit, error: unknown): void {
+    const failed = new Set<Edit | undefined>([edit])
+    this.#remove(edit, each => {
+      if (!failed.has(each.previous)) return false
+      failed.add(each)
+      each.failure = followsFailure(error)
+      return true
+    })
+  }
+
+  #remove(edit: Edit, goesWithIt: (other: Edit, isEarlier: boolean) => boolean): void {
+    const key = toMapKey(edit.key)
+    const queue = this.#queues.get(key) ?? []
+    const at = queue.indexOf(edit)
+    const left = queue.filter((each, index) => each !== edit && !goesWithIt(each, index < at))
+    if (left.length > 0) this.#queues.set(key, left)
+    else this.#queues.delete(key)
+    this.show(edit)
+  }
+}
+
+function onTopOf(mirror: Mirror, queue: readonly Edit[]): Edit | undefined {
+  const last = queue.findLast(({ item }) => item !== undefined)
+  return last?.mirrors.has(mirror) === true ? undefined : last
+}
+
+function followsFailure(cause: unknown): StoreError {
+  const message = 'This edit was made to the result of an earlier one, which has failed: see the cause. Nothing was written; make it again.'
+  return new StoreError(isStoreError(cause) ? cause.code : 'ERR_ABORTED', message, { cause })
+}

@@ -1,0 +1,200 @@
+/**
+ * This tab's copy of one range of the running peer's view. One stream of patches keeps it up to date, however many readers it has.
+ * It is as long as the largest limit among them.
+ */
+import { toHex, toMapKey } from '../../core/bytes.ts'
+import type { Context } from '../api/keys.ts'
+import type { SiblingInfo } from '../api/requests.ts'
+import { pause } from '../runtime/wait.ts'
+import type { Link } from '../service/link.ts'
+import type { RangeState, ViewItem } from '../watch/patches.ts'
+import { Slice } from './slice.ts'
+import { SortedRows } from './sorted-rows.ts'
+import type { Subject } from './subjects.ts'
+
+export interface Reader {
+  readonly limit: number
+  /** True for a live value, which shows this tab's edits before the running peer has them. */
+  readonly showsEdits: boolean
+  /** An item has changed. More may follow before `refresh`. */
+  touch(name: string): void
+  refresh(): void
+  /** This tab's edits of an item have changed, which is to be shown at once. */
+  showEdit(name: string): void
+  /** The stream has ended: with an error, or because the peer has stopped. */
+  end(error: unknown): void
+}
+
+export interface MirrorEvents {
+  /** The running peer's view has these siblings for a key. */
+  told(key: string, siblings: readonly SiblingInfo[]): void
+  ended(): void
+}
+
+/** One version of an item. It stays the same object when the running peer tells it again, as a new leader does. */
+class MirroredItem implements ViewItem {
+  readonly item: Uint8Array
+  readonly siblings: readonly SiblingInfo[]
+  /** The latest telling, and the number of the listing that it belongs to. */
+  told: ViewItem
+  listing = 0
+
+  constructor(told: ViewItem) {
+    this.item = told.item
+    this.siblings = told.siblings
+    this.told = told
+  }
+
+  get context(): Context {
+    return this.told.context
+  }
+}
+
+export class Mirror {
+  readonly subject: Subject
+  readonly items: SortedRows<MirroredItem>
+  readonly readers = new Set<Reader>()
+  /** `undefined` until the running peer has said something. */
+  state: RangeState | undefined
+  readonly #link: Link
+  readonly #events: MirrorEvents
+  readonly #id: string
+  readonly #ended = new AbortController()
+  /** Who waits for the stream to catch up, by the mark that it has to bring. */
+  readonly #waiting = new Map<number, () => void>()
+  #lastMark = 0
+  #limit = 0
+  #listing = 0
+  #isListing = false
+
+  constructor(link: Link, subject: Subject, events: MirrorEvents) {
+    this.subject = subject
+    this.items = new SortedRows(subject.order)
+    this.#link = link
+    this.#events = events
+    this.#id = toHex(link.random.bytes(8))
+  }
+
+  add(reader: Reader): void {
+    this.readers.add(reader)
+    if (this.#limit > 0) return this.#resize(Math.max(this.#limit, reader.limit))
+    this.#limit = reader.limit
+    this.#follow().then(
+      () => this.#end(undefined),
+      (error: unknown) => this.#end(error)
+    )
+  }
+
+  remove(reader: Reader): void {
+    if (!this.readers.delete(reader)) return
+    const shrink = (): void => {
+      if (this.readers.size === 0) this.#end(undefined)
+      else if (reader.limit === this.#limit) this.#resize([...this.readers].reduce((most, { limit }) => Math.max(most, limit), 1))
+    }
+    // A UI framework ends the subscription to one live value just before it begins the next, which is to find the mirror as it is.
+    if (reader.showsEdits) void Promise.resolve().then(shrink)
+    else shrink()
+  }
+
+  /** The cursor up to which a reader with this limit sees the range. */
+  reach(limit: number): string {
+    const { order } = this.subject
+    const { names } = this.items
+    if (this.state === undefined) return order.end
+    if (names.length > limit) return order.after(names[limit - 1] as string)
+    return this.state.next === undefined ? order.end : toMapKey(this.state.next)
+  }
+
+  /** Resolves when the mirror has every write that has been answered by now, or has ended. */
+  async caughtUp(): Promise<void> {
+    if (this.#ended.signal.aborted) return
+    const mark = ++this.#lastMark
+    await new Promise<void>(resolve => {
+      this.#waiting.set(mark, resolve)
+      this.#link.call('markWatch', {}, this.#id, mark)
+    })
+  }
+
+  #resize(limit: number): void {
+    if (limit === this.#limit) return
+    this.#limit = limit
+    this.#link.call('resizeWatch', {}, this.#id, limit)
+  }
+
+  async #follow(): Promise<void> {
+    const { clock } = this.#link
+    const { signal } = this.#ended
+    let slice: Slice | undefined
+    for await (const patch of this.subject.patches(this.#link, this.#id, this.#limit, signal)) {
+      if (signal.aborted) return
+      slice ??= new Slice(clock)
+      if (patch.isFirst) this.#beginListing()
+      let isOver = false
+      for (const told of patch.changed) isOver = slice.isOverAfter(this.#put(told).siblings) || isOver
+      for (const item of patch.removed) {
+        this.#set(toMapKey(item), undefined)
+        isOver = slice.isOverAfter() || isOver
+      }
+      if (patch.view !== undefined) this.#show(patch.view)
+      // In the leading tab, nothing else lets the page draw between the pieces of a long list.
+      else if (isOver) await pause(clock, 0)
+      if (isOver || patch.view !== undefined) slice = undefined
+    }
+  }
+
+  #beginListing(): void {
+    this.#listing++
+    this.#isListing = true
+  }
+
+  #put(told: ViewItem): MirroredItem {
+    const name = toMapKey(told.item)
+    const held = this.items.get(name)
+    const item = held !== undefined && isSameVersion(held.siblings, told.siblings) ? held : new MirroredItem(told)
+    item.told = told
+    item.listing = this.#listing
+    if (item !== held) this.#set(name, item)
+    this.#events.told(this.subject.prefix + name, item.siblings)
+    return item
+  }
+
+  #set(name: string, item: MirroredItem | undefined): void {
+    this.items.set(name, item)
+    this.#touch(name)
+  }
+
+  #touch(name: string): void {
+    // Readers take the first listing as a whole.
+    if (this.state !== undefined) for (const reader of this.readers) reader.touch(name)
+  }
+
+  #show(state: RangeState): void {
+    if (this.#isListing) for (const name of this.items.removeAll(({ listing }) => listing !== this.#listing)) this.#touch(name)
+    this.#isListing = false
+    this.state = state
+    for (const reader of this.readers) reader.refresh()
+    this.#release(state.mark)
+  }
+
+  #release(upTo: number): void {
+    for (const [mark, resolve] of this.#waiting) {
+      if (mark > upTo) return
+      this.#waiting.delete(mark)
+      resolve()
+    }
+  }
+
+  #end(error: unknown): void {
+    if (this.#ended.signal.aborted) return
+    this.#ended.abort()
+    this.#events.ended()
+    this.#release(Infinity)
+    const readers = [...this.readers]
+    this.readers.clear()
+    for (const reader of readers) reader.end(error)
+  }
+}
+
+function isSameVersion(a: readonly SiblingInfo[], b: readonly SiblingInfo[]): boolean {
+  return a.length === b.length && a.every(({ dot, requestId }, index) => dot === b[index]?.dot && requestId === b[index].requestId)
+}

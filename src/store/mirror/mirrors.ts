@@ -1,0 +1,150 @@
+/** The mirrors of one tab, and the two ways to read them: a watch, which is pulled, and a live value, which tells its listeners. */
+import { toMapKey } from '../../core/bytes.ts'
+import { isStoreError, type StoreError } from '../../core/errors.ts'
+import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
+import type { Link } from '../service/link.ts'
+import { Edits } from './edits.ts'
+import { Mirror } from './mirror.ts'
+import { Projection, type Projected, type ProjectionEvents, type Reading } from './projection.ts'
+import { isSameSubject, nameIn, type Subject } from './subjects.ts'
+
+/** How often a live value asks again after an error. A lost storage reopens, and the next ticket may have the grant. */
+const retryMs = 1000
+
+export interface Follower<Row, Fault> {
+  show(projected: Projected<Row, Fault>): void
+  fail(error: StoreError): void
+}
+
+export class Mirrors {
+  readonly edits = new Edits(key => this.#of(key))
+  readonly #link: Link
+  /** By the prefix of their subjects. */
+  readonly #mirrors = new Map<string, readonly Mirror[]>()
+
+  constructor(link: Link) {
+    this.#link = link
+  }
+
+  /** Yields the latest state whenever it differs from the one before. It begins at the first `next`. */
+  watch<Row, Fault, Change>(
+    subject: Subject,
+    reading: Omit<Reading<Row, Fault>, 'showsEdits'>,
+    signal: AbortSignal | undefined,
+    changeOf: (projected: Projected<Row, Fault>) => Change
+  ): AsyncIterableIterator<Change> {
+    const returned = new AbortController()
+    const over = signal === undefined ? returned.signal : AbortSignal.any([signal, returned.signal])
+    const changes = this.#changes(subject, { ...reading, showsEdits: false }, over, changeOf)
+    return {
+      next: () => changes.next(),
+      // A generator alone would let `return` wait for the next change.
+      return: () => {
+        returned.abort()
+        return changes.return(undefined)
+      },
+      [Symbol.asyncIterator]() {
+        return this
+      }
+    }
+  }
+
+  /** Shows the state with this tab's edits on top, until the signal aborts or the peer stops. It goes on after every other error. */
+  follow<Row, Fault>(
+    subject: Subject,
+    reading: Omit<Reading<Row, Fault>, 'showsEdits'>,
+    signal: AbortSignal,
+    follower: Follower<Row, Fault>
+  ): void {
+    let stop: () => void
+    const begin = (): void => {
+      const changed = (): void => follower.show(projection.snapshot())
+      const ended = (error: unknown): void => {
+        if (error === undefined) return
+        if (!isClosed(error)) stop = this.#link.clock.schedule(retryMs, begin)
+        follower.fail(error as StoreError)
+      }
+      const projection = this.#open(subject, { ...reading, showsEdits: true }, { changed, ended })
+      stop = () => projection.close()
+      projection.refresh()
+    }
+    signal.addEventListener('abort', () => stop())
+    begin()
+  }
+
+  async *#changes<Row, Fault, Change>(
+    subject: Subject,
+    reading: Reading<Row, Fault>,
+    over: AbortSignal,
+    changeOf: (projected: Projected<Row, Fault>) => Change
+  ): AsyncGenerator<Change, undefined, undefined> {
+    if (over.aborted) return
+    let wake = (): void => undefined
+    let end: { readonly error: unknown } | undefined
+    let shown: Projected<Row, Fault> | undefined
+    // A mirror that is there already may lack a write whose answer the caller has seen, or the rest of a larger limit.
+    const isShared = this.#find(subject) !== undefined
+    let isBehind = isShared
+    const ended = (error?: unknown): void => {
+      end ??= { error }
+      projection.close()
+      wake()
+    }
+    const projection = this.#open(subject, reading, { changed: () => wake(), ended })
+    const aborted = (): void => ended()
+    over.addEventListener('abort', aborted)
+    projection.refresh()
+    if (isShared) void projection.caughtUp().then(() => ((isBehind = false), wake()))
+    try {
+      while (end === undefined) {
+        const now = projection.snapshot()
+        const isReady = shown !== undefined || (now.isKnown && !isBehind && (!isShared || projection.isFull))
+        if (isReady && now !== shown) yield changeOf((shown = now))
+        else await new Promise<void>(resolve => (wake = resolve))
+      }
+      if (end.error !== undefined && !isClosed(end.error)) throw end.error as Error
+    } finally {
+      over.removeEventListener('abort', aborted)
+      projection.close()
+    }
+  }
+
+  #open<Row, Fault>(subject: Subject, reading: Reading<Row, Fault>, events: ProjectionEvents): Projection<Row, Fault> {
+    const mirror = this.#find(subject) ?? this.#begin(subject)
+    const projection = new Projection({ mirror, edits: this.edits, clock: this.#link.clock }, reading, events)
+    mirror.add(projection)
+    return projection
+  }
+
+  #find(subject: Subject): Mirror | undefined {
+    return this.#mirrors.get(subject.prefix)?.find(mirror => isSameSubject(mirror.subject, subject))
+  }
+
+  #begin(subject: Subject): Mirror {
+    const { prefix } = subject
+    const others = (): readonly Mirror[] => this.#mirrors.get(prefix)?.filter(each => each !== mirror) ?? []
+    const mirror: Mirror = new Mirror(this.#link, subject, {
+      told: (key, siblings) => this.edits.told(mirror, key, siblings),
+      ended: () => void (others().length > 0 ? this.#mirrors.set(prefix, others()) : this.#mirrors.delete(prefix))
+    })
+    this.#mirrors.set(prefix, [...others(), mirror])
+    return mirror
+  }
+
+  /** The mirrors in whose range a key lies, each with the name that it has there. */
+  #of(key: Uint8Array): readonly (readonly [Mirror, name: string])[] {
+    if (this.#mirrors.size === 0) return []
+    const [whole, list] = [toMapKey(key), partsOf(key)?.[0]]
+    const prefixes = list === undefined ? [whole] : [whole, toMapKey(listPrefix(list))]
+    return prefixes
+      .flatMap(prefix => this.#mirrors.get(prefix) ?? [])
+      .flatMap(mirror => {
+        const name = nameIn(mirror.subject, whole)
+        return name === undefined ? [] : [[mirror, name] as const]
+      })
+  }
+}
+
+function isClosed(error: unknown): boolean {
+  return isStoreError(error) && error.code === 'ERR_CLOSED'
+}

@@ -1,0 +1,175 @@
+/**
+ * What one watch or live value sees of a mirror: the items within its limit, each turned into a row. Only items that have changed are turned
+ * again, so a change costs one copy of an array beside that. Many items are turned in slices.
+ */
+import type { Clock } from '../../ports/clock.ts'
+import type { RangeChange } from '../api/requests.ts'
+import type { RangeState, ViewItem } from '../watch/patches.ts'
+import type { Edits } from './edits.ts'
+import type { Mirror, Reader } from './mirror.ts'
+import { Slice } from './slice.ts'
+import { SortedRows } from './sorted-rows.ts'
+
+/** An item may give a row, a fault that says why it cannot be read, both or neither. */
+export interface Turned<Row, Fault> {
+  readonly row?: Row | undefined
+  readonly fault?: Fault | undefined
+}
+
+export interface Reading<Row, Fault> extends Pick<Reader, 'limit' | 'showsEdits'> {
+  /** Must not throw. `before` is the row that the item had so far. */
+  turn(item: ViewItem, before: Row | undefined): Turned<Row, Fault>
+}
+
+export interface Projected<Row, Fault> extends Omit<RangeChange, 'entries'> {
+  readonly rows: readonly Row[]
+  readonly faults: readonly Fault[]
+  /** False until the first read. The rows are only this tab's edits then. */
+  readonly isKnown: boolean
+  /** True if the first read is not even on its way, because the device is offline. */
+  readonly isUnavailable: boolean
+}
+
+export interface ProjectionEvents {
+  /** The snapshot may have changed. */
+  changed(): void
+  ended(error: unknown): void
+}
+
+export class Projection<Row, Fault> implements Reader {
+  readonly limit: number
+  readonly showsEdits: boolean
+  readonly #parts: { readonly mirror: Mirror; readonly edits: Edits; readonly clock: Clock }
+  readonly #reading: Reading<Row, Fault>
+  readonly #events: ProjectionEvents
+  readonly #rows: SortedRows<Row>
+  readonly #faults: SortedRows<Fault>
+  /** Items that have changed since they were turned. */
+  readonly #touched = new Set<string>()
+  /** The cursors up to which it is to have rows, and up to which it has them. */
+  #reach: string
+  #filled: string
+  #state: RangeState | undefined
+  #last: { readonly next: string; readonly projected: Projected<Row, Fault> } | undefined
+  #cancelSlice: (() => void) | undefined
+
+  constructor(parts: { mirror: Mirror; edits: Edits; clock: Clock }, reading: Reading<Row, Fault>, events: ProjectionEvents) {
+    const { order } = parts.mirror.subject
+    this.limit = reading.limit
+    this.showsEdits = reading.showsEdits
+    this.#parts = parts
+    this.#reading = reading
+    this.#events = events
+    this.#rows = new SortedRows(order)
+    this.#faults = new SortedRows(order)
+    this.#reach = this.#filled = order.start
+  }
+
+  /** The same object until something changes. */
+  snapshot(): Projected<Row, Fault> {
+    const { order } = this.#parts.mirror.subject
+    const { from = 'kept', isWhole = false, isKnown = false } = this.#state ?? {}
+    const { names, all } = this.#rows
+    // An edit that adds an entry pushes the last one out of a full window.
+    const isCut = names.length > this.limit
+    const next = isCut ? order.after(names[this.limit - 1] as string) : isKnown ? this.#reach : order.end
+    const last = this.#last?.projected
+    const projected: Projected<Row, Fault> = {
+      rows: isCut ? all.slice(0, this.limit) : all,
+      faults: this.#faults.all,
+      next: next === this.#last?.next ? last?.next : next === order.end ? undefined : Uint8Array.from(next, byte => byte.charCodeAt(0)),
+      from,
+      isWhole,
+      isKnown,
+      isUnavailable: !isKnown && this.#state !== undefined
+    }
+    if (last !== undefined && Object.entries(projected).every(([name, value]) => Reflect.get(last, name) === value)) return last
+    this.#last = { next, projected }
+    return projected
+  }
+
+  /** True unless it waits for the rest of a larger limit, which the mirror is still loading. */
+  get isFull(): boolean {
+    const { state, items } = this.#parts.mirror
+    return items.names.length >= this.limit || state?.next === undefined || state.from === 'kept'
+  }
+
+  touch(name: string): void {
+    this.#touched.add(name)
+  }
+
+  refresh(): void {
+    const { mirror, clock } = this.#parts
+    this.#cancelSlice?.()
+    this.#moveReach()
+    const slice = new Slice(clock)
+    if (this.#turnTouched(slice) && this.#fill(slice)) {
+      this.#state = mirror.state
+      this.#events.changed()
+    } else this.#cancelSlice = clock.schedule(0, () => this.refresh())
+  }
+
+  showEdit(name: string): void {
+    this.#turn(name)
+    this.#events.changed()
+  }
+
+  caughtUp(): Promise<void> {
+    return this.#parts.mirror.caughtUp()
+  }
+
+  end(error: unknown): void {
+    this.#cancelSlice?.()
+    this.#events.ended(error)
+  }
+
+  close(): void {
+    this.#cancelSlice?.()
+    this.#parts.mirror.remove(this)
+  }
+
+  #moveReach(): void {
+    const { mirror, edits } = this.#parts
+    const reach = mirror.reach(this.limit)
+    if (reach === this.#reach) return
+    this.#reach = reach
+    if (mirror.subject.order.precedes(reach, this.#filled)) this.#filled = reach
+    this.#rows.cutAt(reach)
+    this.#faults.cutAt(reach)
+    if (this.showsEdits) for (const name of edits.namesIn(mirror)) this.touch(name)
+  }
+
+  /** False if the slice ended first. */
+  #turnTouched(slice: Slice): boolean {
+    for (const name of this.#touched) {
+      this.#touched.delete(name)
+      if (slice.isOverAfter(this.#turn(name)?.siblings)) return false
+    }
+    return true
+  }
+
+  /** Turns the items that have come within reach. False if the slice ended first. */
+  #fill(slice: Slice): boolean {
+    const { items, state, subject } = this.#parts.mirror
+    if (state === undefined) return true
+    const end = items.countBefore(this.#reach)
+    for (let index = items.countBefore(this.#filled); index < end; index++) {
+      const name = items.names[index] as string
+      if (!slice.isOverAfter(this.#turn(name)?.siblings)) continue
+      this.#filled = subject.order.after(name)
+      return false
+    }
+    this.#filled = this.#reach
+    return true
+  }
+
+  #turn(name: string): ViewItem | undefined {
+    const { mirror, edits } = this.#parts
+    if (!mirror.subject.order.isBefore(name, this.#reach)) return undefined
+    const item = (this.showsEdits ? edits.onTop(mirror, name) : undefined) ?? (mirror.state && mirror.items.get(name))
+    const { row, fault } = item === undefined ? {} : this.#reading.turn(item, this.#rows.get(name))
+    this.#rows.set(name, row)
+    this.#faults.set(name, fault)
+    return item
+  }
+}

@@ -1,0 +1,61 @@
+/** What can be mirrored: a range of a list, or one key. A key counts as a range with one item, so that one mirror serves both. */
+import { toMapKey } from '../../core/bytes.ts'
+import { listPrefix } from '../../core/ring/two-part-key.ts'
+import type { CheckedRange } from '../input/options.ts'
+import type { Link } from '../service/link.ts'
+import type { RangePatch } from '../watch/patches.ts'
+import { backwards, forwards, type Order } from './sorted-rows.ts'
+
+export interface Subject {
+  /** What the keys of its items begin with, as a name. */
+  readonly prefix: string
+  /** The names of its items lie from `from` up to, but without, `to`. */
+  readonly from: string
+  readonly to: string
+  readonly order: Order
+  /** Starts the stream `id` at the running peer. */
+  patches(link: Link, id: string, limit: number, signal: AbortSignal): AsyncIterable<RangePatch>
+}
+
+export function rangeSubject(range: CheckedRange): Subject {
+  return {
+    prefix: toMapKey(listPrefix(range.list)),
+    from: range.from === undefined ? forwards.start : toMapKey(range.from),
+    to: range.to === undefined ? forwards.end : toMapKey(range.to),
+    order: range.reverse ? backwards : forwards,
+    patches: (link, id, limit, signal) => link.call('watchList', { signal }, { ...range, limit }, id)
+  }
+}
+
+/** Its one item has the empty name. */
+export function keySubject(key: Uint8Array): Subject {
+  return {
+    prefix: toMapKey(key),
+    from: '',
+    to: forwards.after(''),
+    order: forwards,
+    async *patches(link, id, _limit, signal) {
+      for await (const change of link.call('watch', { signal }, key, id)) {
+        const { siblings, from, isKnown, isEditable, mark } = change
+        const only = {
+          item: new Uint8Array(0),
+          siblings,
+          get context() {
+            return change.context
+          }
+        }
+        yield { isFirst: false, changed: [only], removed: [], view: { from, isWhole: isKnown, next: undefined, isKnown, isEditable, mark } }
+      }
+    }
+  }
+}
+
+/** The name that a key has in a subject; `undefined` if it lies outside. */
+export function nameIn({ prefix, from, to }: Subject, key: string): string | undefined {
+  const name = key.slice(prefix.length)
+  return key.startsWith(prefix) && name >= from && name < to ? name : undefined
+}
+
+export function isSameSubject(a: Subject, b: Subject): boolean {
+  return a.prefix === b.prefix && a.from === b.from && a.to === b.to && a.order === b.order
+}
