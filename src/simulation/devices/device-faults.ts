@@ -37,7 +37,7 @@ export function deviceActions(stage: DeviceStage): Readonly<Record<DeviceFaultKi
     'login-fails': onDevice(login('signed out')),
     'device-restored': onDevice((fault, device) => restore(fault, device, stage.scene)),
     'device-lost': onDevice((_fault, device) => lose(device, stage.devices)),
-    'app-upgrade': onDevice(upgrade)
+    'app-upgrade': fault => release(fault, stage.devices)
   }
 }
 
@@ -54,10 +54,14 @@ const reloadMidCall: DeviceAction = ({ cluster, random, isOver }, device) => {
   return `${afterMs} ms into its next edit`
 }
 
-const upgrade: DeviceAction = (fault, device) => {
-  if (device.version === 2) return undefined
-  device.version = 2
-  return reload(fault, device)
+/** The second version of the app is released. Most devices load it at once, whether they have a network or not. */
+function release(fault: FaultScene, devices: readonly Device[]): string | undefined {
+  const upgraded = devices.filter(({ version }) => version === 1 && fault.random.below(4) > 0)
+  for (const device of upgraded) {
+    device.version = 2
+    if (device.page !== undefined) reload(fault, device)
+  }
+  return upgraded.length === 0 ? undefined : upgraded.map(({ name }) => name).join()
 }
 
 function close({ cluster, random, isOver }: FaultScene, device: Device, forMs: number, closed: () => void = () => undefined): string {
@@ -118,6 +122,7 @@ function restore(fault: FaultScene, device: Device, scene: Scene): string {
     if (device.host.isRunning) return
     device.host.storage.restore(backup)
     scene.note(device.name, () => 'is restored from its backup')
+    if (device.outage === undefined && fault.random.below(2) === 0) cut(fault, device, 'offline', drawDuration(fault))
     for (const screen of device.screens) screen.forget(0)
     for (const edit of scene.edits.by(device.name)) {
       if (edit.calledAtMs < savedAtMs && !unconfirmed.includes(edit)) continue

@@ -6,6 +6,7 @@ import { damagingKinds, deviceFaultKinds, faultKinds, isLie, messageFaults, type
 import { isBearable } from '../run/forgetting.ts'
 import { withOnly, type RunInput } from '../run/run-profile.ts'
 import type { AppVersion } from './app.ts'
+import { drawHabits, type Habits } from './habits.ts'
 
 export interface DeviceProfile {
   /** A client has a ticket and holds no replicas. A member is a browser that owns a share of the ring once it has settled. */
@@ -28,10 +29,7 @@ export interface DeviceRunProfile {
   readonly edits: number
   /** The mean time between two edits, of whichever users. */
   readonly editEveryMs: number
-  /** The ids that all users edit in each list. */
-  readonly sharedIds: number
-  readonly deletesPerCent: number
-  readonly hasExpiry: boolean
+  readonly habits: Habits
   readonly kinds: readonly FaultKind[]
   readonly faultsEveryMs: number
   readonly longestFaultMs: number
@@ -40,7 +38,7 @@ export interface DeviceRunProfile {
   readonly isCalm: boolean
 }
 
-const callsPerEdit = 4
+const callsPerEdit = 5
 /** The shortest grace period that a peer accepts. */
 const shortGraceMs = 60_000
 const clockKinds: readonly FaultKind[] = ['clock-jump', 'clock-drift']
@@ -54,17 +52,17 @@ export function drawDeviceRun(random: Prng, input: RunInput): DeviceRunProfile {
   const servers = Math.max(Math.min(drawnServers, peers - drawnDevices), 1)
   const roles = (['client', 'member', undefined] as const)[shape.below(3)]
   const devices = Array.from({ length: peers - servers }, (_, index) => drawDevice(random.fork(`device ${index}`), roles))
-  const forgets = shape.below(5) < 2 || input.faults?.includes('device-away') === true
-  const hasExpiry = shape.below(2) === 0
+  const habits = drawHabits(random.fork('habits'))
+  const forgets = habits.forgets || input.faults?.includes('device-away') === true
   const hasServerFaults = shape.below(2) === 0
   const isAllowed = (kind: FaultKind): boolean => {
     if (isLie(kind) || unusedKinds.includes(kind) || (forgets && !isBearable('outliving', kind))) return false
     if (kind === 'device-away' || kind === 'night') return forgets
     // Tickets and expiries are times of the wall clock.
-    if (clockKinds.includes(kind)) return !hasExpiry && devices.every(({ role }) => role === 'member')
+    if (clockKinds.includes(kind)) return !habits.lists.includes('offers') && devices.every(({ role }) => role === 'member')
     return servers > 1 || kind === 'disk-rollback' || !damagingKinds.includes(kind)
   }
-  const kinds = (input.faults ?? drawKinds(random.fork('kinds'), hasServerFaults)).filter(isAllowed)
+  const kinds = (input.faults ?? drawKinds(random.fork('kinds'), habits, hasServerFaults)).filter(isAllowed)
   const network = withOnly(drawNetwork(random.fork('network'), hasServerFaults), input.only)
   const operations = input.operations ?? 200
   const lastsMs = forgets ? 2 * shortGraceMs + shape.below(shortGraceMs) : 10_000 + shape.below(60_000)
@@ -76,12 +74,10 @@ export function drawDeviceRun(random: Prng, input: RunInput): DeviceRunProfile {
     network,
     operations,
     edits: Math.ceil(operations / callsPerEdit),
-    editEveryMs: lastsMs / 75,
-    sharedIds: 1 + shape.below(3),
-    deletesPerCent: forgets ? 15 : 5 * shape.below(3),
-    hasExpiry,
+    editEveryMs: lastsMs / 60,
+    habits,
     kinds,
-    faultsEveryMs: Math.ceil(lastsMs / (6 + shape.below(20))),
+    faultsEveryMs: Math.ceil(lastsMs / (10 + shape.below(20))),
     longestFaultMs: 1000 + shape.below(15_000),
     areClocksRight: !kinds.some(kind => clockKinds.includes(kind)),
     isCalm: !kinds.some(kind => faultKinds.some(other => other === kind)) && messageFaults.every(fault => rateOf(fault, network) === 0)
@@ -95,15 +91,15 @@ function drawDevice(random: Prng, role: DeviceProfile['role'] | undefined): Devi
     settleMs: [0, 10_000, 60_000][random.below(3)] ?? 0,
     ticketMs: random.below(2) === 0 ? 3_600_000 : 10_000 + random.below(30_000),
     distanceMs: random.below(4) === 0 ? 0 : 60 + random.below(90),
-    version: random.below(4) === 0 ? 2 : 1
+    version: random.below(8) === 0 ? 2 : 1
   }
 }
 
-/** Most faults of devices, each twice as likely as one of the few faults of servers. */
-function drawKinds(random: Prng, hasServerFaults: boolean): readonly FaultKind[] {
-  const ofDevices = deviceFaultKinds.filter(kind => random.fork(kind).below(3) > 0)
+/** The faults of the theme, half of the other faults of devices, and a few of servers. One that is named twice is twice as likely. */
+function drawKinds(random: Prng, habits: Habits, hasServerFaults: boolean): readonly FaultKind[] {
+  const ofDevices = deviceFaultKinds.filter(kind => random.fork(kind).below(2) === 0)
   const ofServers = faultKinds.filter(kind => hasServerFaults && random.fork(kind).below(kind === 'disk-rollback' ? 2 : 4) === 0)
-  return [...ofDevices, ...ofDevices, ...ofServers]
+  return [...habits.faults, ...habits.faults, ...ofDevices, ...ofServers]
 }
 
 function drawNetwork(random: Prng, hasFaults: boolean): Partial<NetworkQuality> {

@@ -11,6 +11,7 @@ import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 import { lists, openList, type AppVersion, type List, type Value } from './app.ts'
 import type { DeviceProfile } from './device-profile.ts'
 import type { Edit, Place } from './edits.ts'
+import { oneOf } from './habits.ts'
 import type { Login } from './login.ts'
 import type { Scene } from './scene.ts'
 import { Screen, type Subject } from './screen.ts'
@@ -83,9 +84,9 @@ export class Device {
 
   /** The user goes to another part of the app. */
   navigate(): void {
-    const screen = this.screens[this.#random.below(this.screens.length)]
-    if (screen?.isOpen === true) screen.close()
-    else if (screen !== undefined) this.show(screen)
+    const screen = oneOf(this.#random, this.screens)
+    if (screen.isOpen) screen.close()
+    else this.show(screen)
   }
 
   show(screen: Screen): void {
@@ -182,12 +183,11 @@ export class Device {
 }
 
 function drawSubjects(random: Prng, { profile }: Scene): readonly Subject[] {
-  const used = lists.filter(list => list !== 'offers' || profile.hasExpiry)
-  const anyList = (): List => used[random.below(used.length)] as List
+  const used = [...new Set(profile.habits.lists)]
   return [
     ...used.filter(() => random.below(4) > 0).map(list => ({ list })),
-    { list: anyList(), limit: 1 + random.below(3) },
-    { list: anyList(), id: sharedId(random.below(profile.sharedIds)) }
+    { list: oneOf(random, used), limit: 1 + random.below(3) },
+    { list: oneOf(random, used), id: sharedId(random.below(profile.habits.sharedIds)) }
   ]
 }
 

@@ -34,9 +34,15 @@ export interface Edit extends Place {
   confirmedAtMs: number
   /** True once a refusal, or a restored backup, has taken it out of its device's view. */
   wasWithdrawn: boolean
+  /** True if its device has had the chance to notice that a server lost it, and to send it again. */
+  isRecoverable: boolean
   /** The servers that ever had it on their disks, and since when. */
   readonly holders: Map<PeerId, number>
 }
+
+/** The edits that a story tells, and that a sentence names. */
+const toldMax = 8
+const namedMax = 6
 
 interface Span {
   readonly fromMs: number
@@ -62,12 +68,12 @@ export function newestOf(edits: readonly Edit[]): readonly Edit[] {
   return edits.filter(edit => !edits.some(other => other.saw.has(edit)))
 }
 
+/** Of many edits, only the last are named. */
 export function namesOf(edits: Iterable<Edit>): string {
-  return [...edits].map(({ number }) => `#${number}`).join(' ') || 'nothing'
+  const names = [...edits].map(({ number }) => `#${number}`)
+  const earlier = names.length > namedMax ? [`${names.length - namedMax} earlier edits and`] : []
+  return [...earlier, ...names.slice(-namedMax)].join(' ') || 'nothing'
 }
-
-/** Edits that a story tells. */
-const toldMax = 12
 
 export class Edits {
   readonly #byMark = new Map<string, Edit>()
@@ -94,6 +100,7 @@ export class Edits {
       storedAtMs: Infinity,
       confirmedAtMs: Infinity,
       wasWithdrawn: false,
+      isRecoverable: false,
       holders: new Map()
     }
     this.#byMark.set(edit.mark, edit)
@@ -139,7 +146,7 @@ export class Edits {
   /** The last edits of an entry, one in each line, with the ones that a problem is about. */
   story(place: Place, about: readonly Edit[]): string {
     const latest = this.at(place).slice(-toldMax)
-    const told = this.at(place).filter(edit => latest.includes(edit) || about.slice(0, toldMax).includes(edit))
+    const told = this.at(place).filter(edit => latest.includes(edit) || about.slice(-toldMax / 2).includes(edit))
     return told.map(edit => `\n      ${describeEdit(edit)}`).join('')
   }
 

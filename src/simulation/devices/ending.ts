@@ -43,7 +43,17 @@ export async function checkEnding(scene: Scene, values: ValueChecks, statuses: S
   }
   for (const { checker, what, place } of unrest) scene.found(checker, what, place)
   if (owned === undefined) return
+  for (const device of statuses.keys()) noteRecoverable(scene, device)
   for (const list of lists) for (const place of scene.edits.placesIn(list)) values.finalState(place, owned.get(keyOf(place)))
+}
+
+/** A device keeps its own writes for half a grace period, and sends one again when it sees that the owners have lost it. */
+function noteRecoverable(scene: Scene, device: Device): void {
+  if (scene.hadFailingDisk(device.name)) return
+  for (const edit of scene.edits.by(device.name)) {
+    const isRecent = scene.nowMs - edit.calledAtMs < scene.profile.graceMs / 2
+    edit.isRecoverable = isRecent && !edit.wasWithdrawn && device.screensOf(edit).some(({ isCurrent }) => isCurrent)
+  }
 }
 
 function tidy(device: Device, status: SyncStatus): void {

@@ -89,9 +89,12 @@ export class Scene {
 
   /** True if the damage of a server's disk may have destroyed the only copy of an edit that a server had. */
   mayBeDestroyed(edit: Edit): boolean {
-    if ([...edit.holders.keys()].some(holder => holder !== this.faults.victim)) return false
+    const { victim } = this.faults
+    const isSafe = [...edit.holders.keys()].some(holder => holder !== victim && !this.cluster.departed.has(holder))
+    if (victim === undefined || isSafe || edit.isRecoverable) return false
+    const arrivedAtMs = edit.holders.get(victim) ?? receivedAtMs(edit)
     // A delete leaves no mark on a disk, so only its call and its confirmation say when it arrived.
-    const [fromMs, untilMs] = edit.kind === 'delete' ? [edit.calledAtMs, edit.confirmedAtMs] : [receivedAtMs(edit), receivedAtMs(edit)]
+    const [fromMs, untilMs] = edit.kind === 'delete' ? [edit.calledAtMs, edit.confirmedAtMs] : [arrivedAtMs, arrivedAtMs]
     return this.faults.events.some(({ kind, atMs }) => {
       if (!damagingKinds.includes(kind) || fromMs > atMs + this.profile.longestFaultMs + aftermathMs) return false
       // A rollback returns to the moment at which the fault began.

@@ -2,17 +2,16 @@
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { Prng } from '../../core/prng.ts'
-import { blankValue, changed, hasStock, type Change, type List, type Value } from './app.ts'
+import { blankValue, changed, hasStock, type Change, type Value } from './app.ts'
 import { sharedId, type Device, type Page } from './device.ts'
 import type { EditChecks } from './edit-checks.ts'
 import { describeEdit, keyOf, type Edit, type Place } from './edits.ts'
+import { amountOf, drawChange, oneOf } from './habits.ts'
 import { wallMsAt } from './login.ts'
 import type { Scene } from './scene.ts'
 
 type Call = (page: Page) => Promise<{ readonly durable: boolean } | undefined>
 
-const tags = ['new', 'sale']
-const goods = ['eggs', 'milk']
 /** An app repeats a call whose answer it missed only if it is opened again this soon. */
 const repeatsWithinMs = 10_000
 
@@ -35,12 +34,12 @@ export class User {
   /** Makes up to `editsMax` edits of one entry without waiting for any of them, as one who types. */
   act(page: Page, editsMax: number): void {
     const random = this.#random
-    const { sharedIds, hasExpiry, deletesPerCent } = this.#scene.profile
-    const list = this.#oneOf<List>(['carts', 'carts', 'carts', 'notes', hasExpiry ? 'offers' : 'notes'])
+    const { sharedIds, lists, deletesPerCent } = this.#scene.profile.habits
+    const list = oneOf(random, lists)
     if (random.below(10) === 0)
-      return this.#put(page, { list, id: `${this.#oneOf(['a', 'k', 'x'])}${this.#scene.edits.all.length}` }, 'create')
+      return this.#put(page, { list, id: `${oneOf(random, ['a', 'k', 'x'])}${this.#scene.edits.all.length}` }, 'create')
     const known = this.#scene.edits.placesIn(list)
-    const place = known.length > 0 && random.below(3) === 0 ? this.#oneOf(known) : { list, id: sharedId(random.below(sharedIds)) }
+    const place = known.length > 0 && random.below(4) === 0 ? oneOf(random, known) : { list, id: sharedId(random.below(sharedIds)) }
     for (let left = Math.min(random.below(4) === 0 ? 2 + random.below(3) : 1, editsMax); left > 0; left--) {
       if (random.below(100) < deletesPerCent) this.#delete(page, place)
       else if (list !== 'carts' && random.below(2) === 0) this.#put(page, place, 'put')
@@ -67,6 +66,7 @@ export class User {
     const random = this.#random.fork(edit.mark)
     const isNoted = place.list === 'carts' && random.below(8) === 0
     const requestId = isNoted ? toHex(Uint8Array.from({ length: 16 }, () => random.below(256))) : undefined
+    const field = place.list === 'carts' ? oneOf(random, this.#scene.profile.habits.fields) : 'registers'
     const mayCreate = !isNoted && random.below(4) > 0
     const call: Call = calling => {
       const change = (value: Value | undefined): Value | undefined => {
@@ -79,7 +79,7 @@ export class User {
         if (value === undefined) edit.begins = hasStock(place.list, calling.version) ? 'with stock' : 'without stock'
         else edit.expiresAtMs = Math.max(...saw.map(({ expiresAtMs }) => expiresAtMs))
         if (isNoted) edit.change = { addToCount: edit.number }
-        else edit.change = value === undefined ? this.#firstChange(edit) : drawChange(random, edit, value)
+        else edit.change = value === undefined ? this.#firstChange(edit) : drawChange(random, field, edit.number, value)
         this.#checks.made(this.device, calling, edit)
         return changed(value ?? blankValue(place.list, calling.version), edit.change, edit.mark)
       }
@@ -136,31 +136,4 @@ export class User {
       else this.#noted.delete(edit)
     }
   }
-
-  #oneOf<Item>(items: readonly Item[]): Item {
-    return items[this.#random.below(items.length)] as Item
-  }
-}
-
-/** Amounts are far apart, so that the sum of two is never taken for a third one plus some counts. */
-function amountOf(edit: number): number {
-  return 1_000_000 + edit * 1000
-}
-
-/** Every change alters the value, since an `update` states only what it changed. */
-function drawChange(random: Prng, { number, list }: Edit, value: Value): Change {
-  const [tag, good] = [tags[random.below(tags.length)] as string, goods[random.below(goods.length)] as string]
-  const quantity = value.goods[good]
-  const ofRegisters: readonly Change[] = [{ title: `t${number}` }, { done: !value.done }]
-  const addToGood: Change = { addToGood: { name: good, by: 2 + random.below(20) } }
-  const ofCarts: readonly Change[] = [
-    { addToCount: number },
-    value.stock === undefined ? { amount: amountOf(number) } : { addToStock: 1 + random.below(9) },
-    value.tags.includes(tag) && random.below(3) > 0 ? { removeTag: tag } : { addTag: tag },
-    addToGood,
-    quantity !== undefined && quantity > 1 ? { addToGood: { name: good, by: -1 - random.below(quantity - 1) } } : addToGood,
-    quantity === undefined ? addToGood : { removeGood: good }
-  ]
-  const changes = list === 'carts' ? [...ofRegisters, ...ofCarts] : ofRegisters
-  return changes[random.below(changes.length)] as Change
 }
