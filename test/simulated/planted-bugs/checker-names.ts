@@ -1,5 +1,8 @@
 /** Names the checker that a problem came from, by the form of its text. */
+import { checkers as ofDevices } from '../../../src/simulation/devices/scene.ts'
+
 const checkers: readonly (readonly [pattern: RegExp, name: string])[] = [
+  ...Object.entries(ofDevices).map(([word, name]) => [new RegExp(`^${word}: at`), name] as const),
   [/STALE:/, 'acknowledged write not read from who has it'],
   [/MOVED:/, 'acknowledged write missed because of a ring change'],
   [/^a list shows|^\w+ shows \w+ as/, 'list shown wrongly'],

@@ -2,7 +2,7 @@
  * Simulates seeds on one copy of the sources until one fails, and reports each to the parent. It is a separate process, because each
  * copy has its own modules, and a planted bug may loop for ever or exhaust the memory.
  *
- *   node hunt.ts FOLDER SEED,SEED,…
+ *   node hunt.ts FOLDER SEED,SEED,… [devices]
  *
  * The seeds mean the same runs as in `test/simulated/simulation/run.ts`.
  */
@@ -18,9 +18,13 @@ export interface HuntMessage {
 /** Client calls in a run. */
 const operations = 300
 
-type Simulate = (options: { readonly seed: number; readonly operations: number }) => Promise<{ readonly problems: readonly string[] }>
+type Simulate = (options: {
+  readonly seed: number
+  readonly operations: number
+  readonly devices: boolean
+}) => Promise<{ readonly problems: readonly string[] }>
 
-const [folder = '', seeds = ''] = process.argv.slice(2)
+const [folder = '', seeds = '', kind] = process.argv.slice(2)
 const { simulate } = (await import(pathToFileURL(join(folder, 'src', 'simulation', 'run', 'simulate.ts')).href)) as { simulate: Simulate }
 
 for (const seed of seeds.split(',').map(Number)) {
@@ -33,7 +37,7 @@ process.disconnect()
 
 async function problemsOf(seed: number): Promise<readonly string[]> {
   try {
-    return (await simulate({ seed, operations })).problems
+    return (await simulate({ seed, operations, devices: kind === 'devices' })).problems
   } catch (error) {
     return [`the run broke: ${error instanceof Error ? error.message : String(error)}`]
   }

@@ -31,11 +31,14 @@ export function isFoundBy({ folder }: Planting, test: string): Promise<boolean> 
   return once(child, 'exit').then(([code]) => code === 1)
 }
 
-/** Runs `seeds` with the sources of `planting`, until one fails. */
-export function hunt({ folder }: Planting, seeds: readonly number[]): Promise<Catch> {
+/** Runs `seeds` with the sources of `planting`, until one fails. With `devices` these are runs with users' devices. */
+export function hunt({ folder }: Planting, seeds: readonly number[], devices = false): Promise<Catch> {
   const startedAt = performance.now()
   return new Promise(resolve => {
-    const child = fork(script, [folder, seeds.join()], { execArgv: [`--max-old-space-size=${heapMebibytesMax}`], silent: true })
+    const child = fork(script, [folder, seeds.join(), devices ? 'devices' : 'keys'], {
+      execArgv: [`--max-old-space-size=${heapMebibytesMax}`],
+      silent: true
+    })
     let done = 0
     let problems: readonly string[] = []
     let isTooSlow = false

@@ -16,6 +16,8 @@ export interface PlantedBug {
   readonly replace: string
   /** The test below `test/` that finds the bug, if seeds rarely reach it. */
   readonly foundBy?: string
+  /** True for a bug that the runs with users' devices find. */
+  readonly devices?: boolean
 }
 
 export const plantedBugs: readonly PlantedBug[] = [

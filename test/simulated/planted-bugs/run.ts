@@ -40,11 +40,12 @@ const isUsable = Number.isInteger(seeds) && seeds > 0 && Number.isInteger(worker
 if (isUsable) {
   const startedAt = performance.now()
   const found = await huntAll()
-  const clean = await control(new Set(bugs.flatMap(({ name }) => known[name] ?? [])))
+  const clean = await control(false)
+  const cleanWithDevices = await control(true)
   const seconds = (performance.now() - startedAt) / 1000
   console.log(`\n${found} of ${bugs.length} planted bugs were found within ${range.length} seeds, in ${seconds.toFixed(0)} s`)
   if (values.keep) await writeFile(new URL('finding-seeds.json', import.meta.url), `${JSON.stringify(sorted(known), undefined, 2)}\n`)
-  process.exitCode = clean && found === bugs.length ? 0 : 1
+  process.exitCode = clean && cleanWithDevices && found === bugs.length ? 0 : 1
 } else {
   console.error(
     `Usage: npm run long -- planted-bugs [--only NAME] [--seeds N] [--workers N]\n${plantedBugs.map(({ name }) => `  ${name}`).join('\n')}`
@@ -62,15 +63,22 @@ function sorted(seedsByBug: Readonly<Record<string, number>>): Readonly<Record<s
   )
 }
 
-/** True when the unchanged sources pass these seeds. */
-async function control(caughtBy: ReadonlySet<number>): Promise<boolean> {
+/** The seeds that found these bugs, in runs with devices or in runs without. */
+function seedsOf(some: readonly PlantedBug[], withDevices: boolean): readonly number[] {
+  return some.flatMap(({ name, devices = false }) => (devices === withDevices ? (known[name] ?? []) : []))
+}
+
+/** True when the unchanged sources pass the seeds that found bugs. */
+async function control(devices: boolean): Promise<boolean> {
+  const caughtBy = new Set(seedsOf(bugs, devices))
+  if (caughtBy.size === 0) return true
   const planting = plant(undefined)
   try {
     const waiting = [...caughtBy].sort((a, b) => a - b)
     let clean = true
     const work = async (): Promise<void> => {
       for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-        const { seed, problems } = await hunt(planting, [next])
+        const { seed, problems } = await hunt(planting, [next], devices)
         if (seed !== undefined) console.log(`without any bug seed ${seed} fails: ${problems[0] ?? ''}`)
         clean &&= seed === undefined
       }
@@ -111,8 +119,8 @@ async function huntOne(bug: PlantedBug): Promise<boolean> {
       console.log(line(bug.name, 'test', '-', isFound ? bug.foundBy : `NOT FOUND by ${bug.foundBy}: ${bug.breaks}`))
       return isFound
     }
-    const own = known[bug.name]
-    const caught = await hunt(planting, [...new Set([...(own === undefined ? [] : [own]), ...Object.values(known), ...range])])
+    const { devices = false } = bug
+    const caught = await hunt(planting, [...new Set([...seedsOf([bug, ...plantedBugs], devices), ...range])], devices)
     if (caught.seed === undefined) delete known[bug.name]
     else known[bug.name] = caught.seed
     tell(bug, caught)

@@ -18,6 +18,7 @@ import type { ReportedRun } from '../../../src/cli/seeds/worker.ts'
 import { WorkerPool } from '../../../src/cli/seeds/worker-pool.ts'
 import { addTotals, noTotals, type SimulationTotals } from '../../../src/entry/simulation.ts'
 import findingSeeds from '../planted-bugs/finding-seeds.json' with { type: 'json' }
+import { plantedBugs } from '../planted-bugs/planted-bugs.ts'
 import { isLong, sample } from '../../setup/sample.ts'
 import { failedSeeds } from './failed-seeds.ts'
 
@@ -57,7 +58,12 @@ function check(name: string, isGood: boolean): void {
 }
 
 async function runFailedSeeds(pool: WorkerPool): Promise<{ totals: SimulationTotals; failures: readonly ReportedRun[] }> {
-  const finding = [...new Set(Object.values(findingSeeds))].map(seed => ({ seed, operations }))
+  const needsDevices = (name: string): boolean => plantedBugs.some(bug => bug.name === name && bug.devices === true)
+  const finding = Object.entries(findingSeeds).map(([name, seed]) => ({
+    seed,
+    operations,
+    ...(needsDevices(name) ? { devices: true } : {})
+  }))
   // `npm test` takes the latest: a seed repeats its fault only until the protocol's timing changes.
   const kept = report === undefined || isLong ? failedSeeds : failedSeeds.slice(-latestFailedSeeds)
   const all = [...kept.map(({ found: _found, ...options }) => options), ...finding]
