@@ -267,7 +267,7 @@ export const laneQueueBytesMax: number = 8 * 1024 * 1024
 export const helloBytesMax: number = 64 * 1024
 /** Inbound connections that are not admitted yet, in total; past it the oldest of the address that has the most is ended. */
 export const strangersMax = 256
-/** Inbound connections from one address that are not admitted yet; past it the oldest is ended. */
+/** Inbound connections from one address that wait for a handshake, and as many that are in one; past it the oldest is ended. */
 export const strangersOfHostMax = 128
 /** Bytes that a connection may send before admission: its hello and the data right after it. */
 export const strangerBytesMax: number = 256 * 1024
@@ -275,7 +275,7 @@ export const strangerBytesMax: number = 256 * 1024
 export const strangerFramesMax = 128
 /** Control frames of the muxer that may wait while a connection is full; past it the connection is ended. */
 export const unreadFramesMax = 4096
-/** Handshakes that a peer makes in a second with connections that are not admitted yet; the others wait for their turn. */
+/** Handshakes that a peer makes in a second that do not end with an admitted peer; further connections wait for their turn. */
 export const handshakesPerSecondMax = 25
 /** Burst size of {@link handshakesPerSecondMax}. */
 export const handshakesAtOnceMax = 50
@@ -333,7 +333,7 @@ export const dialsMax = 8
 export const relayReservationsMax = 2
 /** STUN and TURN servers of a peer; more are refused with `ERR_OPTIONS`. */
 export const iceServersMax = 16
-/** Reservations that a relay grants; past it it refuses. */
+/** Connected peers that have a reservation at a relay; past it it refuses. */
 export const relayGrantsMax = 1000
 /** Longest gossip message in bytes; a longer one is not decoded. (*wire*) */
 export const gossipBytesMax: number = 64 * 1024

@@ -12,8 +12,8 @@ import { DialBudget } from './dial-budget.ts'
 import { dialPlan, isWebRtc, patientDialMs, type DialContext, type DialTry } from './dial-plan.ts'
 import { JoinAddresses } from './join-addresses.ts'
 import { isUrl } from './join-url.ts'
-import { dialObstacle, Obstacles, refusal, type ObstaclesOptions } from './obstacles.ts'
-import { fetchPeerList, webSocketAddress } from './peer-list.ts'
+import { dialObstacle, listedObstacle, Obstacles, refusal, unreadList, type ObstaclesOptions } from './obstacles.ts'
+import { fetchPeerList, webSocketAddress, type PeerList } from './peer-list.ts'
 import { otherPeerWords } from './private-parts.ts'
 import { isBetter, type Reach } from './reach.ts'
 import type { Session } from './session.ts'
@@ -53,6 +53,8 @@ class NoAnswerError extends Error {}
 export class Dialler {
   readonly entrances: JoinAddresses
   readonly obstacles: Obstacles
+  /** The paths of the URLs to join by, for each origin whose edge peer stands behind one. */
+  readonly webSocketPaths: Map<string, string> = new Map()
   readonly #needs: DiallerOptions
   readonly #context: DialContext
   /** The expected peer id for each address (without its id) at which a different peer answered. */
@@ -110,12 +112,14 @@ export class Dialler {
 
   /** Asks the server before every attempt: its peers may have moved, or have new identities. */
   async #dialListed(url: string, present: Reach, signal: AbortSignal, failures: number | undefined): Promise<PeerId> {
-    let addresses: readonly string[] | undefined
+    let list: PeerList | undefined
     const server = parseAddress(webSocketAddress(new URL(url)))
     const barrier = server === undefined ? undefined : this.#barrier(server, true)
     try {
       if (barrier !== undefined) throw new Error(barrier.message)
-      addresses = await fetchPeerList(url, signal, this.#needs.options.clock)
+      list = await fetchPeerList(url, signal, this.#needs.options.clock)
+      const { addresses, webSocket } = list
+      if (webSocket !== undefined && webSocket.path !== '/') this.webSocketPaths.set(webSocket.origin, webSocket.path)
       this.#listed.set(url, addresses)
       // All edge peers may be given the same URL, also the one that it names.
       if (addresses.some(address => address.endsWith(this.#needs.self))) this.entrances.answered(url)
@@ -126,8 +130,10 @@ export class Dialler {
     } catch (error) {
       if (signal.aborted) throw error
       if (!isLasting(error)) this.entrances.failed({ text: url, peer: undefined }, error)
-      const unlisted: Obstacle = barrier ?? { reason: 'no-answer', message: error instanceof Error ? error.message : String(error) }
-      this.obstacles.set(url, addresses === undefined ? unlisted : this.#obstacle(addresses, error))
+      this.obstacles.set(
+        url,
+        list === undefined ? (barrier ?? unreadList(error)) : listedObstacle(list, this.#obstacle(list.addresses, error))
+      )
       throw error
     }
   }

@@ -8,6 +8,7 @@ import { webRtcHandshakesMax, webSocketBytesMax } from '../../core/limits.ts'
 import { hostText } from './addresses.ts'
 import { peerListPath } from './peer-list.ts'
 import { requiredPart, requiredParts } from './private-parts.ts'
+import { clientsBehind, type ClientOf } from './proxies.nodejs.ts'
 import type { Stranger } from './strangers.ts'
 import type { Entrance, TransportFactory } from './transport-set.ts'
 import { endedBy } from './web-sockets.ts'
@@ -51,7 +52,8 @@ export function guardedTcp(factory: TransportFactory, entrance: Entrance): Trans
 export function guardedWebSockets(factory: TransportFactory, entrance: Entrance): TransportFactory {
   return withListeners(factory, created => {
     const listener = requiredPart<WebSocketListener>(requiredParts.webSocketListener, created)
-    listener.server.on('connection', socket => watch(socket, entrance))
+    const clientOf = clientsBehind(entrance.proxies ?? [])
+    listener.server.on('connection', socket => watch(socket, entrance, clientOf))
     guardUpgrades(listener, entrance)
   })
 }
@@ -69,8 +71,9 @@ function withListeners(factory: TransportFactory, guard: (listener: Listener) =>
   }
 }
 
-function watch(socket: Socket, entrance: Entrance): void {
-  const stranger = entrance.came(hostText(socket.remoteAddress ?? ''), socket.remotePort ?? 0, () => socket.destroy())
+function watch(socket: Socket, entrance: Entrance, clientOf?: ClientOf): void {
+  const host = hostText(socket.remoteAddress ?? '')
+  const stranger = entrance.came(host, socket.remotePort ?? 0, () => socket.destroy())
   stranger.owesHandshake()
   socket.once('close', () => stranger.left())
   // A `data` listener would start consuming the stream, so wrap `push` instead.
@@ -87,7 +90,7 @@ function watch(socket: Socket, entrance: Entrance): void {
     // The client hung up before its turn.
     if (part === null) return socket.destroy().readable
     stranger.sent(part.length)
-    if (early.push(part) === 1) stranger.speaks(listen)
+    if (early.push(part) === 1) stranger.speaks(listen, clientOf?.(host, part))
     return true
   }
 }
@@ -111,8 +114,13 @@ function guardUpgrades(listener: WebSocketListener, entrance: Entrance): void {
     const answer = (status: number, headers: OutgoingHttpHeaders, text: string): void =>
       void response.writeHead(status, { ...headers, connection: 'close' }).end(text, () => request.socket.destroy())
     if (!entrance.isWelcome(request)) answer(403, {}, unwelcomeText)
-    else if (request.url === peerListPath && entrance.peerList !== undefined) answer(200, peerListHeaders, entrance.peerList)
-    else answer(400, {}, 'This port takes WebSockets only.\n')
+    // A proxy may pass on the path that the peer stands behind.
+    else if (request.url?.endsWith(peerListPath) === true && entrance.peerList !== undefined)
+      answer(200, peerListHeaders, entrance.peerList())
+    else {
+      if (request.headers['sec-websocket-key'] !== undefined) entrance.missedUpgrade?.()
+      answer(400, {}, 'This port takes WebSockets only.\n')
+    }
   }
   const handleUpgrade = wsServer.handleUpgrade.bind(wsServer)
   wsServer.handleUpgrade = (request, socket, head, done) =>

@@ -2,6 +2,9 @@
  * Rate-limits handshakes with strangers, so that members are still served. Each takes 7 to 18 ms of a peer's only thread, and can cost an
  * attacker almost nothing. The priority is: addresses that members came from, then those that were passed over before, then those without a
  * recent turn. Among equals the newest goes first, because the oldest are about to time out.
+ *
+ * An address may be that of a proxy. Its turn goes to the client that has the fewest connections waiting, and to that client's newest and
+ * oldest in alternation: somebody who keeps connecting would always be the newest.
  */
 import { familiarHostsMax, handshakesAtOnceMax, handshakesPerSecondMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
@@ -11,17 +14,27 @@ const everyMs = 1000 / handshakesPerSecondMax
 /** Time after which an address counts as new again. */
 const forgetTurnMs = 10_000
 
+interface Waiter {
+  /** Whom a proxy names; empty if nobody. */
+  readonly client: string
+  readonly begin: () => void
+}
+
 export class HandshakeTurns {
   readonly #clock: Clock
   readonly #isFamiliar: (host: string) => boolean
-  readonly #waiting = new Map<string, Set<() => void>>()
+  readonly #waiting = new Map<string, Set<Waiter>>()
   /** When addresses had their last turn. */
   readonly #turnsMs = new RecentMap<string, number>(familiarHostsMax)
   /** Addresses that got no turn. They have priority next time, so a newcomer does not depend on luck. */
   readonly #passedOver = new RecentMap<string, true>(familiarHostsMax)
   /** The time until which started handshakes have used up the rate limit. */
   #paidUntilMs = 0
-  #isTimed = false
+  /** Addresses whose last turn went to their newest connection. */
+  readonly #hadNewest = new RecentMap<string, true>(familiarHostsMax)
+  /** When peers last gave their turn back. */
+  readonly #admittedMs = new RecentMap<string, number>(familiarHostsMax)
+  #cancelTimer: (() => void) | undefined
 
   constructor(clock: Clock, isFamiliar: (host: string) => boolean = () => false) {
     this.#clock = clock
@@ -29,21 +42,31 @@ export class HandshakeTurns {
   }
 
   /** Calls `begin` at this stranger's turn, at once under low load. Returns a function that cancels the wait. */
-  wait(host: string, begin: () => void): () => void {
+  wait(host: string, begin: () => void, client = ''): () => void {
+    const waiter = { client, begin }
     const ofHost = this.#waiting.get(host) ?? new Set()
-    this.#waiting.set(host, ofHost.add(begin))
-    if (!this.#isTimed) this.#next()
-    return () => this.#remove(host, begin)
+    this.#waiting.set(host, ofHost.add(waiter))
+    if (this.#cancelTimer === undefined) this.#next()
+    return () => this.#remove(host, waiter)
+  }
+
+  /** A handshake has ended with an admitted peer, so the next may begin. A peer that connects again and again earns no more turns. */
+  giveBack(peer: string): void {
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs - (this.#admittedMs.get(peer) ?? Number.NEGATIVE_INFINITY) < forgetTurnMs) return
+    this.#admittedMs.set(peer, nowMs)
+    this.#paidUntilMs -= everyMs
+    this.#next()
   }
 
   #next(): void {
-    this.#isTimed = false
+    this.#cancelTimer?.()
+    this.#cancelTimer = undefined
     while (this.#waiting.size > 0) {
       const nowMs = this.#clock.monotonicMs()
       const earliestMs = this.#paidUntilMs - (handshakesAtOnceMax - 1) * everyMs
       if (earliestMs > nowMs) {
-        this.#isTimed = true
-        this.#clock.schedule(earliestMs - nowMs, () => this.#next())
+        this.#cancelTimer = this.#clock.schedule(earliestMs - nowMs, () => this.#next())
         return
       }
       this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs) + everyMs
@@ -60,18 +83,28 @@ export class HandshakeTurns {
 
   #begin(host: string, nowMs: number): void {
     const ofHost = this.#waiting.get(host) ?? new Set()
-    const latest = [...ofHost].at(-1)
+    const [fewest = []] = byClient(ofHost).sort((a, b) => a.length - b.length)
+    const wasNewest = this.#hadNewest.take(host) === true
+    if (!wasNewest) this.#hadNewest.set(host, true)
+    const next = fewest.at(wasNewest ? 0 : -1)
     this.#waiting.delete(host)
-    if (latest !== undefined) ofHost.delete(latest)
+    if (next !== undefined) ofHost.delete(next)
     if (ofHost.size > 0) this.#waiting.set(host, ofHost)
     this.#turnsMs.set(host, nowMs)
     this.#passedOver.take(host)
-    latest?.()
+    next?.begin()
   }
 
-  #remove(host: string, begin: () => void): void {
+  #remove(host: string, waiter: Waiter): void {
     const ofHost = this.#waiting.get(host)
-    if (ofHost?.delete(begin) === true) this.#passedOver.set(host, true)
+    if (ofHost?.delete(waiter) === true) this.#passedOver.set(host, true)
     if (ofHost?.size === 0) this.#waiting.delete(host)
   }
+}
+
+/** The connections of each client, in their order. */
+export function byClient<Each extends Pick<Waiter, 'client'>>(connections: Iterable<Each>): (readonly Each[])[] {
+  const clients = new Map<string, Each[]>()
+  for (const each of connections) if (clients.get(each.client)?.push(each) === undefined) clients.set(each.client, [each])
+  return [...clients.values()]
 }

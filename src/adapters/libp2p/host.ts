@@ -4,7 +4,6 @@
  * libp2p's defaults turn away the sixth of simultaneous dials from one IP address, and fail to start when a relay is down. Addresses are
  * therefore listened on one by one after the start: one that cannot be bound is an error that names it, and relays are asked later.
  */
-import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import type { GossipSub } from '@libp2p/gossipsub'
 import { identify } from '@libp2p/identify'
@@ -14,9 +13,8 @@ import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
 import { shownAddress, StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { relayGrantsMax, strangersMax, clientsMax, connectionsOfPeerMax } from '../../core/limits.ts'
+import { strangersMax, clientsMax, connectionsOfPeerMax } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'
-import type { IceServer } from '../../ports/network.ts'
 import { patientDialMs } from './dial-plan.ts'
 import { joiningNoise } from './encrypter.ts'
 import { laneProtocols } from './frame.ts'
@@ -24,21 +22,16 @@ import { gossipService } from './gossip.ts'
 import { addressUpdateStopper, withoutLastHeartbeat } from './leftover-timers.ts'
 import { checkYamux, sturdyYamux } from './muxer.ts'
 import { requiredPart, requiredParts } from './private-parts.ts'
+import { relayServer } from './relay-server.ts'
 import { handshakeMs } from './strangers.ts'
-import type { Entrance, TransportSet } from './transport-set.ts'
+import type { TransportNeeds, TransportSet } from './transport-set.ts'
 
-export interface HostOptions {
-  /** The addresses that it will listen on. They decide which transports are loaded at the start. */
-  readonly listen: readonly string[]
-  readonly seed: Uint8Array
+export interface HostOptions extends TransportNeeds {
   readonly announce: readonly string[]
   readonly relay: boolean
-  readonly iceServers?: readonly IceServer[] | undefined
   readonly topic: string
   readonly transports: TransportSet
   readonly connectionsMax: number
-  readonly logger: Logger | undefined
-  readonly entrance: Entrance
   /** True for peers that may receive gossip. */
   isAdmitted(peer: PeerId): boolean
   isClient(peer: PeerId): boolean
@@ -82,8 +75,6 @@ interface ReservationStore {
 }
 
 const dialsWaitingMax = 500
-/** Connections that one peer may have relayed for it; libp2p's 32 are fewer than a tab may have. */
-const relayedStreamsMax = 256
 
 export async function startHost(options: HostOptions): Promise<Host> {
   const gossip = gossipService(options.topic, options.isAdmitted, options.isClient)
@@ -99,7 +90,7 @@ export async function startHost(options: HostOptions): Promise<Host> {
         guard(requiredPart<Registrar>(requiredParts.registrar, components.registrar), options)
         return { manager, reservations: reservationStore(manager) }
       },
-      ...(options.relay ? { relay: relayServer() } : {})
+      ...(options.relay ? { relay: relayServer } : {})
     }
   })
   const { manager, reservations } = libp2p.services.transports
@@ -142,11 +133,11 @@ function guard(registrar: Registrar, { admission }: HostOptions): void {
 }
 
 async function settings(options: HostOptions): Promise<Omit<Libp2pOptions, 'services'>> {
-  const { transports, connectionsMax, isCut, entrance } = options
+  const { transports, connectionsMax, isCut } = options
   return {
     privateKey: await generateKeyPairFromSeed('Ed25519', options.seed),
     addresses: { listen: [], announce: [...options.announce] },
-    transports: [...(await transports.load(options.logger, entrance, options.listen, options.iceServers ?? []))],
+    transports: [...(await transports.load(options))],
     connectionEncrypters: [joiningNoise(transports.noiseCrypto === undefined ? {} : { crypto: transports.noiseCrypto })],
     streamMuxers: [sturdyYamux()],
     // The network enforces its own limits: libp2p's would refuse members while strangers hold the slots.
@@ -170,13 +161,6 @@ async function settings(options: HostOptions): Promise<Omit<Libp2pOptions, 'serv
       denyOutboundUpgradedConnection: isCut
     }
   }
-}
-
-function relayServer(): ReturnType<typeof circuitRelayServer> {
-  return circuitRelayServer({
-    maxInboundHopStreams: relayedStreamsMax,
-    reservations: { maxReservations: relayGrantsMax, applyDefaultLimit: false }
-  })
 }
 
 /** Listens on each address. Relay reservations are made later, when a relay connects. */
@@ -218,7 +202,7 @@ async function listenAgain(manager: TransportManager, address: string, earlier: 
 /** A plain explanation for common listen errors; otherwise the first line of the error. */
 function reasonOf(error: unknown): string {
   const text = error instanceof Error ? error.message : String(error)
-  if (text.includes('EADDRINUSE')) return 'another process already listens there'
+  if (/EADDRINUSE|Failed to register ICE UDP mux/.test(text)) return 'another process already listens there'
   if (text.includes('EACCES')) return 'this user may not use that port'
   if (text.includes('EADDRNOTAVAIL')) return 'this machine does not have that address'
   return text.split('\n').find(line => line.trim() !== '') ?? text

@@ -7,8 +7,13 @@ import type { TransportSet } from './transport-set.ts'
 const gatherTimeoutMs = 5_000
 
 /** Always names the servers: otherwise libp2p asks those of four companies. */
-export function rtcOptions(servers: readonly IceServer[]): { readonly rtcConfiguration: RTCConfiguration } {
-  return { rtcConfiguration: { iceServers: servers.map(server => ({ ...server, urls: [server.urls].flat() })) } }
+export function rtcConfiguration(servers: readonly IceServer[]): RTCConfiguration {
+  return { iceServers: servers.map(server => ({ ...server, urls: [server.urls].flat() })) }
+}
+
+/** The servers are asked for again for each connection, because the credentials of TURN expire. */
+export function rtcOptions(servers: () => Promise<readonly IceServer[]>): { readonly rtcConfiguration: () => Promise<RTCConfiguration> } {
+  return { rtcConfiguration: async () => rtcConfiguration(await servers()) }
 }
 
 /** Why WebRTC fails, as far as this end can tell. */
@@ -46,7 +51,7 @@ export function judgeCandidates(servers: readonly IceServer[], types: ReadonlySe
 }
 
 async function candidateTypes(servers: readonly IceServer[], stopped: AbortSignal): Promise<ReadonlySet<string>> {
-  const probe = new RTCPeerConnection(rtcOptions(servers).rtcConfiguration)
+  const probe = new RTCPeerConnection(rtcConfiguration(servers))
   const types = new Set<string>()
   const { promise: gathered, resolve } = Promise.withResolvers<void>()
   const end = (): void => resolve()

@@ -33,21 +33,20 @@ import { endpointOf, isPrivateText, parseAddress } from './addresses.ts'
 import { ConnectionSupervisor } from './connection-supervisor.ts'
 import { Dialler, isLasting } from './dialler.ts'
 import { DistantPeers } from './distant-peers.ts'
+import { PeerEntrance } from './entrance.ts'
 import { foreignBytesError, hasForeignBytes } from './foreign-bytes.ts'
 import { laneProtocols } from './frame.ts'
 import { gossipTopic, joinGossip } from './gossip.ts'
 import { sessionBytes, type Hello } from './hello.ts'
 import { startHost, type Host } from './host.ts'
-import { signOfElsewhere, type HttpRequest } from './local-requests.ts'
 import { trustMuxer } from './muxer.ts'
 import { ownAddresses } from './own-addresses.ts'
-import { ownPeerList } from './peer-list.ts'
 import { reachOf, type Reach } from './reach.ts'
 import { RelayReservations } from './relay.ts'
 import { Session, type SessionEvents } from './session.ts'
 import { SessionTable } from './session-table.ts'
 import { Strangers } from './strangers.ts'
-import type { Entrance, TransportSet } from './transport-set.ts'
+import type { TransportSet } from './transport-set.ts'
 
 export interface Libp2pNetworkOptions {
   /** 32 secret bytes that the peer's key pair is derived from. */
@@ -71,8 +70,10 @@ export interface Libp2pNetworkOptions {
    * @default false
    */
   readonly isLocalOnly?: boolean
-  /** @default none */
-  readonly iceServers?: readonly IceServer[]
+  /** Addresses and networks of the proxies that are trusted to name their clients. @default none */
+  readonly proxies?: readonly string[]
+  /** Asked for each WebRTC connection. It must not reject. @default none */
+  readonly iceServers?: () => Promise<readonly IceServer[]>
   readonly transports: TransportSet
   readonly clock: Clock
   readonly random: Random
@@ -119,7 +120,6 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #handlers: NetworkHandlers | undefined
   #stopping: Promise<void> | undefined
   readonly #strangers: Strangers
-  readonly #toldSigns = new Set<string>()
   #isCut = false
   #isLocal = false
   #sessionsSeen = 0
@@ -148,22 +148,24 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   async start(handlers: NetworkHandlers): Promise<void> {
     if (this.#handlers !== undefined) throw new StoreError('ERR_INTERNAL', 'A network is started once.')
     this.#handlers = handlers
-    const { seed, announce, relay, transports, logger } = this.#options
+    const { seed, relay, transports, logger, iceServers = async () => [] } = this.#options
+    const entrance = new PeerEntrance(this.#options, this.#strangers)
     const connectionsMax = this.#connectionsMax
     const isCut = (): boolean => this.#isCut || hasForeignBytes()
     const isAdmitted = (peer: PeerId): boolean => this.#table.current(peer) !== undefined
     const admission = async ({ id }: Connection): Promise<void> => this.#sessions.get(id)?.ready ?? Promise.reject(notInUse())
     const isClient = (peer: PeerId): boolean => handlers.clients?.has(peer) === true
-    const judges = { isCut, isClient, isAdmitted, admission, entrance: this.#entrance() }
+    const judges = { isCut, isClient, isAdmitted, admission, entrance }
     const host = await startHost({
       seed,
       listen: this.#options.listen,
-      announce,
+      announce: entrance.announce,
       relay,
       transports,
       logger,
       connectionsMax,
-      iceServers: this.#options.iceServers,
+      iceServers,
+      webSocketPaths: this.#dialler.webSocketPaths,
       topic: this.#topic,
       ...judges
     })
@@ -317,31 +319,9 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     else session.accept(lane, stream)
   }
 
-  /** Sockets are strangers until their peer is admitted. */
-  #entrance(): Entrance {
-    return {
-      peerList: ownPeerList(this.peerId, this.#options.announce),
-      came: (host, port, end) => this.#strangers.came(host, port, end),
-      isWelcome: request => this.#isWelcome(request)
-    }
-  }
-
-  #isWelcome(request: HttpRequest): boolean {
-    const sign = this.#options.isLocalOnly === true ? signOfElsewhere(request) : undefined
-    if (sign === undefined) return true
-    this.#options.metrics?.count('network.refused')
-    // Each reason is told once, so that strangers cannot fill the log.
-    if (!this.#toldSigns.has(sign))
-      this.#options.logger?.warn('a request was turned away, because a cluster without a secret stays on its machine: give it a secret', {
-        reason: sign
-      })
-    this.#toldSigns.add(sign)
-    return false
-  }
-
   #admitted(session: Session, connection: Connection): void {
     const [host, port] = endpointOf(connection.remoteAddr)
-    this.#strangers.admitted(host, Number(port))
+    this.#strangers.admitted(host, Number(port), session.peer)
     trustMuxer(connection)
     this.#table.opened(session)
     if (this.#table.current(session.peer) === session) void this.#dialler.obstacles.connected(session.peer, connection)

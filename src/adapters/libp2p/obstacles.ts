@@ -6,6 +6,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { IceServer, Obstacle } from '../../ports/network.ts'
 import { parseAddress, type ParsedAddress } from './addresses.ts'
 import { iceObstacle, usesTurn } from './ice.ts'
+import { PeerListError, type PeerList } from './peer-list.ts'
 import type { TransportSet } from './transport-set.ts'
 
 /** How long the result of probing this device's network is used. */
@@ -22,6 +23,27 @@ export function dialObstacle(addresses: readonly string[], barrier: (address: Pa
     : { reason: 'no-answer', message: 'It does not answer: it is not running, or a firewall is in the way.' }
 }
 
+/** Why the list of peers at a URL could not be read. */
+export function unreadList(error: unknown): Obstacle {
+  return {
+    reason: error instanceof PeerListError ? error.reason : 'no-answer',
+    message: error instanceof Error ? error.message : String(error)
+  }
+}
+
+/** Why no address of a list led to a connection. An edge peer that has just served the list is running, so the fault is on the way. */
+export function listedObstacle({ webSocket, missesUpgrades }: PeerList, dialled: Obstacle): Obstacle {
+  if (webSocket === undefined || dialled.reason !== 'no-answer') return dialled
+  if (missesUpgrades) return { reason: 'no-upgrade', message: noUpgradeText }
+  const place = webSocket.origin + webSocket.path
+  return {
+    reason: 'no-answer',
+    message: `The list of peers came, but no WebSocket opens at ${place}. The proxy must pass that path on too, and a page's CSP must allow it.`
+  }
+}
+
+export const noUpgradeText = 'The proxy drops the Upgrade header of WebSockets. It must pass on Upgrade and Connection, over HTTP/1.1.'
+
 export function refusal(message: string): Obstacle {
   return { reason: 'refused', message: `The connection was refused. ${message}` }
 }
@@ -29,7 +51,7 @@ export function refusal(message: string): Obstacle {
 export interface ObstaclesOptions {
   readonly clock: Clock
   readonly transports: TransportSet
-  readonly iceServers?: readonly IceServer[]
+  readonly iceServers?: () => Promise<readonly IceServer[]>
 }
 
 export class Obstacles {
@@ -69,10 +91,10 @@ export class Obstacles {
   }
 
   #probed(): Promise<Obstacle> {
-    const { clock, transports, iceServers = [] } = this.#options
+    const { clock, transports, iceServers = async () => [] } = this.#options
     const atMs = clock.monotonicMs()
     if (this.#probe === undefined || atMs - this.#probe.atMs > probeLastsMs)
-      this.#probe = { atMs, result: iceObstacle(iceServers, transports.platform, this.#stopped.signal) }
+      this.#probe = { atMs, result: iceServers().then(servers => iceObstacle(servers, transports.platform, this.#stopped.signal)) }
     return this.#probe.result
   }
 }

@@ -19,6 +19,12 @@ export function ownAddresses(self: PeerId, texts: readonly string[]): readonly s
   return chosen.slice(0, memberAddressesMax).map(address => address.text)
 }
 
+/** An address to announce without the peer id at its end, if that is not `self`: a peer on a new disk has a new id. */
+export function withoutOtherPeer(text: string, self: PeerId): string {
+  const peer = parseAddress(text)?.peer
+  return peer === undefined || peer === self ? text : text.slice(0, text.lastIndexOf('/p2p/'))
+}
+
 function withPeer(text: string, self: PeerId): string {
   return text.endsWith(`/p2p/${self}`) ? text : `${text}/p2p/${self}`
 }

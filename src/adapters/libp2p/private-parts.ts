@@ -53,6 +53,18 @@ export const requiredParts = {
     members: ['addRelay', 'hasReservation'],
     purpose: 'to stay reachable through relays'
   },
+  relayServer: {
+    package: '@libp2p/circuit-relay-v2',
+    file: 'dist/src/server/index.js',
+    members: ['reservationStore'],
+    purpose: 'to relay for as long as a peer is connected'
+  },
+  relayPlaces: {
+    package: '@libp2p/circuit-relay-v2',
+    file: 'dist/src/server/reservation-store.js',
+    members: ['reservations', 'reserve'],
+    purpose: 'to relay for as long as a peer is connected'
+  },
   tcpListener: {
     package: '@libp2p/tcp',
     file: 'dist/src/listener.js',

@@ -1,8 +1,8 @@
 /**
  * Reservations at relays: how a tab, which nobody can dial, becomes reachable.
  *
- * Every directly connected peer that offers to relay is asked, up to a bound. libp2p renews a reservation while the connection lasts and
- * drops it with the connection. It never asks a relay again that was away, or whose second connection is the one that stays; so what is
+ * Every directly connected peer that offers to relay is asked, up to a bound. A reservation lasts as long as the connection.
+ * libp2p never asks a relay again that was away, or whose second connection is the one that stays; so what is
  * reserved is reviewed here whenever a connection comes or goes, and from time to time.
  */
 import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2'

@@ -5,11 +5,15 @@
  * An honest newcomer needs only a moment, so hoarding slots locks nobody out. Addresses that members came from, and connections whose
  * handshake has begun, are spared while they hold at most half of the slots. Each stranger may send only a little, because libp2p buffers
  * unread data.
+ *
+ * Behind a proxy all come from one address. If the operator trusts the proxy, the address that it names counts instead. Otherwise that name
+ * only decides who gets a turn and who loses a slot among those of the proxy, so a lie gains nothing. Connections that wait for their turn never push out one
+ * whose handshake has begun: somebody who reopens each socket that was closed would otherwise turn over all slots in a moment.
  */
 import type { Clock } from '../../ports/clock.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { familiarHostsMax, strangerBytesMax, strangersMax, strangersOfHostMax } from '../../core/limits.ts'
-import { HandshakeTurns } from './handshake-turns.ts'
+import { byClient, HandshakeTurns } from './handshake-turns.ts'
 
 /** Longest handshake of a socket: some round trips of a slow link. */
 export const handshakeMs = 20_000
@@ -25,14 +29,24 @@ export interface Stranger {
   /** Counts bytes received from the stranger. */
   sent(bytes: number): void
   /** Calls `listen` when the stranger's handshake may start. */
-  speaks(listen: () => void): void
+  speaks(listen: () => void, forwarded?: Forwarded): void
   /** The socket was closed. */
   left(): void
 }
 
+/** The client that a proxy names. */
+export interface Forwarded {
+  readonly address: string
+  readonly isTrusted: boolean
+}
+
 interface Place {
-  readonly host: string
-  readonly port: number
+  /** The network that it counts for. */
+  host: string
+  /** The network of its client, as a proxy names it that is not trusted. */
+  client: string
+  /** Its remote address and port. */
+  readonly socket: string
   readonly end: () => void
   bytes: number
   /** Its handshake has begun. */
@@ -62,37 +76,68 @@ export class Strangers {
   }
 
   came(address: string, port: number, end: () => void): Stranger {
-    const host = networkOf(address)
     const nowMs = this.#clock.monotonicMs()
-    const place: Place = { host, port, end, bytes: 0, isHeard: false, activeMs: nowMs, waitNoLonger: () => {}, cancelTimeout: () => {} }
-    const ofHost = this.#hosts.get(host) ?? new Set<Place>()
-    this.#hosts.set(host, ofHost.add(place))
-    this.#count += 1
-    if (ofHost.size > strangersOfHostMax) this.#end(oldest(ofHost))
-    else if (this.#count > strangersMax) this.#end(oldest(this.#busiest()))
+    const place: Place = {
+      host: networkOf(address),
+      client: '',
+      socket: socketOf(address, port),
+      end,
+      bytes: 0,
+      isHeard: false,
+      activeMs: nowMs,
+      waitNoLonger: () => {},
+      cancelTimeout: () => {}
+    }
+    this.#add(place)
     return {
       owesHandshake: () => this.#endWhenLate(place, nowMs + handshakeMs),
       sent: bytes => this.#sent(place, bytes),
-      speaks: listen => {
-        place.waitNoLonger = this.#turns.wait(host, () => {
-          place.isHeard = true
-          place.activeMs = this.#clock.monotonicMs()
-          listen()
-        })
-      },
+      speaks: (listen, forwarded) => this.#speaks(place, listen, forwarded),
       left: () => this.#free(place)
     }
   }
 
   /** The handshake at this address and port is over; the hello has its own timeout. */
   secured(address: string, port: number): void {
-    for (const place of this.#hosts.get(networkOf(address)) ?? []) if (place.port === port) place.cancelTimeout()
+    for (const place of this.#at(address, port)) place.cancelTimeout()
   }
 
-  /** Frees the slot of an admitted peer. */
-  admitted(address: string, port: number): void {
-    this.#familiar.set(networkOf(address), true)
-    for (const place of this.#hosts.get(networkOf(address)) ?? []) if (place.port === port) this.#free(place)
+  /** Frees the slot of an admitted peer. Its handshake was no stranger's, so a crowd that comes back after a restart is not rate-limited. */
+  admitted(address: string, port: number, peer?: string): void {
+    const places = this.#at(address, port)
+    this.#familiar.set(places[0]?.host ?? networkOf(address), true)
+    for (const place of places) this.#free(place)
+    if (peer !== undefined && places.length > 0) this.#turns.giveBack(peer)
+  }
+
+  #at(address: string, port: number): readonly Place[] {
+    const socket = socketOf(address, port)
+    return [...this.#hosts.values()].flatMap(places => [...places].filter(place => place.socket === socket))
+  }
+
+  #add(place: Place): void {
+    this.#hosts.set(place.host, (this.#hosts.get(place.host) ?? new Set<Place>()).add(place))
+    this.#count += 1
+    this.#limitHost(place)
+    if (this.#count > strangersMax) this.#end(oldest(this.#busiest()))
+  }
+
+  /** Those that wait and those that are heard have a limit each. */
+  #limitHost({ host, isHeard }: Place): void {
+    const alike = [...(this.#hosts.get(host) ?? [])].filter(place => place.isHeard === isHeard)
+    if (alike.length > strangersOfHostMax) this.#end(oldest(alike))
+  }
+
+  #speaks(place: Place, listen: () => void, forwarded: Forwarded | undefined): void {
+    if (forwarded?.isTrusted === true && this.#remove(place)) this.#add(Object.assign(place, { host: networkOf(forwarded.address) }))
+    else place.client = networkOf(forwarded?.address ?? '')
+    const begin = (): void => {
+      place.isHeard = true
+      place.activeMs = this.#clock.monotonicMs()
+      this.#limitHost(place)
+      listen()
+    }
+    place.waitNoLonger = this.#turns.wait(place.host, begin, place.client)
   }
 
   #endWhenLate(place: Place, latestMs: number): void {
@@ -110,12 +155,18 @@ export class Strangers {
   }
 
   #free(place: Place): void {
-    const ofHost = this.#hosts.get(place.host)
-    if (ofHost?.delete(place) !== true) return
-    this.#count -= 1
+    if (!this.#remove(place)) return
     place.waitNoLonger()
     place.cancelTimeout()
+  }
+
+  /** False if it had no slot. */
+  #remove(place: Place): boolean {
+    const ofHost = this.#hosts.get(place.host)
+    if (ofHost?.delete(place) !== true) return false
+    this.#count -= 1
     if (ofHost.size === 0) this.#hosts.delete(place.host)
+    return true
   }
 
   #end(place: Place | undefined): void {
@@ -136,13 +187,14 @@ export class Strangers {
   }
 }
 
-function oldest(places: ReadonlySet<Place>): Place | undefined {
-  let first: Place | undefined
-  for (const place of places) {
-    if (!place.isHeard) return place
-    first ??= place
-  }
-  return first
+/** The slot to give up: the oldest of the client that has the most, and one that still waits if there is any. */
+function oldest(places: Iterable<Place>): Place | undefined {
+  const [busiest = []] = byClient(places).sort((a, b) => b.length - a.length)
+  return busiest.find(({ isHeard }) => !isHeard) ?? busiest[0]
+}
+
+function socketOf(address: string, port: number): string {
+  return `${networkOf(address)} ${port}`
 }
 
 /**

@@ -17,19 +17,30 @@ export interface Entrance {
   /** False for an HTTP request that may neither connect nor read the list of peers. */
   isWelcome(request: HttpRequest): boolean
   /** The contents of `dynamesh.json`. @default not served */
-  readonly peerList?: string
+  peerList?(): string
+  /** A request for a WebSocket has come without its Upgrade header. */
+  missedUpgrade?(): void
+  /** Addresses and networks of the proxies that are trusted to name their clients. @default none */
+  readonly proxies?: readonly string[] | undefined
+}
+
+/** What the transports of one peer are made with. */
+export interface TransportNeeds {
+  readonly seed: Uint8Array
+  /** The addresses that it will listen on. They decide which transports are loaded at the start. */
+  readonly listen: readonly string[]
+  readonly entrance: Entrance
+  readonly iceServers: () => Promise<readonly IceServer[]>
+  /** The path below which a server takes WebSockets, by its origin such as `wss://shop.example`. */
+  readonly webSocketPaths: ReadonlyMap<string, string>
+  readonly logger: Logger | undefined
 }
 
 /** Everything about a platform that the network needs. */
 export interface TransportSet {
   readonly platform: 'nodejs' | 'browser'
   /** Loads the transports that work here; one that is missing is logged and left out. */
-  load(
-    logger: Logger | undefined,
-    entrance: Entrance,
-    listen: readonly string[],
-    iceServers: readonly IceServer[]
-  ): Promise<readonly TransportFactory[]>
+  load(needs: TransportNeeds): Promise<readonly TransportFactory[]>
   /** Ciphers for the connections that are not encrypted by the platform. @default libp2p's own */
   readonly noiseCrypto?: ICryptoInterface
   /** Why this platform cannot or must not dial an address. `isLocal`: the cluster was joined within this network. */

@@ -20,8 +20,8 @@ export const browserTransports: TransportSet = {
   onOffline,
   isOffline: () => !navigator.onLine,
   afterTurn,
-  load: async (_logger, _entrance, _listen, iceServers) => [
-    sturdyWebSockets(),
+  load: async ({ iceServers, webSocketPaths }) => [
+    sturdyWebSockets(webSocketPaths),
     circuitRelayTransport(relayClientOptions),
     ...(typeof RTCPeerConnection === 'undefined' ? [] : [webRTC(rtcOptions(iceServers)), webRTCDirect()])
   ]

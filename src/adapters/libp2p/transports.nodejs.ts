@@ -6,13 +6,11 @@ import { transportSymbol, type Transport } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
 import { StoreError } from '../../core/errors.ts'
 import { connectionsMaxNodejs } from '../../core/limits.ts'
-import type { Logger } from '../../ports/logger.ts'
-import type { IceServer } from '../../ports/network.ts'
 import { allowUnrefOfChannels } from './broadcast-channel.nodejs.ts'
 import { guardedTcp, guardedWebRtc, guardedWebSockets } from './guards.nodejs.ts'
-import { rtcOptions } from './ice.ts'
+import { rtcConfiguration, rtcOptions } from './ice.ts'
 import { nodejsNoiseCrypto } from './noise-crypto.nodejs.ts'
-import { relayClientOptions, type Entrance, type TransportFactory, type TransportSet } from './transport-set.ts'
+import { relayClientOptions, type TransportFactory, type TransportNeeds, type TransportSet } from './transport-set.ts'
 import { sturdyWebSockets } from './web-sockets.ts'
 
 /** Transports for Node.js. */
@@ -22,27 +20,26 @@ export const nodejsTransports: TransportSet = {
   connectionsMax: connectionsMaxNodejs,
   barrier: () => undefined,
   afterTurn: run => void setImmediate(run),
-  load: async (logger, entrance, listen, iceServers) => {
+  load: async needs => {
+    const { entrance, listen, webSocketPaths } = needs
     allowUnrefOfChannels()
     return [
-      guardedWebSockets(sturdyWebSockets(), entrance),
+      guardedWebSockets(sturdyWebSockets(webSocketPaths), entrance),
       guardedTcp(tcp(), entrance),
       circuitRelayTransport(relayClientOptions),
-      ...(listen.some(isWebRtc) ? await loadWebRtc(logger, entrance, iceServers) : [webRtcOnDemand(logger, entrance, iceServers)])
+      ...(listen.some(isWebRtc) ? await loadWebRtc(needs) : [webRtcOnDemand(needs)])
     ]
   }
 }
 
 /** WebRTC needs a native module that does not exist for every platform; a peer without it still has the others. */
-async function loadWebRtc(
-  logger: Logger | undefined,
-  entrance: Entrance,
-  iceServers: readonly IceServer[]
-): Promise<readonly TransportFactory[]> {
+async function loadWebRtc({ logger, entrance, iceServers, seed }: TransportNeeds): Promise<readonly TransportFactory[]> {
   try {
     // Next.js bundles this file for its server, and would fail on the native module.
     const { webRTC, webRTCDirect } = await import(/* webpackIgnore: true */ '@libp2p/webrtc')
-    return [webRTC(rtcOptions(iceServers)), guardedWebRtc(webRTCDirect(rtcOptions([])), entrance)]
+    const { certificateOf } = await import('./certificate.nodejs.ts')
+    const direct = webRTCDirect({ rtcConfiguration: rtcConfiguration([]), certificate: certificateOf(seed) })
+    return [webRTC(rtcOptions(iceServers)), guardedWebRtc(direct, entrance)]
   } catch (error) {
     logger?.warn('WebRTC is not available here; TCP, WebSockets and relays are', { reason: String(error) })
     return []
@@ -54,7 +51,7 @@ function isWebRtc(address: string): boolean {
 }
 
 /** For a peer that only dials. Loading WebRTC takes hundreds of milliseconds, and most edge peers never need it. */
-function webRtcOnDemand(logger: Logger | undefined, entrance: Entrance, iceServers: readonly IceServer[]): TransportFactory {
+function webRtcOnDemand(needs: TransportNeeds): TransportFactory {
   return components => {
     let transports: Promise<readonly Transport[]> | undefined
     return {
@@ -66,7 +63,7 @@ function webRtcOnDemand(logger: Logger | undefined, entrance: Entrance, iceServe
         throw new StoreError('ERR_LISTEN', 'This peer was not started with a WebRTC address.')
       },
       dial: async (address, options) => {
-        transports ??= loadWebRtc(logger, entrance, iceServers).then(factories => factories.map(create => create(components)))
+        transports ??= loadWebRtc(needs).then(factories => factories.map(create => create(components)))
         const transport = (await transports).find(each => each.dialFilter([address]).length > 0)
         if (transport === undefined) throw new StoreError('ERR_CONFIG', 'WebRTC cannot dial this address here.')
         return transport.dial(address, options)

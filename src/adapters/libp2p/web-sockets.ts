@@ -24,12 +24,17 @@ interface Connecting extends Transport {
 
 const abnormal = 1006
 
-export function sturdyWebSockets(): TransportFactory {
+/** `paths` has the path of each origin that takes WebSockets below one. A multiaddr with a path would not pass libp2p's filters. */
+export function sturdyWebSockets(paths: ReadonlyMap<string, string> = new Map()): TransportFactory {
   const create = webSockets()
   return components => {
     const transport = requiredPart<Connecting>(requiredParts.webSocketTransport, create(components))
     transport._connect = async (address, options) => {
-      const socket = await opened(multiaddrToUri(address), options?.signal)
+      const origin = multiaddrToUri(address)
+      const path = paths.get(origin)
+      const atRoot = (): Promise<WebSocket> => opened(origin, options?.signal)
+      // A proxy may also serve the list of peers below a path, and WebSockets at its root.
+      const socket = await (path === undefined ? atRoot() : opened(origin + path, options?.signal).catch(atRoot))
       const close = socket.close.bind(socket)
       return endedBy(socket, () => close())
     }

@@ -39,6 +39,7 @@ const configFlags: Flags = {
   'ws-port': { ...portFlag, help: `WebSocket port, for browsers; 0 for any free one. Default: ${defaultPorts.webSocket}.` },
   host: { kind: 'text', value: 'IP', help: 'Address to listen on. Default: 127.0.0.1, this machine only; 0.0.0.0 is all of its networks.' },
   announce: { kind: 'list', value: 'ADDR', help: 'Address to publish instead of those listened on, e.g. behind a proxy; may be repeated.' },
+  proxy: { kind: 'list', value: 'IP', help: 'Address or network of a reverse proxy whose X-Forwarded-For is believed; may be repeated.' },
   'metrics-port': { ...portFlag, help: 'HTTP port for /metrics (Prometheus), /health and /ready; 0 for any free one. Default: none.' },
   'metrics-host': { kind: 'text', value: 'IP', help: 'Address of that port, which has no login. Default: 127.0.0.1, whatever --host is.' },
   weight: { kind: 'integer', value: 'WEIGHT', min: 0, max: weightMax, help: 'Share of the ring relative to other peers. Default: 4.' },
@@ -170,6 +171,7 @@ async function peerOptions(invocation: Invocation, terminal: Terminal, data: str
     listen: await listen(invocation),
     join: invocation.list('join'),
     announce: invocation.list('announce'),
+    proxies: invocation.list('proxy'),
     logger: startLogger(terminal, invocation.switch('verbose'), invocation.switch('json')),
     ...numbers(invocation, ['partitions', 'replicas', 'r', 'w', 'weight']),
     // The flag has been checked for stray characters already.

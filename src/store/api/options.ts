@@ -74,10 +74,17 @@ export interface PeerOptions {
   /** Forward connections for others. @default true under Node.js, false in a browser */
   readonly relay?: boolean | undefined
   /**
-   * STUN and TURN servers for WebRTC, e.g. `[{ urls: 'stun:edge.example' }]`.
+   * STUN and TURN servers for WebRTC, e.g. `[{ urls: 'stun:edge.example' }]`. For credentials that expire, give a function that fetches
+   * the list. It is called for a new WebRTC connection, at most once a minute.
    * @default none: browsers in different networks talk through an edge peer
    */
-  readonly iceServers?: readonly IceServer[] | undefined
+  readonly iceServers?: readonly IceServer[] | (() => readonly IceServer[] | Promise<readonly IceServer[]>) | undefined
+  /**
+   * Addresses or networks of your reverse proxies, e.g. `['127.0.0.1', '10.0.0.0/8']`. The limits for strangers then count the client that
+   * `X-Forwarded-For` names, and not the proxy.
+   * @default none
+   */
+  readonly proxies?: readonly string[] | undefined
   /** Absence in milliseconds after which this peer evicts a member that is not durable (a tab that was closed). @default 600,000 */
   readonly evictAfterMs?: number | undefined
   /**

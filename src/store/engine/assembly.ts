@@ -16,6 +16,7 @@ import type { CheckedPeerOptions } from '../input/options.ts'
 import type { Inspection, JoiningNetwork, Platform } from '../runtime/platform.ts'
 import { utf8 } from '../runtime/text.ts'
 import { ownTicket, type StorageState } from '../disk/storage-state.ts'
+import { freshIceServers } from './fresh-ice-servers.ts'
 import type { Run } from './run.ts'
 
 export function createRingPeer(
@@ -90,7 +91,8 @@ export function createNetwork(
     announce: options.announce,
     relay: options.relay,
     join,
-    iceServers: options.iceServers,
+    proxies: options.proxies,
+    iceServers: freshIceServers(options.iceServers, platform.clock, options.logger),
     logger: options.logger,
     metrics
   })

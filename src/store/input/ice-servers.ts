@@ -3,18 +3,23 @@ import { iceServersMax } from '../../core/limits.ts'
 import type { IceServer } from '../../ports/network.ts'
 import type { OptionReader } from './option-reader.ts'
 
+/** A function is checked each time that it is called. */
+export type IceServersOption = readonly IceServer[] | (() => unknown)
+
 /** Problems are reported without quoting the option, which holds credentials. */
-export function iceServersOption(reader: OptionReader): readonly IceServer[] {
+export const iceServersRule: string = `an array of at most ${iceServersMax} of { urls: 'stun:host' } or { urls: 'turn:host', username, credential }`
+
+export function iceServersOption(reader: OptionReader): IceServersOption {
   const given = reader.get('iceServers') ?? []
-  const servers = reader.check('iceServers', () =>
-    Array.isArray(given) && given.length <= iceServersMax ? Array.from(given, iceServer) : undefined
-  )
-  if (servers?.every(server => server !== undefined) === true) return servers
-  reader.problem(
-    'ERR_OPTIONS',
-    `iceServers must be an array of at most ${iceServersMax} of { urls: 'stun:host' } or { urls: 'turn:host', username, credential }`
-  )
-  return []
+  const servers = typeof given === 'function' ? (given as () => unknown) : reader.check('iceServers', () => iceServersIn(given))
+  if (servers === undefined) reader.problem('ERR_OPTIONS', `iceServers must be ${iceServersRule}, or a function that gives one`)
+  return servers ?? []
+}
+
+/** A copy of `given`; `undefined` if it is no valid list. */
+export function iceServersIn(given: unknown): readonly IceServer[] | undefined {
+  const servers = Array.isArray(given) && given.length <= iceServersMax ? Array.from(given, iceServer) : undefined
+  return servers?.every(server => server !== undefined) === true ? servers : undefined
 }
 
 function iceServer(given: unknown): IceServer | undefined {

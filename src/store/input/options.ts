@@ -19,9 +19,9 @@ import {
 } from '../../core/limits.ts'
 import { bareToken, nameDoubt, withoutExactMark } from '../../core/pasted-text.ts'
 import type { Logger } from '../../ports/logger.ts'
-import type { IceServer } from '../../ports/network.ts'
 import type { Storage } from '../../ports/storage.ts'
-import { iceServersOption } from './ice-servers.ts'
+import { iceServersOption, type IceServersOption } from './ice-servers.ts'
+import { proxiesOption } from './proxies.ts'
 import type { TicketSource } from '../api/access.ts'
 import { OptionReader } from './option-reader.ts'
 import type { Platform } from '../runtime/platform.ts'
@@ -52,7 +52,8 @@ export interface CheckedPeerOptions {
   readonly listen: readonly string[]
   readonly announce: readonly string[]
   readonly relay: boolean
-  readonly iceServers: readonly IceServer[]
+  readonly proxies: readonly string[]
+  readonly iceServers: IceServersOption
   readonly storageBytesMax: number | undefined
   readonly keysMax: number
   readonly keptBytesMax: number
@@ -84,6 +85,7 @@ const PEER_OPTIONS = [
   'listen',
   'announce',
   'relay',
+  'proxies',
   'iceServers',
   'storageBytesMax',
   'keysMax',
@@ -130,6 +132,7 @@ export function checkPeerOptions(platform: Pick<Platform, 'defaults' | 'isLocal'
     listen: reader.texts('listen', isLocalOnly ? defaults.listenLocally : defaults.listen, joinAddressesMax),
     announce: addressesIn(reader, 'announce', reader.texts('announce', [], joinAddressesMax)),
     relay: reader.boolean('relay', defaults.relay),
+    proxies: proxiesOption(reader),
     iceServers: iceServersOption(reader),
     storageBytesMax: storageBytesOption(reader, defaults.storageBytesMax),
     keysMax: reader.integer('keysMax', keysMaxDefault, 1, Number.MAX_SAFE_INTEGER),

@@ -35,7 +35,9 @@ export interface NetworkSettings {
   readonly announce: readonly string[]
   readonly relay: boolean
   readonly join: readonly string[]
-  readonly iceServers: readonly IceServer[]
+  readonly proxies: readonly string[]
+  /** Asked for each WebRTC connection. It never rejects. */
+  readonly iceServers: () => Promise<readonly IceServer[]>
   readonly logger: Logger
   readonly metrics: Metrics
 }

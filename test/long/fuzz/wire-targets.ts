@@ -83,7 +83,7 @@ export const targets: readonly Target[] = [
   {
     name: 'wire: join document',
     form: 'stable',
-    seeds: [encodeUtf8(ownPeerList(peerId, addresses))],
+    seeds: [encodeUtf8(ownPeerList(peerId, addresses, true))],
     read: bytes => {
       const join = addressesIn(Buffer.from(bytes).toString('utf8', 0, peerListBytesMax), 'https://shop.example')
       return join.length === 0 ? undefined : encodeUtf8(JSON.stringify({ join }))

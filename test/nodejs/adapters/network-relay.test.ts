@@ -1,5 +1,10 @@
 /** Peers that nobody can dial, and the relay that makes them reachable. */
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { nodejsIdentity } from '../../../src/adapters/identity/ed25519-identity.nodejs.ts'
+import { certificateOf } from '../../../src/adapters/libp2p/certificate.nodejs.ts'
+import { relayServer } from '../../../src/adapters/libp2p/relay-server.ts'
+import { relayGrantsMax } from '../../../src/core/limits.ts'
 import type { Libp2pNetwork, Libp2pNetworkOptions } from '../../../src/adapters/libp2p/network.ts'
 import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'
 import type { NetworkHandlers } from '../../../src/ports/network.ts'
@@ -111,4 +116,47 @@ test('a relay gives a client no reservation, and clients take no place of a memb
   await denied.promise
   await (await run({ listen: ['/p2p-circuit'], join: relay.addresses() })).addresses(isRelayed)
   expect(isRelayed(client.network.addresses())).toBe(false)
+})
+
+describe('a place at a relay', () => {
+  test('is ended and renewed by no timer within a week', async () => {
+    const relay = await run({ relay: true })
+    const timers = vi.spyOn(globalThis, 'setTimeout')
+    const signals = vi.spyOn(AbortSignal, 'timeout')
+    await (await hidden(relay)).addresses(isRelayed)
+    const delaysMs = [...timers.mock.calls.map(([, ms = 0]) => ms), ...signals.mock.calls.map(([ms]) => ms)]
+    expect(delaysMs.filter(ms => ms > 3_600_000 && ms < 7 * 86_400_000)).toEqual([])
+  })
+
+  test('is free again when its peer has gone, and does not expire by any clock that a device may have', () => {
+    const connected = new Set<unknown>()
+    const components = {
+      logger: { forComponent: () => () => {} },
+      connectionManager: { getConnections: (peer: unknown) => (connected.has(String(peer)) ? [{}] : []) }
+    }
+    const { reservationStore } = relayServer(components as never) as {
+      reservationStore: { reserve(peer: unknown): { status: string; expire: number } }
+    }
+    const come = (): string => {
+      const peer = peerIdFromString(nodejsIdentity(testRandom.bytes(32)).peerId)
+      connected.add(String(peer))
+      return reservationStore.reserve(peer).status
+    }
+    expect(new Set(Array.from({ length: relayGrantsMax }, come))).toEqual(new Set(['OK']))
+    expect(come()).toBe('RESERVATION_REFUSED')
+    connected.clear()
+    expect(come()).toBe('OK')
+    expect(reservationStore.reserve(peerIdFromString(String([...connected][0]))).expire * 1000).toBeGreaterThan(Date.UTC(2150, 0))
+  })
+})
+
+describe('a peer that listens by webrtc-direct', () => {
+  test('has the same certificate at each start, and is reached with it', async () => {
+    const [seed, listen] = [testRandom.bytes(32), ['/ip4/127.0.0.1/udp/0/webrtc-direct']]
+    const edge = await run({ seed, listen })
+    expect(edge.network.addresses()[0]).toContain(`/certhash/${certificateOf(seed).certhash}/`)
+    expect(certificateOf(seed)).toEqual(certificateOf(seed))
+    const other = await run({ listen: [], join: edge.network.addresses() })
+    expect((await other.seen.seen('connected')).peer).toBe(edge.network.peerId)
+  })
 })

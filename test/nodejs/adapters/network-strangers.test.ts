@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { HandshakeTurns } from '../../../src/adapters/libp2p/handshake-turns.ts'
-import { Strangers, type Stranger } from '../../../src/adapters/libp2p/strangers.ts'
+import { clientsBehind } from '../../../src/adapters/libp2p/proxies.nodejs.ts'
+import { Strangers, type Forwarded, type Stranger } from '../../../src/adapters/libp2p/strangers.ts'
 import {
   handshakesAtOnceMax,
   handshakesPerSecondMax,
@@ -115,6 +116,41 @@ describe('a newcomer', () => {
   })
 })
 
+describe('behind a proxy', () => {
+  /** Somebody keeps so many sockets open, and reopens each that is closed. True if a newcomer still has its slot two seconds after its turn. */
+  async function letsNewcomerIn(sockets: number, named: (client: string) => Forwarded | undefined): Promise<boolean> {
+    const clock = virtualClock()
+    const strangers = new Strangers(clock)
+    let ports = 0
+    const hoard = (): void => strangers.came('proxy', ports++, () => clock.schedule(20, hoard)).speaks(() => {}, named('203.0.113.7'))
+    for (let socket = 0; socket < sockets; socket++) hoard()
+    await clock.advance(7000)
+    const newcomer = { isHeard: false, isEnded: false }
+    strangers.came('proxy', ports++, () => (newcomer.isEnded = true)).speaks(() => (newcomer.isHeard = true), named('198.51.100.9'))
+    while (!newcomer.isHeard && !newcomer.isEnded && clock.monotonicMs() < 15_000) await clock.advance(100)
+    await clock.advance(2000)
+    return newcomer.isHeard && !newcomer.isEnded
+  }
+
+  test.each([
+    ['names nobody', strangersOfHostMax + 10, () => undefined],
+    ['is not trusted', 2.2 * strangersOfHostMax, (address: string) => ({ address, isTrusted: false })],
+    ['is trusted', 2.2 * strangersOfHostMax, (address: string) => ({ address, isTrusted: true })]
+  ])('that %s, idle sockets lock no newcomer out', async (_how, sockets, named) => {
+    expect(await letsNewcomerIn(sockets, named)).toBe(true)
+  })
+
+  test.each([
+    ['127.0.0.1', '198.51.100.9', { address: '198.51.100.9', isTrusted: true }],
+    ['::ffff:7f00:1', '1.1.1.1, 2001:DB8:0::1, 10.2.3.4', { address: '2001:db8::1', isTrusted: true }],
+    ['192.0.2.1', '198.51.100.9', { address: '198.51.100.9', isTrusted: false }],
+    ['127.0.0.1', '198.51.100.9, unknown', undefined]
+  ])('a request from %s that was forwarded for "%s" counts as %j', (host, header, expected) => {
+    const head = Buffer.from(`GET / HTTP/1.1\r\nHost: edge\r\nX-Forwarded-For: ${header}\r\n\r\nX-Forwarded-For: 9.9.9.9`)
+    expect(clientsBehind(['127.0.0.1', '10.0.0.0/8'])(host, head)).toEqual(expected)
+  })
+})
+
 describe('handshakes with strangers', () => {
   const everyMs = 1000 / handshakesPerSecondMax
 
@@ -135,12 +171,20 @@ describe('handshakes with strangers', () => {
     expect(begun).toHaveLength(handshakesPerSecondMax)
   })
 
-  test('take turns by address, newest first', async () => {
+  test('do not count once their peer is admitted, unless that peer comes again and again', () => {
+    const turns = new HandshakeTurns(virtualClock())
+    let begun = 0
+    for (let count = 0; count < 1000; count++) turns.wait('crowd', () => (begun += 1))
+    for (let count = 0; count < 500; count++) turns.giveBack(`peer ${count % 300}`)
+    expect(begun).toBe(handshakesAtOnceMax + 300)
+  })
+
+  test('take turns by address, newest and oldest in alternation', async () => {
     const { clock, begun, wait } = busyTurns()
     for (const name of ['a1', 'a2', 'a3']) wait('a', name)
     wait('b', 'b1')
     await clock.advance(4 * everyMs)
-    expect(begun).toEqual(['b1', 'a3', 'a2', 'a1'])
+    expect(begun).toEqual(['b1', 'a3', 'a1', 'a2'])
   })
 
   test('give priority, once, to an address that gave up waiting and came back', async () => {
