@@ -98,6 +98,26 @@ export const callsAtOnceMin = 32
 export const watchersMax = 65_536
 /** Longest time that an owner keeps a watch without renewal. (*wire*) */
 export const watchMsMax = 120_000
+/** States of a list that a cursor of its feed holds; past it those that are close to each other in age are thinned out. (*wire*) */
+export const cursorStatesMax = 8
+/** Items in one page of a feed; further ones follow in the next. (*wire*) */
+export const feedItemsMax = 512
+/** Bytes of items from which a page of a feed is full. A larger item is sent without its values, which the reader then asks for. */
+export const feedPageBytes: number = 256 * 1024
+/** Bytes to which the items of one page unpack; a page with more is refused. (*wire*) */
+export const feedUnpackedBytesMax: number = 4 * 1024 * 1024
+/** Bytes of live pages that a watcher is sent before it must ask again. So a slow link or reader gets no queue. */
+export const feedLeaseBytes: number = 512 * 1024
+/** Requests for pages of feeds that may wait at an owner, shared as in {@link replicaWorkMax}; past it they are answered `overloaded`. */
+export const feedRequestsMax = 4096
+/** Places in logs at which an owner remembers that a reader will go on; for a forgotten one it searches the log again. */
+export const feedPlacesMax = 1024
+/** Lists of which an owner keeps a log; past it the log of the least recently followed goes, and its readers are reset. */
+export const loggedListsMax = 65_536
+/** Changes that a log keeps at least, or as many as its list has items. A reader that is further behind is reset. */
+export const logRowsMin = 1000
+/** How long a log keeps a change, and how long a list has a log after its last reader; a reader that was away longer may be reset. */
+export const logMsMax: number = 30 * 86_400_000
 /** Bytes of kept copies by default (`keptBytesMax`); past it the least recently used is evicted. */
 export const keptBytesMaxDefault: number = 64 * 1024 * 1024
 /** Minimum bytes charged for a kept copy; this also bounds their number. */

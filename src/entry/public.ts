@@ -16,6 +16,7 @@ export type {
   LiveEntries,
   LiveEntry
 } from '../store/api/collections.ts'
+export type { ChangesOptions, CollectionChanges, ListChanges } from '../store/api/changes.ts'
 export type { ClearCollectionOptions, ClearOptions, ClearResult } from '../store/api/clearing.ts'
 export type { Context, ContextInput, KeyInput, KeyPart, ValueInput } from '../store/api/keys.ts'
 export type {

@@ -20,6 +20,10 @@ import { AntiEntropy } from './anti-entropy/anti-entropy.ts'
 import { DamagedRows } from './anti-entropy/damaged-rows.ts'
 import { scrub } from './anti-entropy/scrub.ts'
 import { TombstoneReaper } from './anti-entropy/tombstone-reaper.ts'
+import { FeedServer } from './feed/feed-server.ts'
+import { Followers } from './feed/followers.ts'
+import { ListLogs } from './feed/list-logs.ts'
+import { LivePages } from './feed/live-pages.ts'
 import { Completion } from './handoff/completion.ts'
 import { Gaps } from './handoff/gaps.ts'
 import { HintedHandoff } from './handoff/hinted-handoff.ts'
@@ -137,6 +141,9 @@ export class RingPeer implements Routing {
   readonly affinity: Affinity | undefined
   readonly reads: OpenReads
   readonly watches: WatchRequests
+  readonly logs: ListLogs
+  readonly livePages: LivePages
+  readonly followers: Followers
   readonly discard: Discard
   readonly absence: Absence
   readonly departure: Departure
@@ -147,6 +154,7 @@ export class RingPeer implements Routing {
   readonly #server: ReplicaServer
   readonly #rangeServer: RangeServer
   readonly #watchServer: WatchServer
+  readonly #feedServer: FeedServer
   readonly #reaper: TombstoneReaper
   readonly #damagedAtStart: readonly Uint8Array[]
 
@@ -189,12 +197,16 @@ export class RingPeer implements Routing {
     this.spares = new SpareCopies(this)
     this.reads = new OpenReads(this)
     this.watches = new WatchRequests(this)
+    this.logs = new ListLogs(this, options.epochLease)
+    this.livePages = new LivePages(this)
+    this.followers = new Followers(this)
     this.absence = new Absence(this, absenceRows.contact)
     this.departure = new Departure(this)
     this.damaged = new DamagedRows(this)
     this.#server = new ReplicaServer(this)
     this.#rangeServer = new RangeServer(this)
     this.#watchServer = new WatchServer(this)
+    this.#feedServer = new FeedServer(this)
     this.#reaper = new TombstoneReaper(this)
     this.#damagedAtStart = options.damagedRows ?? []
     for (const row of options.hintRows) this.hints.restore(row)
@@ -209,7 +221,7 @@ export class RingPeer implements Routing {
     this.transfer.start()
     this.revocations.start()
     new AntiEntropy(this).start()
-    for (const task of [this.index.run(), this.#reaper.run(), scrub(this.io, this.damaged)]) spawn(task)
+    for (const task of [this.logs.run(), this.index.run(), this.#reaper.run(), scrub(this.io, this.damaged)]) spawn(task)
     this.damaged.found(this.#damagedAtStart)
   }
 
@@ -261,6 +273,8 @@ export class RingPeer implements Routing {
         return this.completion.given(from, message)
       case 'transfer-query':
         return isServing ? this.completion.queried(from, message) : undefined
+      case 'list-changed':
+        return this.followers.pushed(from, message)
       case 'reap':
         return spawn(this.#reaper.answer(from, message))
       default:
@@ -275,6 +289,8 @@ export class RingPeer implements Routing {
         return message.waitMs > 0 ? this.#watchServer.renew(from, message) : this.#server.fetch(from, message)
       case 'fetch-range':
         return this.#rangeServer.fetch(from, message)
+      case 'follow-list':
+        return this.#feedServer.follow(from, message)
       case 'handoff':
         return spawn(receiveHandoff(this, from, message))
       case 'inspect':
@@ -293,6 +309,7 @@ export class RingPeer implements Routing {
     this.absence.met(peer, greeting?.timeMs)
     this.membership.connected(peer, greeting?.member)
     this.detector.connected(peer)
+    this.followers.review()
   }
 
   disconnected(peer: PeerId): void {
@@ -300,6 +317,8 @@ export class RingPeer implements Routing {
     this.gate.disconnected(peer)
     this.detector.disconnected(peer)
     if (this.view.get(peer) === undefined) this.detector.forget(peer)
+    this.livePages.disconnected(peer)
+    this.followers.disconnected(peer)
     for (const lease of this.watches.leases.values()) lease.unsent(peer)
     // A suspect could still have answered on that connection.
     for (const put of this.puts.values()) put.unreachable(peer)
@@ -333,6 +352,7 @@ export class RingPeer implements Routing {
       this.#watchServer.unreachable(peer)
       for (const request of this.#openRequests()) request.unreachable(peer)
     }
+    for (const feeds of [this.livePages, this.followers]) feeds.review()
     this.hints.pump()
   }
 
@@ -344,6 +364,7 @@ export class RingPeer implements Routing {
       this.completion.queryAgain()
       this.hints.pump()
       for (const request of this.#openRequests()) request.ringChanged?.()
+      for (const feeds of [this.livePages, this.followers]) feeds.review()
     }
     for (const peer of hopeful) this.detector.trust(peer)
     this.clientViews.changed()
@@ -375,6 +396,7 @@ export class RingPeer implements Routing {
   /** The disk has lost a copy, or one of its values. */
   copyLost(key: Uint8Array): void {
     this.gaps.lost(key)
+    this.logs.doubt(key)
     // If this peer stops before the copy is back, the next start asks for it.
     this.transfer.unsettle()
   }

@@ -6,6 +6,7 @@
  */
 import { StoreError } from '../core/errors.ts'
 import type { RevokeOptions, RevokeResult } from './api/access.ts'
+import type { ChangesOptions, ListChanges } from './api/changes.ts'
 import type {
   CodecCollection,
   CodecCollectionOptions,
@@ -46,6 +47,7 @@ import { Editor } from './collections/editor.ts'
 import { presenceOf } from './collections/presence.ts'
 import { chunksOf } from './device/backup-source.ts'
 import { checkEviction, checkForgetting, checkImport, checkListing, checkRevocation, checkScope, checkSignal } from './input/call-input.ts'
+import { checkChanges } from './input/changes-input.ts'
 import { contextInput, keyBytes, valueBytes } from './input/key-input.ts'
 import { checkJoinList, checkRange, checkRequestOptions, type CheckedRequestOptions, type requestOptions } from './input/options.ts'
 import { checkRangeWatch } from './input/watch-input.ts'
@@ -148,6 +150,12 @@ export class PublicPeer extends EventTarget implements Peer {
     this.#link.mustRun()
     const { range, signal } = checkRangeWatch(list, options)
     return watchRange(this.#mirrors, range, signal)
+  }
+
+  changes(list: KeyPart, options?: ChangesOptions): AsyncIterable<ListChanges> {
+    this.#link.mustRun()
+    const { asked, signal } = checkChanges(list, options)
+    return this.#link.call('changes', { signal }, asked)
   }
 
   keys(options?: Parameters<Peer['keys']>[0]): AsyncIterable<KeyInfo> {

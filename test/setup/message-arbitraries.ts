@@ -6,6 +6,7 @@ import type { Dot } from '../../src/core/versions/dot.ts'
 import type { Actor, PeerId, ReplicaId, RequestId } from '../../src/core/identifiers.ts'
 import type { MemberRecord } from '../../src/core/members/member-record.ts'
 import { issueTicket } from '../../src/core/members/ticket.ts'
+import { listPrefix } from '../../src/core/ring/two-part-key.ts'
 import { emptyRecord, putSibling, type WholeRecord } from '../../src/core/versions/record.ts'
 import { sizesOnly } from '../../src/core/versions/record-values.ts'
 import { writeMessage, type Message, type MessageOf, type PutStatus, type ReplicaStatus } from '../../src/protocol/wire/messages.ts'
@@ -109,6 +110,11 @@ const reap = <Type extends MessageOf<'reap' | 'reaped'>['type']>(
     isOrder: fc.boolean()
   })
 
+const list = key.map(listPrefix)
+const listState = fc.record({ sum: fc.nat({ max: 2 ** 48 - 1 }), atMs: fc.nat() })
+const someState = fc.option(listState, { nil: undefined })
+const items = fc.uint8Array({ maxLength: 60 })
+
 /** Messages by type; the compiler checks that none is missing. */
 export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<Extract<Message, { readonly type: Type }>> } = {
   'forward-put': fc.record({
@@ -156,6 +162,36 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     status,
     record: fc.option(fc.oneof(record, record.map(sizesOnly)), { nil: undefined }),
     hasGaps: fc.boolean()
+  }),
+  'follow-list': fc.record({
+    type: fc.constant('follow-list'),
+    id,
+    list,
+    task: fc.constantFrom('resume', 'read', 'compare', 'end'),
+    cursor: fc.array(listState, { maxLength: 8 }),
+    after: value
+  }),
+  'list-page': fc.record({
+    type: fc.constant('list-page'),
+    id,
+    status,
+    isCutOff: fc.boolean(),
+    from: fc.nat(),
+    state: someState,
+    items,
+    last: value,
+    isEnd: fc.boolean(),
+    version: fc.nat(),
+    check: fc.nat()
+  }),
+  'list-changed': fc.record({
+    type: fc.constant('list-changed'),
+    list,
+    version: count,
+    span: fc.nat(),
+    state: someState,
+    check: fc.nat(),
+    items
   }),
   handoff: fc.record({ type: fc.constant('handoff'), id, entries: fc.array(entry, { minLength: 1, maxLength: 4 }) }),
   'handed-off': fc.record({

@@ -18,6 +18,8 @@ export function isGranted(grants: readonly Grant[], request: ClientRequest): boo
       const { list, from = list, before = list } = request
       return grantsList(grants, list) && [from, before].every(bound => equalBytes(bound.subarray(0, list.length), list))
     }
+    case 'follow-list':
+      return grantsList(grants, request.list)
     case 'handoff':
       // Each entry is judged by itself, so that one without a grant does not hold the others back.
       return request.entries.length <= hintBatchMax

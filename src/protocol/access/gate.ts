@@ -8,7 +8,7 @@
 import { equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientsMax } from '../../core/limits.ts'
-import { grantsKey } from '../../core/members/grants.ts'
+import { grantsKey, grantsList } from '../../core/members/grants.ts'
 import { isGone, type MemberRecord, type MemberVerifier } from '../../core/members/member-record.ts'
 import { checkTicket, hasExpired, termsOf, type Admittance, type TicketTerms } from '../../core/members/ticket.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
@@ -117,6 +117,11 @@ export class Gate extends Machine<GateParts> {
   /** Asked before a watcher is notified, because a lease may outlive the ticket that it was taken under. */
   mayRead(peer: PeerId, key: Uint8Array): boolean {
     return this.isMember(peer) || grantsKey(this.#termsOfClient(peer)?.grants ?? [], 'read', key)
+  }
+
+  /** The same for all items of a list. */
+  mayList(peer: PeerId, prefix: Uint8Array): boolean {
+    return this.isMember(peer) || grantsList(this.#termsOfClient(peer)?.grants ?? [], prefix)
   }
 
   mayHandOff(peer: PeerId, entry: KeyCopy): boolean {

@@ -28,6 +28,7 @@ import { parseTombstoneKey, tombstoneOperations } from '../replica/tombstone-ind
 export interface DamagedRowsParts extends CompletionParts {
   readonly lease: EpochLease
   readonly absence: Absence
+  readonly logs: { broke(): void }
   /** Rows of the store that never change: the peer's key pair and its cluster. */
   readonly fixedRows: readonly BatchOperation[]
   copyLost(key: Uint8Array): void
@@ -68,6 +69,9 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
         return index.sums.mend(storageKey) || (yield* this.io.write([gone]))
       case prefixes.member[0]:
         return yield* this.io.write([membership.rowAt(storageKey) ?? gone])
+      case prefixes.log[0]:
+        this.parts.logs.broke()
+        return yield* this.io.write([gone])
       case prefixes.edit[0]:
       case prefixes.outbox[0]:
       case prefixes.kept[0]:

@@ -3,8 +3,8 @@
  *
  * `m` meta rows by name · `z` spares of some meta rows · `r` replica rows by key · `t` their hashes by position and key · `s` sums of the
  * hashes by partition · `h` hints by target and key · `x` large values by key and dot · `d` tombstones by time and key · `v` member records
- * by peer id · `e` expiring values by time and key · of the store: `k` kept copies by key, `a` the dots of its last edits by key,
- * `o` the entries of the outbox by number, `n` the new rows during a migration.
+ * by peer id · `e` expiring values by time and key · `l` the logs of followed lists · of the store: `k` kept copies by key,
+ * `a` the dots of its last edits by key, `o` the entries of the outbox by number, `n` the new rows during a migration.
  *
  * A change of any row is a new format: see `core/stored-format.ts`.
  */
@@ -18,7 +18,21 @@ import { readRecord, recordBytesGuess, writeRecord } from '../../core/versions/r
 
 export const prefixes: {
   readonly [
-    Kind in 'meta' | 'row' | 'value' | 'index' | 'sum' | 'hint' | 'tombstone' | 'member' | 'kept' | 'expiry' | 'edit' | 'draft' | 'outbox'
+    Kind in
+      | 'meta'
+      | 'row'
+      | 'value'
+      | 'index'
+      | 'sum'
+      | 'hint'
+      | 'tombstone'
+      | 'member'
+      | 'kept'
+      | 'expiry'
+      | 'edit'
+      | 'draft'
+      | 'log'
+      | 'outbox'
   ]: Uint8Array
 } = {
   meta: letter('m'),
@@ -33,6 +47,7 @@ export const prefixes: {
   expiry: letter('e'),
   edit: letter('a'),
   outbox: letter('o'),
+  log: letter('l'),
   draft: letter('n')
 }
 

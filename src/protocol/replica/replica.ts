@@ -12,7 +12,7 @@ import { InFlightMap } from '../../core/in-flight-map.ts'
 import { keyQueueMax, partBytesMaxDefault, replicaWorkMax, rowCacheBytesMax, rowCacheMax } from '../../core/limits.ts'
 import type { Position } from '../../core/ring/position.ts'
 import { appended, none } from '../../core/short-list.ts'
-import { valueBytes } from '../../core/versions/record.ts'
+import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, Effect, StorageFailure } from '../machine/effect.ts'
 import { Machine, type Io } from '../machine/io.ts'
 import { wait, type Task } from '../machine/task.ts'
@@ -28,6 +28,8 @@ interface Writing {
   readonly row: LocalRow | undefined
   readonly operations: readonly RowOperation[]
   readonly change: IndexChange | undefined
+  /** The number of its row in a list's log. */
+  readonly logged: number | undefined
 }
 
 class Slot {
@@ -77,9 +79,23 @@ interface Applied {
   readonly then: readonly Effect[]
 }
 
+/** The logs of lists (`feed/list-logs.ts`), which learn of every change of a record. `undefined` is an absent record. */
+export interface RowLog {
+  /** The row that goes into the same batch, if any. */
+  rowOf(
+    key: Uint8Array,
+    before: StoredRecord | undefined,
+    after: StoredRecord | undefined
+  ): { readonly number: number; readonly operation: BatchOperation } | undefined
+  written(key: Uint8Array, before: StoredRecord | undefined, after: StoredRecord | undefined, number: number | undefined): void
+  /** The row on the disk may differ from what the logs were told. */
+  doubt(key: Uint8Array): void
+}
+
 export interface ReplicaParts {
   readonly io: Io
   readonly index: KeyIndex
+  readonly logs: RowLog
   /** Learns that a write has ended before the operations do. */
   readonly hints: { written(key: Uint8Array, isDurable: boolean): void }
   copyChanged(key: Uint8Array): void
@@ -113,6 +129,11 @@ export class Replica extends Machine<ReplicaParts> {
   /** Keys with changes that are not durable yet. */
   keysUnderWay(): readonly Uint8Array[] {
     return [...this.#slots.values()].flatMap(slot => (slot.writing !== undefined || slot.waiting.length > 0 ? [slot.key] : []))
+  }
+
+  /** The last durable records of the keys that are being written. */
+  beforeOpenWrites(): readonly (readonly [key: Uint8Array, record: StoredRecord | undefined])[] {
+    return [...this.#slots.values()].flatMap(slot => (slot.writing === undefined ? [] : [[slot.key, slot.row?.record] as const]))
   }
 
   /** True while changes of a key are not durable yet. */
@@ -186,6 +207,8 @@ export class Replica extends Machine<ReplicaParts> {
   #written(slot: Slot, writing: Writing): void {
     this.parts.hints.written(slot.key, true)
     writing.change?.settle(true)
+    if (slot.isMisindexed) this.parts.logs.doubt(slot.key)
+    if (writing.row?.record !== slot.row?.record) this.parts.logs.written(slot.key, slot.row?.record, writing.row?.record, writing.logged)
     slot.isMisindexed = false
     this.#announce(slot, writing.row)
     const isNew = slot.row === undefined
@@ -201,6 +224,7 @@ export class Replica extends Machine<ReplicaParts> {
     if (slot.writing !== undefined) this.parts.hints.written(slot.key, false)
     // The other owners may have what cannot be stored here.
     if (slot.writing !== undefined) this.parts.copyChanged(slot.key)
+    if (slot.writing !== undefined && failure === 'failed') this.parts.logs.doubt(slot.key)
     slot.writing?.change?.settle(false)
     const operations = slot.writing?.operations ?? slot.takeWaiting()
     slot.writing = undefined
@@ -279,7 +303,9 @@ export class Replica extends Machine<ReplicaParts> {
       for (const effect of then) this.io.emit(effect)
       return this.#settled(applied)
     }
-    const writing = { row, operations: applied, change }
+    const logRow = row?.record === slot.row?.record ? undefined : this.parts.logs.rowOf(slot.key, slot.row?.record, row?.record)
+    if (logRow !== undefined) batch.push(logRow.operation)
+    const writing = { row, operations: applied, change, logged: logRow?.number }
     slot.writing = writing
     batch.push(...this.alsoWritten)
     const done = (): void => this.#written(slot, writing)

@@ -3,11 +3,13 @@
  *
  * Each has a type number, its allowed senders, and fields. `npm run tables` copies the comments into `wire.proto`.
  */
+import { concatBytes } from '../../core/bytes.ts'
 import { Reader, type Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { identifierBytes, type RequestId } from '../../core/identifiers.ts'
 import {
   comparedPrefixesMax,
+  cursorStatesMax,
   frameBytesMax,
   keyBytesMax,
   listedEntriesMax,
@@ -28,6 +30,7 @@ import {
 import { encodeMember, readMember, type MemberRecord, signatureBytesMax } from '../../core/members/member-record.ts'
 import { ticketBytesMax } from '../../core/members/ticket.ts'
 import { branchDigestBytes } from '../../core/members/view-branches.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
 import { dotBytesMax, readDot, writeDot } from '../../core/versions/context-codec.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import type { Seen, StoredRecord } from '../../core/versions/record.ts'
@@ -97,6 +100,8 @@ export const parts = {
   },
   /** A tombstone, by the hash of its record. */
   ReapEntry: { key: key(1), hash: digest(2) },
+  /** A state of a list: the sum of its records (`feed/list-sums.ts`), and a cluster time at which it had that sum. */
+  ListState: { sum: uint(1, 2 ** 48 - 1), atMs: uint(2) },
   /** Locks a peer out. */
   Revocation: {
     peer: peer(1),
@@ -112,12 +117,17 @@ export const parts = {
 }
 
 const keyCopy = (number: number): Field<KeyCopy | undefined> => part(number, 'KeyCopy', codecOf('a record with its key', parts.KeyCopy))
+const listState = (number: number): Field<ListState | undefined> => part(number, 'ListState', codecOf('a state of a list', parts.ListState))
 const viewEntry = part(1, 'ViewEntry', codecOf('a view entry', parts.ViewEntry))
 const trieNode = part(4, 'TrieNode', codecOf('a trie node', parts.TrieNode))
 const keyStats = part(3, 'KeyStats', codecOf('the figures of a key', parts.KeyStats))
 const reapEntry = part(3, 'ReapEntry', codecOf('a tombstone', parts.ReapEntry))
 const revocation = part(2, 'Revocation', codecOf('a revocation', parts.Revocation))
 const member = nested<MemberRecord>(1, 'Member', (out, said) => out.raw(encodeMember(said)), readMember)
+
+/** True for the whole prefix of a list's keys: a part of one would select other lists. */
+const namesList = ({ list: prefix }: { readonly list: Uint8Array }): boolean =>
+  partsOf(concatBytes(prefix, Uint8Array.of(0)))?.[1].length === 1
 
 /** Tombstones that are older than the grace period. */
 const tombstones = {
@@ -248,6 +258,63 @@ export const messages = {
     /** The replica has not been given all copies of the list's partition yet. */
     hasGaps: bool(5)
   }),
+  /** Asks for the next page of a list's feed. Since version 2. */
+  'follow-list': message(
+    100,
+    'anyone',
+    {
+      id: id(),
+      /** The common prefix of the list's keys. */
+      list: key(2),
+      /**
+       * 1: the changes since the cursor. 2: the items themselves, for a reset. Both also take a lease on the list's live pages. 3: only
+       * whether the receiver is ahead of the cursor. 4: the end of the lease, which gets no reply.
+       */
+      task: word(3, ['resume', 'read', 'compare', 'end']),
+      /** States that the reader has had, newest first. None stands for the receiver's present state. */
+      cursor: list(listState(4), cursorStatesMax),
+      /** The last item that a reset has read. */
+      after: optionalBytes(5, keyBytesMax)
+    },
+    namesList
+  ),
+  /** The status is not-owner also while the sender lacks copies of the list's partition. */
+  'list-page': message(101, 'asked', {
+    id: id(),
+    status: word(2, replicaStatuses),
+    /** The sender reaches no other owner. */
+    isCutOff: bool(3),
+    /** The sum that the page begins at. */
+    from: uint(4),
+    /** The state that the page leads to. Absent: the sender has had no state of the cursor. */
+    state: listState(5),
+    /** Records with their items' names, as `feed/page-items.ts` packs them. The values of a large one are given by their sizes. */
+    items: bytes(6, frameBytesMax),
+    /** The item after which a reset goes on. Absent: it has ended. */
+    last: optionalBytes(7, keyBytesMax),
+    /** The reader has caught up. Only then do the next two fields count. */
+    isEnd: bool(8),
+    /** Live pages follow this version of the list; 0 when there was no room for a lease. */
+    version: uint(9),
+    /** The sum over the list's visible values. */
+    check: uint(10)
+  }),
+  /** A live page, for the holder of a lease. It has no id, so that it is the same for all of them. Since version 2. */
+  'list-changed': message(
+    102,
+    'member',
+    {
+      list: key(1),
+      version: uint(2),
+      /** The page has the changes since its version minus this. */
+      span: uint(3),
+      /** Absent: the lease has ended, and the reader must ask again. */
+      state: listState(4),
+      check: uint(5),
+      items: bytes(6, frameBytesMax)
+    },
+    namesList
+  ),
   /** Copies for an owner, or parts of them, for whatever reason they move. */
   handoff: message(9, 'anyone', { id: id(), entries: list(keyCopy(2)) }, isAboutSome),
   'handed-off': message(10, 'asked', {
@@ -386,6 +453,7 @@ export type Reply = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] exten
 export type ClientMessage = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] extends 'anyone' ? Type : never }[keyof Table]>
 export type Revocation = ValuesOf<typeof parts.Revocation>
 export type KeyCopy = ValuesOf<typeof parts.KeyCopy>
+export type ListState = ValuesOf<typeof parts.ListState>
 export type KeyStats = ValuesOf<typeof parts.KeyStats>
 export type TrieNode = ValuesOf<typeof parts.TrieNode>
 export type ReapEntry = ValuesOf<typeof parts.ReapEntry>

@@ -4,9 +4,19 @@ import type { Message, MessageOf, ReplicaStatus } from './messages.ts'
 /** The result of a put that wrote nothing. */
 export const nothingWritten = { dot: undefined, stamp: 0, wallTime: 0, acknowledged: [], hinted: [], siblings: 0, n: 0 } as const
 export const nothingInspected = { keys: [], last: new Uint8Array() as Uint8Array, copies: 0, later: [], hints: 0 } as const
+export const noListPage = {
+  isCutOff: false,
+  from: 0,
+  state: undefined,
+  items: new Uint8Array() as Uint8Array,
+  last: undefined,
+  isEnd: false,
+  version: 0,
+  check: 0
+} as const
 
 export function refusalOf(
-  { type, id }: MessageOf<'fetch' | 'fetch-range' | 'replicate' | 'forward-put' | 'handoff' | 'compare' | 'inspect'>,
+  { type, id }: MessageOf<'fetch' | 'fetch-range' | 'follow-list' | 'replicate' | 'forward-put' | 'handoff' | 'compare' | 'inspect'>,
   status: ReplicaStatus
 ): Message {
   switch (type) {
@@ -14,6 +24,8 @@ export function refusalOf(
       return { type: 'fetched', id, status, record: undefined, hasGaps: false, version: 0 }
     case 'fetch-range':
       return { type: 'fetched-range', id, status, entries: [], isEnd: false, hasGaps: false }
+    case 'follow-list':
+      return { type: 'list-page', id, status, ...noListPage }
     case 'replicate':
       return { type: 'replicated', id, status }
     case 'forward-put':

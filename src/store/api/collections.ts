@@ -4,6 +4,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { StoreError } from '../../core/errors.ts'
 import type { DataType } from './data-types.ts'
 import type { Live } from '../runtime/live.ts'
+import type { ChangesOptions, CollectionChanges } from './changes.ts'
 import type { Context, ContextInput } from './keys.ts'
 import type {
   GetOptions,
@@ -135,6 +136,12 @@ export interface CollectionReads<Value> {
    * @example for await (const { value } of items.watch('milk')) render(value)
    */
   watch(id: string, options?: WatchOptions): AsyncIterable<Item<Value>>
+  /**
+   * Yields the entries that change, in pages with a cursor to resume from, as `peer.changes` does for a list.
+   *
+   * @example for await (const { changes } of items.changes()) for (const { id, value } of changes) console.log(id, value)
+   */
+  changes(options?: ChangesOptions): AsyncIterable<CollectionChanges<Value>>
   /**
    * Returns what `watch()` yields as a live value, to which a UI framework can subscribe. It shows this tab's edits within their calls.
    * A live value with a larger `limit` takes over what another one shows, and loads only the rest.

@@ -23,6 +23,7 @@ import type {
 } from './requests.ts'
 import type { RingInfo, KeyPlacement, KeyInfo, PeerStatus } from './status.ts'
 import type { PeerEvents } from './events.ts'
+import type { ChangesOptions, ListChanges } from './changes.ts'
 import type {
   CollectionOptions,
   DataTypeCollection,
@@ -99,6 +100,16 @@ export interface Peer extends EventTarget, DeviceCalls {
    * @example for await (const { entries } of peer.watchRange('chat:7')) console.log(entries.length)
    */
   watchRange(list: KeyPart, options?: WatchRangeOptions): AsyncIterable<RangeChange>
+  /**
+   * Yields the changes of a list, deletes included, in pages. A reader that applies every page and saves its `cursor` ends with what the
+   * owners have, whatever crashes meanwhile. It goes on at any owner, or else says `reset`, and never leaves a gap. It waits while no owner
+   * answers, and does not show writes that this device has not sent yet.
+   *
+   * @throws `ERR_OPTIONS`, `ERR_KEY_*` for the list, `ERR_FORBIDDEN`, `ERR_CLOSED`
+   *
+   * @example for await (const { changes, cursor } of peer.changes('chat:7', { cursor: 'now' })) console.log(changes.length, cursor)
+   */
+  changes(list: KeyPart, options?: ChangesOptions): AsyncIterable<ListChanges>
   /**
    * Returns a collection of typed entries, with your own codec and merge.
    *

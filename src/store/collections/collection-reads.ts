@@ -14,6 +14,7 @@ import type { Projected, Reading, Turned } from '../mirror/projection.ts'
 import { keySubject, rangeSubject } from '../mirror/subjects.ts'
 import { kindOf, textOf, utf8Bytes } from '../runtime/text.ts'
 import type { ViewItem } from '../watch/patches.ts'
+import { collectionChanges } from './collection-changes.ts'
 import type { Formats } from './formats.ts'
 import { following } from './live-reads.ts'
 import { isSameData } from './same-data.ts'
@@ -101,6 +102,7 @@ export function collectionReads<Value>(
     keys: async options => (await entries(options)).entries.map(({ id }) => id),
     watch: ((id?: string | WatchRangeOptions, options?: WatchOptions) =>
       typeof id === 'object' || id === undefined ? watchAll(id) : watchOne(id, options)) as CollectionReads<Value>['watch'],
+    changes: options => collectionChanges(peer.changes(list, options), formats),
     live: options =>
       following<LiveEntries<Value>, Entry<Value>, Unreadable>(unknownEntries, {
         follow: (signal, follower) => {

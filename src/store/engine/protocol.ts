@@ -2,10 +2,13 @@
  * What the store asks of the protocol, by name. The folders that serve callers know the protocol only through this class, so its inner
  * parts can change without them.
  */
+import { concatBytes } from '../../core/bytes.ts'
 import type { StoreError } from '../../core/errors.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
+import type { Cursor } from '../../protocol/feed/cursor.ts'
+import { Follower } from '../../protocol/feed/follower.ts'
 import { leaveMintingId } from '../../protocol/membership/minting-id.ts'
 import { ownersOf, partitionOfKey } from '../../protocol/partition/routing.ts'
 import type { Watched } from '../../protocol/requests/watch-server.ts'
@@ -148,6 +151,24 @@ export class Protocol {
   /** True while an owner sends notifications. */
   isFollowed(watched: Watched): boolean {
     return this.#peer.watches.isFollowed(watched)
+  }
+
+  /** Begins to read the feed of the list with this prefix. The event `watched-changed` with this name tells of each page. */
+  followList(prefix: Uint8Array, cursor: Cursor | 'now', name: string, r: number): Follower {
+    const anyItem = concatBytes(prefix, Uint8Array.of(0))
+    const isOneOwnerEnough = (): boolean => Math.min(r, this.countedOwners(anyItem).length) <= 1
+    const follower = new Follower(this.#peer, { prefix, cursor, name, isOneOwnerEnough })
+    this.#driver.step(() => this.#peer.followers.add(follower))
+    return follower
+  }
+
+  /** The reader has dealt with the follower's page. */
+  proceed(follower: Follower): void {
+    this.#driver.step(() => follower.proceed())
+  }
+
+  unfollowList(follower: Follower): void {
+    this.#driver.step(() => this.#peer.followers.delete(follower))
   }
 
   /** Reports a row that was found damaged outside the protocol, so that other owners refill it. */

@@ -1,4 +1,5 @@
 /** What a reader of a list's feed gets inside the running peer. `docs/design/feed.md` says why it can be trusted. */
+import type { PeerId } from '../../core/identifiers.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import { checkOf, minus, plus } from '../../protocol/feed/list-sums.ts'
 
@@ -28,10 +29,12 @@ export interface FeedPage {
   /** True when the reader has now caught up with an owner that will tell it of further changes. It holds until a page says otherwise. */
   readonly isCurrent: boolean
   /**
-   * The owner's sum over the visible values of the whole list, to compare with {@link checkAfter}. Only a current page has one. Under a
+   * The owner's sum over the visible values of the whole list, to compare with {@link checkAfter}. Only a page with which the reader has caught up has one. Under a
    * stream of writes the two may differ for a page or two.
    */
   readonly check: number | undefined
+  /** The owner that the page comes from; `undefined` where owners serve no feed, and a quorum of them was read. */
+  readonly owner: PeerId | undefined
 }
 
 export interface FeedOptions {

@@ -1,8 +1,16 @@
-/** Follows the feed of a list from inside the running peer. */
-import { StoreError } from '../../core/errors.ts'
+/**
+ * Follows the feed of a list from inside the running peer. The protocol's follower does the work (`protocol/feed/follower.ts`). This file
+ * begins another one after a lost storage, reads the list again where owners serve no feed, and leaves out pages that say nothing new.
+ */
+import { equalBytes } from '../../core/bytes.ts'
+import { listPrefix } from '../../core/ring/two-part-key.ts'
+import { isDeleted } from '../../core/versions/record.ts'
+import { decodeCursor, encodeCursor, type Cursor } from '../../protocol/feed/cursor.ts'
+import type { FollowedPage, Follower } from '../../protocol/feed/follower.ts'
 import type { Watchers } from '../engine/reporter.ts'
 import type { Run } from '../engine/run.ts'
-import type { FeedOptions, ListFeed } from './feed-page.ts'
+import type { FeedOptions, FeedPage, ListFeed } from './feed-page.ts'
+import { Rereading } from './rereading.ts'
 
 /** A feed outlives the loss of a storage, so it asks for the current `run` each time. */
 export interface FollowingPeer {
@@ -11,7 +19,172 @@ export interface FollowingPeer {
   readonly isStopped: boolean
 }
 
+const notCurrent = { items: [], reset: false, isCurrent: false, check: undefined, owner: undefined } as const
+/** Tells the feeds of a process apart in the map of watchers. */
+let feeds = 0
+
 /** `list` is the name of the list, as in `CheckedRange.list`. */
-export function followList(_peer: FollowingPeer, _list: Uint8Array, _options: FeedOptions = {}): ListFeed {
-  throw new StoreError('ERR_INTERNAL', 'Owners do not serve feeds yet.')
+export function followList(peer: FollowingPeer, list: Uint8Array, options: FeedOptions = {}): ListFeed {
+  return new Feed(peer, listPrefix(list), options)
+}
+
+class Feed implements ListFeed {
+  readonly #peer: FollowingPeer
+  readonly #prefix: Uint8Array
+  readonly #signal: AbortSignal | undefined
+  readonly #name = `f${++feeds}`
+  readonly #releases: (() => void)[] = []
+  readonly #pages = this.#follow()
+  #cursor: Cursor | 'now'
+  /** What the reader was told last. */
+  #told: FeedPage
+  #mustReset = false
+  #hasReturned = false
+  #hasNews = false
+  #wake: () => void = () => undefined
+  /** The last run whose storage was lost. */
+  #lost: Run | undefined
+
+  constructor(peer: FollowingPeer, prefix: Uint8Array, { cursor = new Uint8Array(0), signal }: FeedOptions) {
+    this.#peer = peer
+    this.#prefix = prefix
+    this.#signal = signal
+    this.#cursor = cursor === 'now' ? cursor : decodeCursor(prefix, cursor)
+    this.#told = { ...notCurrent, cursor: encodeCursor(prefix, this.#cursor === 'now' ? [] : this.#cursor), isPartial: false }
+  }
+
+  next(): Promise<IteratorResult<FeedPage, undefined>> {
+    return this.#pages.next()
+  }
+
+  return(): Promise<IteratorResult<FeedPage, undefined>> {
+    this.#hasReturned = true
+    this.#tell()
+    return this.#pages.return(undefined)
+  }
+
+  reset(): void {
+    this.#mustReset = true
+    this.#tell()
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  get #hasEnded(): boolean {
+    return this.#hasReturned || this.#signal?.aborted === true || this.#peer.isStopped
+  }
+
+  /** A reader that has aborted may never ask again, so the feed lets go of everything at once. */
+  readonly #tell = (): void => {
+    this.#hasNews = true
+    if (this.#hasEnded) this.#release()
+    this.#wake()
+  }
+
+  async *#follow(): AsyncGenerator<FeedPage, undefined, undefined> {
+    for (let hasOldOwners = false; !this.#hasEnded;) {
+      const { run } = this.#peer
+      if (this.#mustReset) this.#cursor = []
+      this.#mustReset = false
+      this.#listen(run)
+      try {
+        hasOldOwners = yield* hasOldOwners ? this.#reread(run) : this.#read(run)
+      } finally {
+        this.#release()
+      }
+    }
+    return undefined
+  }
+
+  /** Returns true if it has ended because only owners of an older release are left. */
+  async *#read(run: Run): AsyncGenerator<FeedPage, boolean, undefined> {
+    const follower = this.#followerOf(run, this.#cursor)
+    for (; this.#goesOn(run); await this.#news()) {
+      if (follower.hasOnlyOldOwners) return true
+      if (this.#lost === run) yield* this.#say(this.#stalled())
+      else if (follower.page !== undefined) {
+        yield* this.#say(follower.page)
+        run.protocol.proceed(follower)
+      }
+    }
+    return false
+  }
+
+  /** Meanwhile a follower looks for an owner that serves feeds. */
+  async *#reread(run: Run): AsyncGenerator<FeedPage, boolean, undefined> {
+    const scout = this.#followerOf(run, 'now')
+    const rereading = new Rereading(run, this.#peer.watchers, this.#prefix, this.#cursor === 'now', this.#tell)
+    this.#releases.push(() => rereading.end())
+    for (; this.#goesOn(run) && scout.page?.owner === undefined; await this.#news()) {
+      if (scout.page !== undefined) run.protocol.proceed(scout)
+      for await (const page of rereading.pages()) {
+        yield* this.#say(page ?? this.#stalled())
+        if (this.#hasEnded) break
+      }
+    }
+    return false
+  }
+
+  *#say(followed: FollowedPage): Generator<FeedPage> {
+    const { items, cursor, reset, isCurrent } = followed
+    // A reader that crashes during a reset must not come back with its old cursor.
+    if (reset && this.#told.cursor.length > 0) yield* this.#say({ ...notCurrent, cursor: [], isPartial: false })
+    const told = this.#told
+    const page: FeedPage = {
+      ...followed,
+      items: items.map(({ key, record }) => ({ key, record, isDeleted: record.siblings.length === 0 || isDeleted(record) })),
+      cursor: encodeCursor(this.#prefix, cursor)
+    }
+    if (this.#cursor !== 'now' || cursor.length > 0 || isCurrent) this.#cursor = cursor
+    this.#told = { ...page, items: [] }
+    const isSame = isCurrent === told.isCurrent && page.isPartial === told.isPartial && equalBytes(page.cursor, told.cursor)
+    if (!this.#hasEnded && (items.length > 0 || reset || !isSame || (isCurrent && page.owner !== told.owner))) yield page
+  }
+
+  #stalled(): FollowedPage {
+    return { ...notCurrent, cursor: this.#cursor === 'now' ? [] : this.#cursor, isPartial: this.#told.isPartial }
+  }
+
+  /** @throws `ERR_FORBIDDEN` */
+  #goesOn(run: Run): boolean {
+    this.#hasNews = false
+    if (this.#hasEnded || this.#mustReset || run !== this.#peer.run) return false
+    run.tickets?.mustGrant('list', this.#prefix)
+    return true
+  }
+
+  async #news(): Promise<void> {
+    if (!this.#hasNews) await new Promise<void>(resolve => (this.#wake = resolve))
+  }
+
+  #followerOf({ protocol, tickets }: Run, cursor: Cursor | 'now'): Follower {
+    tickets?.mustGrant('list', this.#prefix)
+    const follower = protocol.followList(this.#prefix, cursor, this.#name, this.#peer.run.options.r)
+    this.#releases.push(() => protocol.unfollowList(follower))
+    return follower
+  }
+
+  #listen(run: Run): void {
+    const { watchers } = this.#peer
+    const lost = (): void => {
+      this.#lost = run
+      this.#tell()
+    }
+    watchers.set(this.#name, new Set([this.#tell]))
+    run.events.add('storage:lost', lost, undefined)
+    run.events.add('storage:reopened', this.#tell, undefined)
+    this.#signal?.addEventListener('abort', this.#tell)
+    this.#releases.push(() => {
+      watchers.delete(this.#name)
+      run.events.removeEventListener('storage:lost', lost)
+      run.events.removeEventListener('storage:reopened', this.#tell)
+      this.#signal?.removeEventListener('abort', this.#tell)
+    })
+  }
+
+  #release(): void {
+    for (const release of this.#releases.splice(0)) release()
+  }
 }

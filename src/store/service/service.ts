@@ -13,11 +13,13 @@ import { importBackup } from '../device/import.ts'
 import { rememberedJoin, remembersJoin } from '../disk/remembered-join.ts'
 import type { Run } from '../engine/run.ts'
 import type { CheckedForgetting, CheckedListing, CheckedScope, ContextToken } from '../input/call-input.ts'
+import type { CheckedChanges } from '../input/changes-input.ts'
 import { checkJoin, sortAddresses, type CheckedRange, type CheckedRequestOptions as Request } from '../input/options.ts'
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
 import { untilAborted } from '../runtime/wait.ts'
 import type { RangePatch } from '../watch/patches.ts'
 import { markWatch, resizeWatch, watchKey, watchList } from '../watch/subjects.ts'
+import { listChanges } from './changes.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
 /** Whoever makes a call. */
@@ -62,6 +64,10 @@ export function serviceOf(peer: Lifecycle) {
     },
     resizeWatch: (_caller: Caller, id: string, limit: number) => resizeWatch(id, limit),
     markWatch: (_caller: Caller, id: string, mark: number) => markWatch(id, mark),
+    changes: ({ signal }: Caller, asked: CheckedChanges) => {
+      peer.mustRun()
+      return listChanges(peer, asked, signal)
+    },
     async *keys(_caller: Caller, listing: CheckedListing) {
       yield* keysOf(running(), listing)
     },

@@ -15,6 +15,7 @@ import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
 import { callTable, type AnswerOf, type CallerOf, type CallName, type InputOf } from '../service/call-table.ts'
 import type { Link } from '../service/link.ts'
 import type { AskedCaller } from '../service/service.ts'
+import { carriedChanges } from './carried-changes.ts'
 import type { EarlyReads } from './early-reads.ts'
 import { pulled, type Push } from './pulled.ts'
 import type { KeyPatch, RangePatch } from '../watch/patches.ts'
@@ -130,6 +131,7 @@ function reads(tab: Tab): Careful {
       if (stream !== undefined) stream.mark = mark
       tab.unawaited(tab.calls.run('markWatch', [id, mark]))
     },
+    changes: ({ signal }, asked) => carriedChanges(tab.calls, asked, signal),
     keys: (_, listing) =>
       pulled<KeyInfo>(undefined, async (push, signal) => {
         // The next leader goes on after the last key.

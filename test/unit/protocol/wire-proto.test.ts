@@ -7,6 +7,7 @@ import { withDot, emptyContext } from '../../../src/core/versions/causal-context
 import type { Actor, PeerId, ReplicaId, RequestId } from '../../../src/core/identifiers.ts'
 import type { MemberRecord } from '../../../src/core/members/member-record.ts'
 import { issueTicket } from '../../../src/core/members/ticket.ts'
+import { listPrefix } from '../../../src/core/ring/two-part-key.ts'
 import type { WholeRecord } from '../../../src/core/versions/record.ts'
 import { type Message, readMessage, writeMessage } from '../../../src/protocol/wire/messages.ts'
 
@@ -116,6 +117,21 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
   'transfer-done': { type: 'transfer-done', rings: ring + ring, lacking: [ada] },
   'fetch-range': { type: 'fetch-range', id: 9, list: key, from: key, before: key, limit: 100, isBackwards: true, isDigest: true },
   'fetched-range': { type: 'fetched-range', id: 9, status: 'ok', entries: [{ key, record }], isEnd: true, hasGaps: true },
+  'follow-list': { type: 'follow-list', id: 9, list: listPrefix(key), task: 'read', cursor: [{ sum: 2 ** 47, atMs: 9 }], after: key },
+  'list-page': {
+    type: 'list-page',
+    id: 9,
+    status: 'ok',
+    isCutOff: true,
+    from: 5,
+    state: { sum: 6, atMs: 9 },
+    items: key,
+    last: key,
+    isEnd: true,
+    version: 7,
+    check: 8
+  },
+  'list-changed': { type: 'list-changed', list: listPrefix(key), version: 7, span: 1, state: { sum: 6, atMs: 9 }, check: 8, items: key },
   inspect: { type: 'inspect', id: 8, task: 'repair', after: key, owners: [ada], partitions: [0, 1023] },
   inspected: {
     type: 'inspected',

@@ -1,0 +1,54 @@
+/**
+ * A cursor names states of a list that its reader has had, not a place in one owner's log. It holds the newest state and ever older ones,
+ * because another owner got concurrent writes in another order, and may never have been in the newest.
+ */
+import { concatBytes, equalBytes, fromHex, wordAsHex } from '../../core/bytes.ts'
+import { crc32 } from '../../core/crc32.ts'
+import { cursorStatesMax } from '../../core/limits.ts'
+import type { ListState } from '../wire/messages.ts'
+
+/** Newest first. An empty cursor leads to a reset. */
+export type Cursor = readonly ListState[]
+
+const numberBytes = 6
+const stateBytes = 2 * numberBytes
+const checksumBytes = 4
+/** States that are closer together than this count as equally old. */
+const ageMsMin = 100
+
+/** The cursor of a reader that has reached another state. */
+export function advanced(cursor: Cursor, state: ListState): Cursor {
+  const states = [state, ...cursor.filter(({ sum }) => sum !== state.sum)]
+  if (states.length <= cursorStatesMax) return states
+  // The state goes whose neighbours are closest in age, as a ratio. So the ages of those that stay grow geometrically.
+  const ages = states.map(({ atMs }) => Math.max(state.atMs - atMs, 0) + ageMsMin)
+  const gaps = ages.slice(2).map((older, index) => older / (ages[index] as number))
+  return states.toSpliced(gaps.indexOf(Math.min(...gaps)) + 1, 1)
+}
+
+/** The checksum covers the list's name, so that the cursor of another list counts as damaged. */
+export function encodeCursor(prefix: Uint8Array, cursor: Cursor): Uint8Array {
+  if (cursor.length === 0) return new Uint8Array(0)
+  const digits = cursor
+    .flatMap(({ sum, atMs }) => [sum, Math.min(atMs, 256 ** numberBytes - 1)])
+    .map(number => number.toString(16).padStart(2 * numberBytes, '0'))
+  const states = fromHex(digits.join('')) ?? new Uint8Array(0)
+  return concatBytes(states, checksumOf(prefix, states))
+}
+
+/** Damaged bytes give the empty cursor. */
+export function decodeCursor(prefix: Uint8Array, bytes: Uint8Array): Cursor {
+  const states = bytes.subarray(0, -checksumBytes)
+  const count = states.length / stateBytes
+  if (!Number.isInteger(count) || count > cursorStatesMax || !equalBytes(checksumOf(prefix, states), bytes.subarray(states.length)))
+    return []
+  const numberAt = (start: number): number => states.subarray(start, start + numberBytes).reduce((number, byte) => number * 256 + byte, 0)
+  return Array.from({ length: count }, (_, index) => ({
+    sum: numberAt(index * stateBytes),
+    atMs: numberAt(index * stateBytes + numberBytes)
+  }))
+}
+
+function checksumOf(prefix: Uint8Array, states: Uint8Array): Uint8Array {
+  return fromHex(wordAsHex(crc32(concatBytes(prefix, states)))) ?? new Uint8Array(0)
+}

@@ -1,0 +1,149 @@
+/** The owners of one list as a reader of its feed sees them: which to ask first, and how to get a page from one. */
+import { isStoreError } from '../../core/errors.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { readBytesMax } from '../../core/limits.ts'
+import { isAtHand, siblingsFrom, toldWhole, withValues } from '../../core/versions/record-values.ts'
+import { emptyRecord, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { Machine, type Io } from '../machine/io.ts'
+import type { Task } from '../machine/task.ts'
+import type { FailureDetector } from '../membership/failure-detector.ts'
+import { ownersInBoth } from '../membership/rings.ts'
+import type { Rpc } from '../membership/rpc.ts'
+import { partitionOfList, waits, type Routing } from '../partition/routing.ts'
+import { fetchOf, type KeyCopy, type Message, type MessageOf } from '../wire/messages.ts'
+import type { WireVersions } from '../wire/versions.ts'
+import { unpackItems } from './page-items.ts'
+
+/** The wire version that added feeds. */
+const feedVersion = 2
+/** An owner counts a list before its first answer. So it gets twice as long after each silence, up to this. */
+const workMsMax = 30_000
+
+/** An owner's answer, with all values. It has no `state` if the owner has had none of the cursor's states. */
+export interface OwnersPage extends Omit<MessageOf<'list-page'>, 'items'> {
+  readonly owner: PeerId
+  readonly items: readonly { readonly key: Uint8Array; readonly record: WholeRecord }[]
+  /** It is the first page of the whole list. */
+  readonly isReset: boolean
+}
+
+export interface FeedOwnersParts {
+  readonly io: Io
+  readonly routing: Routing
+  readonly rpc: Rpc
+  readonly detector: Pick<FailureDetector, 'missed' | 'ping'>
+  readonly wireVersions: WireVersions
+}
+
+export class FeedOwners extends Machine<FeedOwnersParts> {
+  readonly #prefix: Uint8Array
+  readonly #partition: number
+  #workMs: number = waits.replyMs
+  #dialAtMs = 0
+
+  constructor(parts: FeedOwnersParts, prefix: Uint8Array) {
+    super(parts)
+    this.#prefix = prefix
+    this.#partition = partitionOfList(parts.routing.ring(), prefix)
+  }
+
+  /**
+   * The owners that can be asked now. Durable ones come first, in the order in which they coordinate puts, so that a change is there
+   * before it is acknowledged. Among its equals, this peer takes itself.
+   */
+  inOrder(preferred?: PeerId): readonly PeerId[] {
+    const { routing } = this.parts
+    const rank = (peer: PeerId): number =>
+      peer === preferred
+        ? 0
+        : 1 + 4 * Number(routing.isJoining(peer)) + 2 * Number(!routing.isDurable(peer)) + Number(peer !== routing.self)
+    this.#dialDistant()
+    return this.#reachable()
+      .filter(peer => this.#versionOf(peer) >= feedVersion)
+      .sort((a, b) => rank(a) - rank(b))
+  }
+
+  has(peer: PeerId): boolean {
+    return this.#reachable().includes(peer) && this.#versionOf(peer) >= feedVersion
+  }
+
+  /** True when an owner of an older release can be reached. Unless `isOverdue`, no owner may be left that could still serve a feed. */
+  areOld(isOverdue: boolean): boolean {
+    const isOld = (peer: PeerId): boolean => this.#versionOf(peer) > 0 && this.#versionOf(peer) < feedVersion
+    return isOverdue ? this.#reachable().some(isOld) : ownersInBoth(this.parts.routing.rings(), this.#partition).every(isOld)
+  }
+
+  /** `undefined` when the owner refuses, is silent, or answers nonsense. */
+  *ask(owner: PeerId, asked: Pick<MessageOf<'follow-list'>, 'task' | 'cursor' | 'after'>): Task<OwnersPage | undefined> {
+    const page = yield* this.#call(owner, id => ({ type: 'follow-list', id, list: this.#prefix, ...asked }), 'list-page')
+    const copies = page && itemsIn(this.#prefix, page.items)
+    if (page === undefined || copies === undefined) return undefined
+    if (page.state !== undefined && asked.cursor.length > 0 && !asked.cursor.some(({ sum }) => sum === page.from)) return undefined
+    const items: OwnersPage['items'][number][] = []
+    for (const { key, record } of copies) {
+      const whole = yield* this.#withValues(owner, key, record)
+      if (whole === undefined) return undefined
+      items.push({ key, record: whole })
+    }
+    return { ...page, owner, items, isReset: asked.task === 'read' && asked.after === undefined }
+  }
+
+  /** Gets the values that did not fit into the page. If the item changes meanwhile, its newer record is taken. */
+  *#withValues(owner: PeerId, key: Uint8Array, told: StoredRecord): Task<WholeRecord | undefined> {
+    for (let record = told; ;) {
+      const from = siblingsFrom(record, undefined, readBytesMax).find(sibling => !isAtHand(sibling))?.dot
+      if (from === undefined) return toldWhole(record)
+      const reply = yield* this.#call(owner, id => ({ ...fetchOf(id, key), from }), 'fetched')
+      if (reply === undefined || reply.hasGaps) return undefined
+      record = withValues(reply.record ?? emptyRecord, record.siblings)
+      const isLeftOut = record.siblings.some(
+        ({ dot, value }) => dot.actor === from.actor && dot.counter === from.counter && !(value instanceof Uint8Array)
+      )
+      if (isLeftOut) return undefined
+    }
+  }
+
+  *#call<Type extends 'list-page' | 'fetched'>(
+    owner: PeerId,
+    request: (id: number) => Message,
+    replyType: Type
+  ): Task<MessageOf<Type> | undefined> {
+    const sentAtMs = this.nowMs
+    const reply = yield* this.parts.rpc.call(owner, request, replyType, this.#workMs)
+    if (typeof reply !== 'string') {
+      this.#workMs = Math.max(this.#workMs / 2, waits.replyMs)
+      return (reply as MessageOf<'list-page' | 'fetched'>).status === 'ok' ? reply : undefined
+    }
+    if (reply === 'silent') this.#workMs = Math.min(2 * this.#workMs, workMsMax)
+    this.parts.detector.missed(owner, sentAtMs)
+    return undefined
+  }
+
+  #reachable(): PeerId[] {
+    const { routing } = this.parts
+    return ownersInBoth(routing.rings(), this.#partition).filter(peer => routing.isReachable(peer))
+  }
+
+  /** 0 without a connection. */
+  #versionOf(peer: PeerId): number {
+    return peer === this.parts.routing.self ? feedVersion : (this.parts.wireVersions.get(peer) ?? 0)
+  }
+
+  /** Only a connection tells whether a distant owner serves feeds. A ping opens one. */
+  #dialDistant(): void {
+    const distant = this.#reachable().filter(peer => this.#versionOf(peer) === 0)
+    if (distant.length === 0 || this.nowMs < this.#dialAtMs) return
+    this.#dialAtMs = this.nowMs + waits.replyMs
+    for (const peer of distant) this.parts.detector.ping(peer)
+  }
+}
+
+/** `undefined` for bytes that are no items. */
+export function itemsIn(prefix: Uint8Array, packed: Uint8Array): readonly KeyCopy[] | undefined {
+  try {
+    return unpackItems(prefix, packed)
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    return undefined
+  }
+}

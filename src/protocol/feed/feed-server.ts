@@ -1,0 +1,194 @@
+/**
+ * Answers the readers of a list's feed, one page for each request.
+ *
+ * To resume a reader, the owner subtracts its log from its present sum, backwards, until it meets a sum of the cursor. It sends the present
+ * records of the items that it passed. The match proves that nothing else differs, so any owner can resume any cursor.
+ */
+import { concatBytes, toMapKey } from '../../core/bytes.ts'
+import { FairShare } from '../../core/fair-share.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { feedItemsMax, feedPageBytes, feedPlacesMax, feedRequestsMax, rangeScansMax, scanPageBytes } from '../../core/limits.ts'
+import { RecentMap } from '../../core/recent-map.ts'
+import { sizesOnly } from '../../core/versions/record-values.ts'
+import { emptyRecord, isDeleted, valueBytes } from '../../core/versions/record.ts'
+import type { Gate } from '../access/gate.ts'
+import type { ScannedRow } from '../machine/effect.ts'
+import { Machine } from '../machine/io.ts'
+import { rowKey } from '../machine/storage-layout.ts'
+import { all, Semaphore, spawn, type Task } from '../machine/task.ts'
+import type { ClusterTime } from '../membership/cluster-time.ts'
+import { partitionOfList } from '../partition/routing.ts'
+import type { Replica } from '../replica/replica.ts'
+import type { KeyCopy, ListState, MessageOf, ReplicaStatus } from '../wire/messages.ts'
+import { noListPage } from '../wire/refusals.ts'
+import type { Cursor } from './cursor.ts'
+import type { ListLog, ListLogs } from './list-logs.ts'
+import { minus, plus } from './list-sums.ts'
+import { copiesIn, isLastPage } from './list-tally.ts'
+import type { LivePages } from './live-pages.ts'
+import { changeKey, changeOf, changesPrefix } from './log-rows.ts'
+import { bytesOfItem, packItems } from './page-items.ts'
+import { isCutOff, servesFeed, type StandingParts } from './standing.ts'
+
+/** Larger replies take the bulk lane. */
+const requestBytesMax = 64 * 1024
+/** Most readers are a few changes behind. So the first look at the log is short, and so many items are loaded at a time. */
+const fewRows = 32
+
+/** A state of the list, and the number of the last change in it. */
+interface Place extends ListState {
+  readonly number: number
+}
+
+type Request = MessageOf<'follow-list'>
+type Answer = Partial<Omit<MessageOf<'list-page'>, 'type' | 'id'>>
+
+/** Items, and how far they bring a reader: to a place in the log, or in a reset to the item `last`. */
+interface Found {
+  readonly items: readonly KeyCopy[]
+  readonly place: Place
+  readonly last?: Uint8Array | undefined
+}
+
+export interface FeedServerParts extends StandingParts {
+  readonly logs: ListLogs
+  readonly livePages: LivePages
+  readonly replica: Replica
+  readonly time: ClusterTime
+  readonly gate: Gate
+}
+
+export class FeedServer extends Machine<FeedServerParts> {
+  readonly #asked = new FairShare<PeerId>()
+  /** A page is held in memory while it is made, and a crowd of readers must leave room for other requests. */
+  readonly #reads = new Semaphore(rangeScansMax)
+  /** Where recent pages ended, by list and sum. Without this, each page of a long catch-up would walk back through the log again. */
+  readonly #places = new RecentMap<string, Place>(feedPlacesMax)
+
+  follow(from: PeerId, request: Request): void {
+    if (request.task === 'end') return this.parts.livePages.release(request.list, from)
+    const reply = (answer: Answer): void => {
+      const page = { type: 'list-page', id: request.id, status: 'ok', ...noListPage, ...answer } as const
+      this.io.send(from, page, page.items.length > requestBytesMax ? 'bulk' : 'request')
+    }
+    if (!this.#asked.hasRoom(from, feedRequestsMax)) return reply({ status: 'overloaded' })
+    this.#asked.take(from, 1)
+    spawn(this.#answer(from, request), answer => {
+      this.#asked.giveBack(from, 1)
+      reply(typeof answer === 'string' ? { status: answer } : answer)
+    })
+  }
+
+  *#answer(from: PeerId, request: Request): Task<Answer | ReplicaStatus> {
+    const { routing, logs, livePages, time, gate } = this.parts
+    const partition = partitionOfList(routing.ring(), request.list)
+    if (!servesFeed(this.parts, partition)) return 'not-owner'
+    const log = yield* logs.open(request.list)
+    const tally = log?.tally
+    if (log === undefined || tally === undefined) return 'failed'
+    // These belong together: the log is read only up to the last durable change, and live pages go on from there.
+    const present: Place = { sum: tally.sum, atMs: time.at(this.io.now), number: logs.durable }
+    const { check } = tally
+    const version = request.task === 'compare' ? 0 : livePages.lease(log, from)
+    const start = request.cursor.length === 0 ? present : yield* this.#find(log, present, request.cursor)
+    const found = typeof start === 'string' ? start : yield* this.#page(log, request, start, present)
+    if (!servesFeed(this.parts, partition)) return 'not-owner'
+    if (!gate.mayList(from, log.prefix)) return 'forbidden'
+    // A row that turned out to be damaged is in the sum, and not in the page.
+    if (found === 'failed' || log.tally !== tally) return 'failed'
+    const standing = { isCutOff: isCutOff(routing, partition) }
+    if (typeof start === 'string' || found === 'unknown') return standing
+    const { place, items, last } = found
+    const isEnd = last === undefined && place.sum === present.sum && place.number === present.number
+    // The place that the page began at is forgotten, because a hole in the log may follow it.
+    if (last === undefined && place.number === present.number) this.#places.take(`${log.name}/${start.sum}`)
+    else this.#places.set(`${log.name}/${place.sum}`, place)
+    const state = { sum: place.sum, atMs: isEnd ? present.atMs : place.atMs }
+    return { ...standing, from: start.sum, state, items: packItems(log.prefix, items), last, ...(isEnd && { isEnd, version, check }) }
+  }
+
+  *#page(log: ListLog, { task, after }: Request, start: Place, present: Place): Task<Found | 'failed'> {
+    if (task === 'read') return yield* this.#reads.run(this.#itemsAfter(log, after, start))
+    if (task === 'compare' || start.number === present.number) return { items: [], place: start }
+    return yield* this.#reads.run(this.#changesAfter(log, start, present))
+  }
+
+  /** The latest place at which this owner had a state of the cursor. */
+  *#find(log: ListLog, present: Place, cursor: Cursor): Task<Place | 'unknown' | 'failed'> {
+    const { logs, time } = this.parts
+    // "Create, delete, reap" brings a sum back, and a reader that has lost its last cursor may still have the item. That takes a grace
+    // period, so the owner must have reached the sum soon after the reader.
+    const isMatch = ({ sum, atMs }: ListState): boolean => cursor.some(state => state.sum === sum && atMs <= state.atMs + time.graceMs / 2)
+    if (isMatch(present)) return present
+    const known = this.#places.get(`${log.name}/${cursor[0]?.sum}`)
+    if (known !== undefined && isMatch(known) && known.atMs >= logs.sinceMs(log) && known.number < present.number) return known
+    let { sum, number } = present
+    for (let limit = fewRows; ; limit = feedItemsMax) {
+      const page = { prefix: changesPrefix(log.prefix), before: changeKey(log.prefix, number + 1), isBackwards: true, limit }
+      const rows: readonly ScannedRow[] | undefined = yield* this.#reads.run(this.io.scan(page))
+      if (rows === undefined) return 'failed'
+      const sinceMs = logs.sinceMs(log)
+      for (const change of rows.map(changeOf)) {
+        const place = { sum, number, atMs: Math.max(change.atMs, sinceMs) }
+        if (isMatch(place)) return place
+        sum = minus(sum, change.added)
+        number = change.number - 1
+      }
+      if (rows.length < limit) return isMatch({ sum, atMs: sinceMs }) ? { sum, number, atMs: sinceMs } : 'unknown'
+    }
+  }
+
+  /** The present records of the items that the log names after `start`. The sums are added up again, so a hole cannot pass unseen. */
+  *#changesAfter({ prefix }: ListLog, start: Place, present: Place): Task<Found | 'failed'> {
+    const bounds = { after: changeKey(prefix, start.number), before: changeKey(prefix, present.number + 1) }
+    const rows = yield* this.io.scan({ prefix: changesPrefix(prefix), ...bounds, limit: feedItemsMax })
+    if (rows === undefined) return 'failed'
+    const changes = rows.map(changeOf)
+    const loaded = new Map<string, KeyCopy>()
+    const items = new Set<KeyCopy>()
+    let [place, bytes] = [start, 0]
+    for (const [index, { item, number, atMs, added }] of changes.entries()) {
+      if (bytes >= feedPageBytes) return { items: [...items], place }
+      if (item.length > 0 && !loaded.has(toMapKey(item))) {
+        const next = changes.slice(index, index + fewRows).filter(change => change.item.length > 0 && !loaded.has(toMapKey(change.item)))
+        if ((yield* all(next, change => this.#load(prefix, change.item, loaded))).includes(false)) return 'failed'
+      }
+      const copy = loaded.get(toMapKey(item))
+      if (copy !== undefined && !items.has(copy)) bytes += bytesOfItem(copy)
+      if (copy !== undefined) items.add(copy)
+      place = { sum: plus(place.sum, added), number, atMs: Math.max(Math.min(atMs, present.atMs), place.atMs) }
+    }
+    return { items: [...items], place: rows.length < feedItemsMax ? { ...place, number: present.number } : place }
+  }
+
+  *#load(prefix: Uint8Array, item: Uint8Array, loaded: Map<string, KeyCopy>): Task<boolean> {
+    const key = concatBytes(prefix, item)
+    const row = yield* this.parts.replica.load(key)
+    if (row !== 'failed') loaded.set(toMapKey(item), sized({ key, record: row?.record ?? emptyRecord }))
+    return row !== 'failed'
+  }
+
+  /** A page of a reset. It has no tombstones: a list that is used as a log has far more of those than items. */
+  *#itemsAfter({ prefix }: ListLog, item: Uint8Array | undefined, place: Place): Task<Found | 'failed'> {
+    const after = item && rowKey(concatBytes(prefix, item))
+    const rows = yield* this.io.scan({ prefix: rowKey(prefix), after, limit: feedItemsMax, bytesMax: scanPageBytes })
+    if (rows === undefined) return 'failed'
+    const items: KeyCopy[] = []
+    let bytes = 0
+    for (const row of rows) {
+      for (const copy of copiesIn([row]).filter(({ record }) => !isDeleted(record))) {
+        items.push(sized(copy))
+        bytes += bytesOfItem(copy)
+      }
+      const isLast = row === rows.at(-1)
+      if (isLast ? !isLastPage(rows, feedItemsMax, scanPageBytes) : bytes >= feedPageBytes)
+        return { items, place, last: row.key.subarray(1 + prefix.length) }
+    }
+    return { items, place }
+  }
+}
+
+/** An item that is larger than a page is sent without its values. The reader asks for those by themselves. */
+function sized(copy: KeyCopy): KeyCopy {
+  return valueBytes(copy.record) > feedPageBytes ? { key: copy.key, record: sizesOnly(copy.record) } : copy
+}

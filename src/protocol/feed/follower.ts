@@ -1,0 +1,287 @@
+/**
+ * One reader's side of a feed. It asks an owner for pages until it has caught up, and then listens to that owner's live pages. When the
+ * owner fails, the next one resumes the cursor.
+ *
+ * It hands out one page at a time, and goes on only when the reader has dealt with it.
+ */
+import { toMapKey } from '../../core/bytes.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { feedItemsMax, feedLeaseBytes, watchMsMax } from '../../core/limits.ts'
+import { isWhole } from '../../core/versions/record-values.ts'
+import type { WholeRecord } from '../../core/versions/record.ts'
+import { Machine, Timer } from '../machine/io.ts'
+import { spawn, wait, type Task } from '../machine/task.ts'
+import type { ClusterTime } from '../membership/cluster-time.ts'
+import type { KeyCopy, ListState, MessageOf } from '../wire/messages.ts'
+import { advanced, type Cursor } from './cursor.ts'
+import { FeedOwners, type FeedOwnersParts, type OwnersPage } from './feed-owners.ts'
+import { bytesOfItem } from './page-items.ts'
+
+/** Time until the lease is renewed, until a reader without a lease asks again, and the bounds of the pause after no owner has answered. */
+const followMs = { renew: watchMsMax / 3, poll: 1000, retryMin: 50, retryMax: 5000 } as const
+/** How often another owner is asked whether it is ahead, and how long the followed one may then take to get there too. */
+const compareMs = { every: 60_000, lag: 1000 } as const
+
+/** `store/feed/feed-page.ts` says what the fields mean. */
+export interface FollowedPage {
+  readonly items: readonly { readonly key: Uint8Array; readonly record: WholeRecord }[]
+  readonly cursor: Cursor
+  readonly reset: boolean
+  readonly isPartial: boolean
+  readonly isCurrent: boolean
+  readonly check: number | undefined
+  readonly owner: PeerId | undefined
+}
+
+export interface Following {
+  readonly prefix: Uint8Array
+  readonly cursor: Cursor | 'now'
+  /** The name in the events `watched-changed`, which tell the reader to look at {@link Follower.page}. */
+  readonly name: string
+  /** True when a read of the list needs no second owner. */
+  isOneOwnerEnough(): boolean
+}
+
+/** Live pages that the reader has not had yet, as one. Without a state, it only says that the reader must ask. */
+export interface LivePage extends Pick<MessageOf<'list-changed'>, 'version' | 'state' | 'check'> {
+  /** It has the changes after this version. */
+  readonly after: number
+  readonly items: readonly KeyCopy[]
+}
+
+export interface FollowerParts extends FeedOwnersParts {
+  readonly time: ClusterTime
+}
+
+export class Follower extends Machine<FollowerParts> {
+  readonly following: Following
+  /** The page that waits for the reader, until {@link proceed}. */
+  page: FollowedPage | undefined
+  /** True while only owners of an older release answer. They serve no feeds. */
+  hasOnlyOldOwners = false
+  /** The owner that is asked, or listened to. */
+  owner: PeerId | undefined
+  readonly #owners: FeedOwners
+  readonly #timer = new Timer(this.io, () => this.wake())
+  #cursor: Cursor
+  #isFromNow: boolean
+  /** During a reset: the last item that the reader has. The cursor is the state in which the reset began. */
+  #last: Uint8Array | undefined
+  /** The owner to ask first. */
+  #preferred: PeerId | undefined
+  #live: LivePage | undefined
+  /** The other owners that have been asked to compare, and so keep a log. The one whose turn is next comes first. */
+  readonly #compared = new Set<PeerId>()
+  #compareAtMs = 0
+  #mustAsk = false
+  #hasEnded = false
+  #resume: { readonly at: 'news' | 'page'; readonly run: () => void } | undefined
+
+  constructor(parts: FollowerParts, following: Following) {
+    super(parts)
+    this.following = following
+    this.#owners = new FeedOwners(parts, following.prefix)
+    this.#isFromNow = following.cursor === 'now'
+    this.#cursor = following.cursor === 'now' ? [] : following.cursor
+  }
+
+  start(): void {
+    this.#spawn(this.#run())
+  }
+
+  end(): void {
+    this.#hasEnded = true
+    this.#timer.stop()
+  }
+
+  /** The reader has dealt with the page. */
+  proceed(): void {
+    this.page = undefined
+    this.#go('page')
+  }
+
+  /** Something has happened that may change which owner to follow. */
+  wake(): void {
+    this.#go('news')
+  }
+
+  /** The owner has lost the lease with the connection. */
+  disconnected(peer: PeerId): void {
+    this.#compared.delete(peer)
+    if (peer !== this.owner) return
+    this.#mustAsk = true
+    this.wake()
+  }
+
+  /** Takes a live page of the followed owner. */
+  pushed(page: LivePage): void {
+    const earlier = this.#live
+    if (earlier !== undefined && page.version <= earlier.version) return
+    this.#live = earlier?.state !== undefined && page.state !== undefined && page.after === earlier.version ? joined(earlier, page) : page
+    this.wake()
+  }
+
+  *#run(): Task {
+    for (let retryMs: number = followMs.retryMin; ;) {
+      this.#mustAsk = false
+      const answer = yield* this.#askOwners()
+      this.#noteOldOwners(answer === undefined && this.#owners.areOld(retryMs >= 8 * followMs.retryMin))
+      if (answer === undefined) {
+        this.owner = undefined
+        yield* this.#hand({})
+        yield* this.#news(this.nowMs + retryMs)
+        retryMs = Math.min(2 * retryMs, followMs.retryMax)
+        continue
+      }
+      retryMs = followMs.retryMin
+      // An owner that may miss writes is followed only until a better one answers.
+      this.#preferred = answer.isCutOff || !this.parts.routing.isDurable(answer.owner) ? undefined : answer.owner
+      const isCurrent = answer.isEnd && this.#isTrusted(answer)
+      yield* this.#take(answer, isCurrent)
+      if (answer.isEnd) yield* this.#listen(answer, isCurrent)
+      else this.#preferred = answer.owner
+    }
+  }
+
+  /** Asks one owner after the other. The first that is not cut off, and can resume the cursor, is followed. A reset is the last resort. */
+  *#askOwners(): Task<OwnersPage | undefined> {
+    const answers: OwnersPage[] = []
+    for (const owner of this.#owners.inOrder(this.#preferred)) {
+      const answer = yield* this.#ask(owner, this.#cursor)
+      if (answer?.state !== undefined && !answer.isCutOff) return answer
+      if (answer !== undefined) answers.push(answer)
+    }
+    const newest = this.#cursor[0]?.sum
+    // An owner that may have missed writes must not take back what the reader has.
+    const usable = answers.filter(
+      answer => this.#isTrusted(answer) || (answer.state !== undefined && answer.from === (newest ?? answer.from))
+    )
+    const best = usable.find(({ isCutOff }) => !isCutOff) ?? usable.find(({ state }) => state !== undefined) ?? usable[0]
+    if (best === undefined) return undefined
+    if (best.state === undefined) return yield* this.#ask(best.owner, [])
+    // Its live pages were not taken while other owners were asked.
+    if (best.owner === this.owner) return best
+    const again = yield* this.#ask(best.owner, this.#cursor)
+    return again?.from === best.from || newest === undefined ? again : undefined
+  }
+
+  *#ask(owner: PeerId, cursor: Cursor): Task<OwnersPage | undefined> {
+    this.owner = owner
+    this.#live = undefined
+    const after = cursor.length === 0 ? undefined : this.#last
+    const isReading = after !== undefined || (cursor.length === 0 && !this.#isFromNow)
+    const answer = yield* this.#owners.ask(owner, { task: isReading ? 'read' : 'resume', cursor, after })
+    return answer === undefined || (cursor.length === 0 && answer.state === undefined) ? undefined : answer
+  }
+
+  #isTrusted({ isCutOff }: OwnersPage): boolean {
+    return !isCutOff || this.following.isOneOwnerEnough()
+  }
+
+  *#take({ from, state, items, last, isReset, isEnd, check }: OwnersPage, isCurrent: boolean): Task {
+    if (state === undefined) return
+    const back = this.#cursor.findIndex(({ sum }) => sum === from)
+    if (isReset) this.#cursor = []
+    else if (back > 0) {
+      // The reader is about to get older states. Were it to resume from a newer sum after a crash, they would stay.
+      this.#cursor = this.#cursor.slice(back)
+      yield* this.#hand({})
+    }
+    this.#isFromNow = false
+    this.#last = last
+    this.#reach(state)
+    yield* this.#hand({ items, reset: isReset, isCurrent, check: isEnd ? check : undefined })
+  }
+
+  /** A state that the reader has already gets a later date only now and then, so that an idle reader has no cursor to save. */
+  #reach(state: ListState): void {
+    const [newest] = this.#cursor
+    if (newest?.sum !== state.sum || state.atMs - newest.atMs > this.parts.time.graceMs / 8) this.#cursor = advanced(this.#cursor, state)
+  }
+
+  /** Hands out the owner's live pages. It returns when the owners must be asked again. */
+  *#listen(answer: OwnersPage, isCurrent: boolean): Task {
+    const { owner, version: first, isCutOff } = answer
+    const renewAtMs = this.nowMs + (first === 0 ? followMs.poll : followMs.renew)
+    const owners = this.#owners.inOrder().join()
+    for (let version = first; !this.#mustAsk && this.nowMs < renewAtMs && this.#owners.has(owner);) {
+      if (isCutOff && (this.#owners.inOrder().join() !== owners || this.#isTrusted(answer) !== isCurrent)) return
+      this.#compareOthers(owner)
+      const live = this.#live
+      this.#live = undefined
+      if (live === undefined || live.version <= version) yield* this.#news(Math.min(renewAtMs, this.#compareAtMs))
+      else {
+        const items = live.items.flatMap(({ key, record }) => (isWhole(record) ? [{ key, record }] : []))
+        if (live.state === undefined || live.after > version || items.length < live.items.length) return
+        version = live.version
+        this.#reach(live.state)
+        yield* this.#hand({ items, isCurrent, check: live.check })
+      }
+    }
+  }
+
+  /** Each other owner is asked once, so that it keeps a log and can take over. Then they take turns, in case the followed one lags. */
+  #compareOthers(owner: PeerId): void {
+    for (const peer of this.#compared) if (peer === owner || !this.#owners.has(peer)) this.#compared.delete(peer)
+    if (this.nowMs >= this.#compareAtMs) {
+      this.#compareAtMs = this.nowMs + compareMs.every
+      const [next] = this.#compared
+      if (next !== undefined) this.#compared.delete(next)
+    }
+    for (const other of this.#owners.inOrder()) {
+      if (other === owner || this.#compared.has(other)) continue
+      this.#compared.add(other)
+      this.#spawn(this.#compare(other))
+    }
+  }
+
+  *#compare(other: PeerId): Task {
+    const cursor = this.#cursor.slice(0, 1)
+    const answer = yield* this.#owners.ask(other, { task: 'compare', cursor, after: undefined })
+    if (answer?.state === undefined || answer.isEnd || answer.isCutOff) return
+    yield* this.io.sleep(compareMs.lag)
+    if (this.#cursor[0]?.sum !== cursor[0]?.sum) return
+    this.#preferred = other
+    this.#mustAsk = true
+    this.wake()
+  }
+
+  #noteOldOwners(areOld: boolean): void {
+    if (areOld === this.hasOnlyOldOwners) return
+    this.hasOnlyOldOwners = areOld
+    this.io.report({ type: 'watched-changed', name: this.following.name })
+  }
+
+  /** Without arguments, the page says that the reader is not current. */
+  *#hand(page: Partial<FollowedPage>): Task {
+    const isPartial = this.#last !== undefined
+    const cursor = isPartial ? [] : this.#cursor
+    this.page = { items: [], cursor, reset: false, isPartial, isCurrent: false, check: undefined, owner: this.owner, ...page }
+    this.io.report({ type: 'watched-changed', name: this.following.name })
+    yield* wait(run => (this.#resume = { at: 'page', run }))
+  }
+
+  *#news(untilMs: number): Task {
+    this.#timer.at(untilMs)
+    yield* wait(run => (this.#resume = { at: 'news', run }))
+    this.#timer.stop()
+  }
+
+  #go(at: 'news' | 'page'): void {
+    const resume = this.#resume
+    if (resume?.at !== at) return
+    this.#resume = undefined
+    resume.run()
+  }
+
+  #spawn(task: Task): void {
+    spawn(task, undefined, () => this.#hasEnded)
+  }
+}
+
+/** Past its bounds the page keeps no items, and the reader catches up from the log. */
+function joined(earlier: LivePage, later: LivePage): LivePage {
+  const items = [...new Map([...earlier.items, ...later.items].map(item => [toMapKey(item.key), item])).values()]
+  const isTooLarge = items.length > feedItemsMax || items.reduce((bytes, item) => bytes + bytesOfItem(item), 0) > feedLeaseBytes
+  return isTooLarge ? { ...later, state: undefined, items: [] } : { ...later, after: earlier.after, items }
+}

@@ -1,0 +1,252 @@
+/**
+ * The logs of the lists that readers have asked this owner for lately. Each change of an item adds a row, in the same commit. Other lists
+ * have no log, so their writes cost nothing more.
+ *
+ * A log may have holes: the reader's sum is then not found. Only one hole would mislead, one that hides a whole "create, delete, reap",
+ * which leaves the sum as it was. It takes a grace period. So after a long break, no state counts as older than the end of that break.
+ */
+import { toMapKey } from '../../core/bytes.ts'
+import { epochLeaseSize, loggedListsMax, logMsMax, logRowsMin, scanPageRows } from '../../core/limits.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
+import { isDeleted, type StoredRecord } from '../../core/versions/record.ts'
+import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
+import { Machine, storageRetryMs, type Io } from '../machine/io.ts'
+import { Semaphore, spawn, wait, type Task } from '../machine/task.ts'
+import type { ClusterTime } from '../membership/cluster-time.ts'
+import { ownersInBoth } from '../membership/rings.ts'
+import { partitionOfList, type Routing } from '../partition/routing.ts'
+import type { Replica, RowLog } from '../replica/replica.ts'
+import { minus, sumOf } from './list-sums.ts'
+import { ListTally } from './list-tally.ts'
+import {
+  changeOf,
+  changeRow,
+  changesPrefix,
+  headCodec,
+  headKey,
+  headsPrefix,
+  unbrokenCodec,
+  unbrokenKey,
+  type LogHead
+} from './log-rows.ts'
+
+/** The numbers of changes that each run has for itself. The epoch lease counts the runs, so no number has to be read or stored. */
+const numbersPerRun = 2 ** 31
+/** How often the head of a followed list is written again. */
+const headEveryMs = logMsMax / 30
+
+export class ListLog {
+  readonly prefix: Uint8Array
+  readonly name: string
+  readonly partition: number
+  head: LogHead
+  /** From the first request of a run on, and until the rows are in doubt. */
+  tally: ListTally | undefined
+  /** Rows that may be added until the log is cut. The length of a stored log is unknown, so the first change of a run cuts it. */
+  room = 0
+
+  constructor(prefix: Uint8Array, partition: number, head: LogHead) {
+    this.prefix = prefix.slice()
+    this.name = toMapKey(prefix)
+    this.partition = partition
+    this.head = head
+  }
+}
+
+export interface ListLogsParts {
+  readonly io: Io
+  readonly routing: Routing
+  readonly time: ClusterTime
+  readonly replica: Pick<Replica, 'beforeOpenWrites'>
+  readonly livePages: {
+    changed(log: ListLog, key: Uint8Array, record: StoredRecord | undefined): void
+    interrupt(log: ListLog): void
+  }
+}
+
+export class ListLogs extends Machine<ListLogsParts> {
+  /** The number of the latest change that is durable. */
+  durable: number
+  #numbered: number
+  /** By the name of the list, the least recently followed first. */
+  readonly #logs = new Map<string, ListLog>()
+  #unbroken = { sinceMs: 0, untilMs: Number.NEGATIVE_INFINITY }
+  /** Requests that wait until the heads are read; `undefined` from then on. */
+  #waiting: (() => void)[] | undefined = []
+  /** Logs are cut and deleted one at a time. */
+  readonly #upkeep = new Semaphore(1)
+
+  /** `epochLease` is the first epoch that was never leased. */
+  constructor(parts: ListLogsParts, epochLease: number) {
+    super(parts)
+    this.#numbered = Math.floor(epochLease / epochLeaseSize) * numbersPerRun
+    this.durable = this.#numbered
+  }
+
+  get #clusterMs(): number {
+    return this.parts.time.at(this.io.now)
+  }
+
+  *run(): Task {
+    while (!(yield* this.#load())) yield* this.io.sleep(storageRetryMs)
+    const waiting = this.#waiting ?? []
+    this.#waiting = undefined
+    for (const resume of waiting) resume()
+    for (;;) {
+      if (this.#logs.size > 0) yield* this.io.write([this.#unbrokenRow()])
+      yield* this.io.sleep(this.parts.time.graceMs / 8)
+      const { routing } = this.parts
+      for (const log of this.#logs.values())
+        if (this.#clusterMs - log.head.followedMs > logMsMax || !ownersInBoth(routing.rings(), log.partition).includes(routing.self))
+          this.#drop(log)
+    }
+  }
+
+  /** The log of a list, which begins now if there is none, with its sums counted. `undefined` when the storage failed. */
+  *open(prefix: Uint8Array): Task<ListLog | undefined> {
+    if (this.#waiting !== undefined) yield* wait(resume => void this.#waiting?.push(resume))
+    const known = this.#logs.get(toMapKey(prefix))
+    const log = known ?? this.#begin(prefix)
+    this.#logs.delete(log.name)
+    this.#logs.set(log.name, log)
+    // Writes end in order. So when the head of a new log is written, no change is under way that the log lacks.
+    if (known === undefined || this.#clusterMs - log.head.followedMs > headEveryMs) yield* this.#save(log, { followedMs: this.#clusterMs })
+    if (this.#logs.get(log.name) !== log) return undefined
+    if (log.tally?.hasFailed !== false) log.tally = new ListTally(this.io, this.parts.replica, log.prefix)
+    const { tally } = log
+    return (yield* tally.counted()) && log.tally === tally ? log : undefined
+  }
+
+  /** The earliest cluster time that a state in this log may be given. */
+  sinceMs(log: ListLog): number {
+    if (this.#clusterMs - this.#unbroken.untilMs > this.parts.time.graceMs / 2) this.broke()
+    return Math.max(log.head.sinceMs, this.#unbroken.sinceMs)
+  }
+
+  /** Rows of the logs may be missing. */
+  broke(): void {
+    this.#unbroken = { sinceMs: this.#clusterMs, untilMs: this.#clusterMs }
+  }
+
+  /** The row that logs a change of a copy, if its list has a log. */
+  rowOf: RowLog['rowOf'] = (key, before, after) => {
+    const log = this.#logOf(key)
+    if (log === undefined) return undefined
+    const number = ++this.#numbered
+    const item = key.subarray(isReap(before, after) ? key.length : log.prefix.length)
+    const added = minus(sumOf(key, after), sumOf(key, before))
+    return { number, operation: changeRow(log.prefix, { number, item, atMs: this.#clusterMs, added }) }
+  }
+
+  written: RowLog['written'] = (key, before, after, number = 0) => {
+    this.durable = Math.max(this.durable, number)
+    const log = this.#logOf(key)
+    if (log === undefined) return
+    log.tally?.changed(key, before, after)
+    const items = log.tally?.items ?? log.head.items + Number(after !== undefined) - Number(before !== undefined)
+    if (items !== log.head.items) log.head = { ...log.head, items: Math.max(items, 0) }
+    if (!isReap(before, after)) this.parts.livePages.changed(log, key, after)
+    if (log.room-- === 0) spawn(this.#upkeep.run(this.#cut(log)))
+  }
+
+  /** The copy on the disk may not be the one that was counted. */
+  doubt(key: Uint8Array): void {
+    const log = this.#logOf(key)
+    if (log === undefined) return
+    log.tally = undefined
+    this.parts.livePages.interrupt(log)
+  }
+
+  #logOf(key: Uint8Array): ListLog | undefined {
+    const item = this.#logs.size === 0 ? undefined : partsOf(key)?.[1]
+    return item && this.#logs.get(toMapKey(key.subarray(0, key.length - item.length)))
+  }
+
+  #begin(prefix: Uint8Array): ListLog {
+    const [oldest] = this.#logs.size < loggedListsMax ? [] : this.#logs.values()
+    if (oldest !== undefined) this.#drop(oldest)
+    const log = this.#logWith(prefix, { sinceMs: this.#clusterMs, followedMs: this.#clusterMs, items: 0 })
+    log.room = logRowsMin
+    return log
+  }
+
+  #logWith(prefix: Uint8Array, head: LogHead): ListLog {
+    return new ListLog(prefix, partitionOfList(this.parts.routing.ring(), prefix), head)
+  }
+
+  *#load(): Task<boolean> {
+    for (let after: Uint8Array | undefined; ;) {
+      const page = { prefix: unbrokenKey.subarray(0, 1), after, before: changesPrefix(Uint8Array.of(0xff)), limit: scanPageRows }
+      const rows: readonly ScannedRow[] | undefined = yield* this.io.scan(page)
+      if (rows === undefined) return false
+      for (const { key, value } of rows) {
+        if (key.length === unbrokenKey.length) this.#unbroken = unbrokenCodec.decode(value) ?? this.#unbroken
+        else {
+          const log = this.#logWith(
+            key.subarray(headsPrefix.length),
+            headCodec.decode(value) ?? { sinceMs: this.#clusterMs, followedMs: 0, items: 0 }
+          )
+          this.#logs.set(log.name, log)
+        }
+      }
+      if (rows.length < scanPageRows) return true
+      after = rows.at(-1)?.key
+    }
+  }
+
+  #unbrokenRow(): BatchOperation {
+    if (this.#clusterMs - this.#unbroken.untilMs > this.parts.time.graceMs / 2) this.broke()
+    this.#unbroken = { ...this.#unbroken, untilMs: this.#clusterMs }
+    return { type: 'put', key: unbrokenKey, value: unbrokenCodec.encode(this.#unbroken) }
+  }
+
+  #save(log: ListLog, news: Partial<LogHead>, deletions: readonly BatchOperation[] = []): Task<boolean> {
+    log.head = { ...log.head, items: log.tally?.items ?? log.head.items, ...news }
+    return this.io.write([{ type: 'put', key: headKey(log.prefix), value: headCodec.encode(log.head) }, this.#unbrokenRow(), ...deletions])
+  }
+
+  /** Keeps as many rows as the list has items: to go back further would be no cheaper than a reset. */
+  *#cut(log: ListLog): Task {
+    const rowsKept = Math.max(log.head.items, logRowsMin)
+    let seen = 0
+    for (let before: Uint8Array | undefined; this.#logs.get(log.name) === log;) {
+      const page = { prefix: changesPrefix(log.prefix), before, isBackwards: true, limit: scanPageRows }
+      const rows: readonly ScannedRow[] = (yield* this.io.scan(page)) ?? []
+      const old = rows.filter(row => ++seen > rowsKept || this.#clusterMs - changeOf(row).atMs > logMsMax)
+      const [newest] = old
+      if (this.#logs.get(log.name) !== log) return
+      if (newest !== undefined) {
+        const sinceMs = Math.max(log.head.sinceMs, Math.min(changeOf(newest).atMs, this.#clusterMs))
+        yield* this.#save(log, { sinceMs }, old.map(deletionOf))
+      }
+      if (rows.length < scanPageRows) break
+      before = rows.at(-1)?.key
+    }
+    log.room = rowsKept
+  }
+
+  #drop(log: ListLog): void {
+    this.#logs.delete(log.name)
+    log.tally = undefined
+    this.parts.livePages.interrupt(log)
+    spawn(this.#upkeep.run(this.#erase(log)))
+  }
+
+  /** The head goes last, so that a later run finishes what this one could not. A list that is followed again keeps what is left. */
+  *#erase({ prefix, name }: ListLog): Task {
+    for (let isDone = false; !isDone;) {
+      const rows = yield* this.io.scan({ prefix: changesPrefix(prefix), limit: scanPageRows })
+      if (rows === undefined || this.#logs.has(name)) return
+      isDone = rows.length < scanPageRows
+      if (!(yield* this.io.write([...rows, ...(isDone ? [{ key: headKey(prefix) }] : [])].map(deletionOf)))) return
+    }
+  }
+}
+
+function isReap(before: StoredRecord | undefined, after: StoredRecord | undefined): boolean {
+  return after === undefined && before !== undefined && isDeleted(before)
+}
+
+function deletionOf({ key }: { readonly key: Uint8Array }): BatchOperation {
+  return { type: 'delete', key }
+}

@@ -1,0 +1,97 @@
+/**
+ * Counts the sums of a list from its rows, while writes go on. They are never stored, because an older release would not update them.
+ */
+import { equalBytes, toMapKey } from '../../core/bytes.ts'
+import { isStoreError } from '../../core/errors.ts'
+import { scanPageBytes, scanPageRows } from '../../core/limits.ts'
+import type { StoredRecord } from '../../core/versions/record.ts'
+import type { ScannedRow } from '../machine/effect.ts'
+import type { Io } from '../machine/io.ts'
+import { decodeRow, keyOfRow, rowKey } from '../machine/storage-layout.ts'
+import { spawn, wait, type Task } from '../machine/task.ts'
+import type { Replica } from '../replica/replica.ts'
+import type { KeyCopy } from '../wire/messages.ts'
+import { checkOf, minus, plus, sumOf } from './list-sums.ts'
+
+type Copy = readonly [key: Uint8Array, record: StoredRecord | undefined]
+
+export class ListTally {
+  sum = 0
+  check = 0
+  items = 0
+  #state: 'counting' | 'counted' | 'failed' = 'counting'
+  readonly #waiting: (() => void)[] = []
+  /** The last key that has been counted, by `toMapKey`. */
+  #reached = ''
+  /** Later keys that changed since the current page was asked for. The page may have either state of them. */
+  readonly #changed = new Map<string, Copy>()
+
+  constructor(io: Io, replica: Pick<Replica, 'beforeOpenWrites'>, prefix: Uint8Array) {
+    spawn(this.#count(io, replica, prefix), isCounted => {
+      this.#state = isCounted ? 'counted' : 'failed'
+      this.#changed.clear()
+      for (const resume of this.#waiting.splice(0)) resume()
+    })
+  }
+
+  get hasFailed(): boolean {
+    return this.#state === 'failed'
+  }
+
+  /** Waits for the count. False when the storage failed. */
+  *counted(): Task<boolean> {
+    if (this.#state === 'counting') yield* wait(resume => void this.#waiting.push(resume))
+    return this.#state === 'counted'
+  }
+
+  /** A change of an item has become durable. */
+  changed(key: Uint8Array, before: StoredRecord | undefined, after: StoredRecord | undefined): void {
+    if (this.#state === 'counting' && toMapKey(key) > this.#reached) this.#changed.set(toMapKey(key), [key, after])
+    else this.#replace(key, before, after)
+  }
+
+  #replace(key: Uint8Array, before: StoredRecord | undefined, after: StoredRecord | undefined): void {
+    this.sum = plus(minus(this.sum, sumOf(key, before)), sumOf(key, after))
+    this.check = plus(minus(this.check, checkOf(key, before)), checkOf(key, after))
+    this.items += Number(after !== undefined) - Number(before !== undefined)
+  }
+
+  *#count(io: Io, replica: Pick<Replica, 'beforeOpenWrites'>, prefix: Uint8Array): Task<boolean> {
+    for (let after: Uint8Array | undefined; ;) {
+      this.#changed.clear()
+      const rows: readonly ScannedRow[] | undefined = yield* io.scan({
+        prefix: rowKey(prefix),
+        after,
+        limit: scanPageRows,
+        bytesMax: scanPageBytes
+      })
+      if (rows === undefined) return false
+      after = isLastPage(rows, scanPageRows, scanPageBytes) ? undefined : rows.at(-1)?.key
+      const end = after && toMapKey(keyOfRow(after))
+      // The page may also show a write that is on the disk, and has not been reported yet. It is added when it is.
+      const open = replica.beforeOpenWrites().filter(([key]) => equalBytes(key.subarray(0, prefix.length), prefix))
+      const copies = [...copiesIn(rows).map(({ key, record }): Copy => [key, record]), ...this.#changed.values(), ...open]
+      for (const [name, [key, record]] of new Map(copies.map(copy => [toMapKey(copy[0]), copy])))
+        if (name > this.#reached && (end === undefined || name <= end)) this.#replace(key, undefined, record)
+      if (end === undefined) return true
+      this.#reached = end
+    }
+  }
+}
+
+/** True when a scan with these bounds has ended because no row is left. */
+export function isLastPage(rows: readonly ScannedRow[], limit: number, bytesMax: number): boolean {
+  return rows.length < limit && rows.reduce((bytes, { value }) => bytes + value.length, 0) < bytesMax
+}
+
+/** The copies in replica rows. One that cannot be read counts as absent, as it does for the replica. */
+export function copiesIn(rows: readonly ScannedRow[]): readonly KeyCopy[] {
+  return rows.flatMap(({ key, value }) => {
+    try {
+      return [{ key: keyOfRow(key), record: decodeRow(value).record }]
+    } catch (error) {
+      if (!isStoreError(error)) throw error
+      return []
+    }
+  })
+}

@@ -1,0 +1,151 @@
+/**
+ * Sends the changes of a list to the watchers that have caught up. A page is made from memory and packed once for all of them.
+ *
+ * Each change gives the list a new *version*, which means something only to this run of this owner. A page says which versions it spans,
+ * so a watcher sees whether it has missed one. A watcher that cannot be sent a page loses its lease and is told to ask again: it then
+ * catches up from the log, and nothing is queued for it.
+ */
+import { toMapKey } from '../../core/bytes.ts'
+import { FairShare } from '../../core/fair-share.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { feedItemsMax, feedLeaseBytes, feedPageBytes, watchersMax, watchMsMax } from '../../core/limits.ts'
+import { isWhole } from '../../core/versions/record-values.ts'
+import { emptyRecord, type StoredRecord } from '../../core/versions/record.ts'
+import type { Gate } from '../access/gate.ts'
+import { Machine, Timer } from '../machine/io.ts'
+import type { ClusterTime } from '../membership/cluster-time.ts'
+import type { KeyCopy, MessageOf } from '../wire/messages.ts'
+import type { ListLog } from './list-logs.ts'
+import { bytesOfItem, noItems, packItems } from './page-items.ts'
+import { isCutOff, servesFeed, type StandingParts } from './standing.ts'
+
+/** Least time between two pages of a list. */
+const pageEveryMs = 100
+
+interface Lease {
+  readonly untilMs: number
+  bytesLeft: number
+}
+
+interface LiveList {
+  readonly log: ListLog
+  readonly leases: Map<PeerId, Lease>
+  /** The items that changed since the last page. */
+  readonly changed: Map<string, KeyCopy>
+  readonly nextPage: Timer
+  readonly expiry: Timer
+  readonly wasCutOff: boolean
+  bytes: number
+  version: number
+  sentVersion: number
+  sentAtMs: number
+}
+
+export class LivePages extends Machine<StandingParts & { readonly gate: Gate; readonly time: ClusterTime }> {
+  readonly #lists = new Map<string, LiveList>()
+  readonly #held = new FairShare<PeerId>()
+
+  /** Begins or renews a lease, for all changes after the returned version. 0 when there is no room for it. */
+  lease(log: ListLog, peer: PeerId): number {
+    if (this.#lists.get(log.name)?.leases.has(peer) !== true) {
+      if (!this.#held.hasRoom(peer, watchersMax)) return 0
+      this.#held.take(peer, 1)
+    }
+    const live = this.#lists.get(log.name) ?? this.#begin(log)
+    live.leases.set(peer, { untilMs: this.nowMs + watchMsMax, bytesLeft: feedLeaseBytes })
+    return live.version
+  }
+
+  release(prefix: Uint8Array, peer: PeerId): void {
+    const live = this.#lists.get(toMapKey(prefix))
+    if (live !== undefined) this.#release(live, peer)
+  }
+
+  changed(log: ListLog, key: Uint8Array, record: StoredRecord = emptyRecord): void {
+    const live = this.#lists.get(log.name)
+    if (live === undefined) return
+    const [item, earlier] = [{ key, record }, live.changed.get(toMapKey(key))]
+    live.version = this.io.nextId()
+    live.bytes += bytesOfItem(item) - (earlier === undefined ? 0 : bytesOfItem(earlier))
+    live.changed.set(toMapKey(key), item)
+    if (live.bytes > feedPageBytes || live.changed.size > feedItemsMax || !isWhole(record)) return this.interrupt(log)
+    live.nextPage.by(Math.max(live.sentAtMs + pageEveryMs, this.nowMs))
+  }
+
+  /** Tells all watchers of a list to ask again. */
+  interrupt(log: ListLog): void {
+    const live = this.#lists.get(log.name)
+    if (live !== undefined) for (const peer of live.leases.keys()) this.#dismiss(live, peer)
+  }
+
+  /** The ring has changed, or who can be reached. Watchers may now have a better owner than this one. */
+  review(): void {
+    for (const { log, wasCutOff } of this.#lists.values())
+      if (!servesFeed(this.parts, log.partition) || isCutOff(this.parts.routing, log.partition) !== wasCutOff) this.interrupt(log)
+  }
+
+  disconnected(peer: PeerId): void {
+    for (const live of this.#lists.values()) this.#release(live, peer)
+  }
+
+  #begin(log: ListLog): LiveList {
+    const version = this.io.nextId()
+    const live: LiveList = {
+      log,
+      leases: new Map(),
+      changed: new Map(),
+      nextPage: new Timer(this.io, () => this.#send(live)),
+      expiry: new Timer(this.io, () => {
+        live.expiry.after(watchMsMax)
+        for (const [peer, { untilMs }] of live.leases) if (untilMs <= this.nowMs) this.#release(live, peer)
+      }),
+      wasCutOff: isCutOff(this.parts.routing, log.partition),
+      bytes: 0,
+      version,
+      sentVersion: version,
+      sentAtMs: Number.NEGATIVE_INFINITY
+    }
+    live.expiry.after(watchMsMax)
+    this.#lists.set(log.name, live)
+    return live
+  }
+
+  #send(live: LiveList): void {
+    const { log, version, changed } = live
+    const { prefix, tally } = log
+    if (tally === undefined || !servesFeed(this.parts, log.partition)) return this.interrupt(log)
+    const page: MessageOf<'list-changed'> = {
+      type: 'list-changed',
+      list: prefix,
+      version,
+      span: version - live.sentVersion,
+      state: { sum: tally.sum, atMs: this.parts.time.at(this.io.now) },
+      check: tally.check,
+      items: packItems(prefix, [...changed.values()])
+    }
+    changed.clear()
+    live.bytes = 0
+    live.sentVersion = version
+    live.sentAtMs = this.nowMs
+    for (const [peer, lease] of live.leases) {
+      lease.bytesLeft -= page.items.length
+      // A lease may outlive the ticket that it was taken under.
+      if (lease.bytesLeft < 0 || !this.parts.gate.mayList(peer, prefix)) this.#dismiss(live, peer)
+      else this.io.send(peer, page)
+    }
+  }
+
+  #dismiss(live: LiveList, peer: PeerId): void {
+    const { prefix: list } = live.log
+    this.#release(live, peer)
+    this.io.send(peer, { type: 'list-changed', list, version: this.io.nextId(), span: 0, state: undefined, check: 0, items: noItems })
+  }
+
+  #release(live: LiveList, peer: PeerId): void {
+    if (live.leases.delete(peer)) this.#held.giveBack(peer, 1)
+    if (live.leases.size > 0) return
+    live.nextPage.stop()
+    live.expiry.stop()
+    this.#lists.delete(live.log.name)
+  }
+}

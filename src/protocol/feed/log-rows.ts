@@ -1,0 +1,73 @@
+/**
+ * The rows of the logs, all under the letter `l`:
+ *
+ * - `l`, 0: until when this peer has kept its logs without a break.
+ * - `l`, 1, the prefix of a list: that the list has a log.
+ * - `l`, the prefix of a list, a number: one change of an item. A list's prefix begins with 0xff.
+ *
+ * Any of them may be lost. That costs a reader a reset, and never a change.
+ */
+import { concatBytes } from '../../core/bytes.ts'
+import { keyBytesMax } from '../../core/limits.ts'
+import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
+import { prefixes } from '../machine/storage-layout.ts'
+import { bytes, needed, rowCodec, uint, type ValuesOf } from '../wire/fields.ts'
+import { sumModulus } from './list-sums.ts'
+
+const numberBytes = 8
+
+export const unbrokenKey: Uint8Array = concatBytes(prefixes.log, Uint8Array.of(0))
+export const headsPrefix: Uint8Array = concatBytes(prefixes.log, Uint8Array.of(1))
+
+/** Times are cluster times. */
+const fields = {
+  unbroken: { sinceMs: uint(1), untilMs: uint(2) },
+  head: {
+    /** No state of the log counts as older: the log began then, or was cut there. */
+    sinceMs: uint(1),
+    /** When a reader last asked for the list, roughly. */
+    followedMs: uint(2),
+    /** About how many items the list has. */
+    items: uint(3)
+  },
+  change: {
+    /** The key without the list's prefix. It is empty for a reap, which moves the sum and is no news to a reader. */
+    item: bytes(1, keyBytesMax),
+    atMs: needed(uint(2)),
+    /** What the change added to the list's sum. */
+    added: uint(3, sumModulus - 1)
+  }
+}
+
+type RowCodec<Row> = { encode(row: Row): Uint8Array; decode(stored: Uint8Array | undefined): Row | undefined }
+export type LogHead = ValuesOf<typeof fields.head>
+export type Change = ValuesOf<typeof fields.change> & { readonly number: number }
+
+export const unbrokenCodec: RowCodec<ValuesOf<typeof fields.unbroken>> = rowCodec('the age of the logs', fields.unbroken)
+export const headCodec: RowCodec<LogHead> = rowCodec('the head of a log', fields.head)
+const changeCodec = rowCodec('a change of a list', fields.change)
+
+export function headKey(prefix: Uint8Array): Uint8Array {
+  return concatBytes(headsPrefix, prefix)
+}
+
+/** What the keys of a list's changes begin with. */
+export function changesPrefix(prefix: Uint8Array): Uint8Array {
+  return concatBytes(prefixes.log, prefix)
+}
+
+export function changeKey(prefix: Uint8Array, number: number): Uint8Array {
+  const key = concatBytes(prefixes.log, prefix, new Uint8Array(numberBytes))
+  for (let at = key.length - 1, rest = number; rest > 0; at--, rest = Math.floor(rest / 256)) key[at] = rest % 256
+  return key
+}
+
+export function changeRow(prefix: Uint8Array, change: Change): BatchOperation {
+  return { type: 'put', key: changeKey(prefix, change.number), value: changeCodec.encode(change) }
+}
+
+/** A row that cannot be read counts as a change that added nothing. Sums before it then match no cursor. */
+export function changeOf({ key, value }: ScannedRow): Change {
+  const number = key.subarray(-numberBytes).reduce((sum, byte) => sum * 256 + byte, 0)
+  return { number, ...(changeCodec.decode(value) ?? { item: new Uint8Array(0), atMs: Number.MAX_SAFE_INTEGER, added: 0 }) }
+}

@@ -1,0 +1,49 @@
+/** The feed of a list as callers get it: items with sealed contexts, and cursors as text. */
+import { fromBase64Url, toBase64Url } from '../../core/bytes.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
+import { withoutOverdue } from '../../core/versions/overdue.ts'
+import type { ListChanges } from '../api/changes.ts'
+import type { RangeEntry } from '../api/requests.ts'
+import type { Run } from '../engine/run.ts'
+import type { FeedItem } from '../feed/feed-page.ts'
+import { followList, type FollowingPeer } from '../feed/list-feed.ts'
+import type { CheckedChanges } from '../input/changes-input.ts'
+import { resultOf } from '../requests/sealed-results.ts'
+import { mapped } from '../runtime/mapped.ts'
+import { textOf } from '../runtime/text.ts'
+
+/** Names the form of a cursor, and keeps its text from being empty. */
+const cursorMark = 'c1.'
+
+export function listChanges(
+  peer: FollowingPeer,
+  { list, cursor }: CheckedChanges,
+  signal: AbortSignal | undefined
+): AsyncIterable<ListChanges> {
+  const bytes = cursor?.startsWith(cursorMark) === true ? fromBase64Url(cursor.slice(cursorMark.length)) : undefined
+  return mapped(followList(peer, list, { cursor: cursor === 'now' ? cursor : bytes, signal }), page => ({
+    changes: page.items.map(item => entryOf(peer.run, item)),
+    cursor: cursorMark + toBase64Url(page.cursor),
+    reset: page.reset,
+    isCurrent: page.isCurrent
+  }))
+}
+
+function entryOf(run: Run, { key, record }: FeedItem): RangeEntry {
+  const item = partsOf(key)?.[1] ?? key
+  const shown = withoutOverdue(record, run.clock.wallMs())
+  const result = resultOf(run, key, { kind: 'get', status: 'ok', record: shown, from: 'owners', replied: [], r: 1, n: 1 })
+  const { values, texts, siblings } = result
+  return {
+    key: key.slice(),
+    item: item.slice(),
+    itemText: textOf(item),
+    values,
+    texts,
+    siblings,
+    // Sealing takes longer than all the rest, and most readers of a feed never write.
+    get context() {
+      return result.context
+    }
+  }
+}

@@ -1,0 +1,325 @@
+/** A reader that applies all pages of a list's feed ends with the owners' state. It is resumed at any owner, or else reset. */
+import { describe, expect, test } from 'vitest'
+import { logRowsMin } from '../../../src/core/limits.ts'
+import { prefixes, rowKey } from '../../../src/protocol/machine/storage-layout.ts'
+import type { Message } from '../../../src/protocol/wire/messages.ts'
+import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
+import { text } from '../../../src/store/collections/data-types/data-types.ts'
+import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
+import { bytesOf } from '../../setup/message-arbitraries.ts'
+import { guardedCluster, own } from './authority.ts'
+import { FeedReader, keyOf, list, manyItems, peersOf, write } from './feed-reader.ts'
+
+const graceMs = 60_000
+
+/** Four peers, of which the one that owns nothing of the list reads it. */
+async function followed(items: Record<string, string> = { a: '1', b: '2' }, options: ClusterOptions = {}) {
+  const cluster = await clusterOf(4, options)
+  const { owners, other } = peersOf(cluster)
+  await write(cluster, owners[0], items)
+  const reader = await new FeedReader(cluster).start(other)
+  expect(reader.copy).toEqual(items)
+  return { cluster, owners, other, reader }
+}
+
+async function firstOf<Page>(pages: AsyncIterable<Page>): Promise<Page | undefined> {
+  for await (const page of pages) return page
+  return undefined
+}
+
+/** The messages of feeds that are sent from now on. */
+function feedMessages(cluster: Cluster): Message[] {
+  const sent: Message[] = []
+  cluster.observer = { sent: (_from, _to, message) => /^(follow-)?list/.test(message.type) && sent.push(message) }
+  return sent
+}
+
+test('a feed begins with the whole list without its tombstones, and then has only what changes', async () => {
+  const { cluster, owners, other } = await followed()
+  await write(cluster, owners[0], { b: undefined })
+  const reader = await new FeedReader(cluster).start(other)
+  expect(reader.pages).toMatchObject([{ reset: true, isCurrent: true, changes: [{ itemText: 'a', texts: ['1'] }] }])
+  await write(cluster, owners[1], { a: undefined, c: '3' })
+  expect(reader.copy).toEqual({ c: '3' })
+  expect(reader.named.toSorted()).toEqual(['a', 'a', 'c'])
+})
+
+test('the context of a change can be written with', async () => {
+  const { cluster, other, reader } = await followed({ a: '1' })
+  await write(cluster, other, { a: '2' })
+  const context = reader.pages.at(-1)?.changes[0]?.context ?? null
+  await cluster.ask(other, peer => peer.put([list, 'a'], context, '3'))
+  await cluster.run(1000)
+  expect(reader.copy).toEqual({ a: '3' })
+})
+
+test("the cursor 'now' skips the list, and gives a cursor to resume from", async () => {
+  const { cluster, other } = await followed()
+  const reader = await new FeedReader(cluster, 'now').start(other)
+  expect(reader.pages).toMatchObject([{ reset: false, isCurrent: true, changes: [] }])
+  reader.stop()
+  await write(cluster, other, { c: '3' })
+  expect((await reader.start(other)).copy).toEqual({ c: '3' })
+})
+
+test('a lone peer, an owner and a tab each follow a list', async () => {
+  const lone = await clusterOf(1)
+  const three = await clusterOf(3)
+  for (const [cluster, peer] of [[lone, ada] as const, [three, ada] as const, [three, await addTab(three, 1)] as const]) {
+    const reader = await new FeedReader(cluster).start(peer)
+    await write(cluster, peer, { a: peer })
+    expect([reader.copy, reader.isCurrent, reader.resets]).toEqual([{ a: peer }, true, 1])
+  }
+})
+
+test('a collection gets decoded values, and an entry that it cannot read is no delete', async () => {
+  const cluster = await clusterOf(1)
+  const page = await cluster.ask(ada, async peer => {
+    const notes = peer.collection(list, { of: text() })
+    await notes.put('gone', 'soon')
+    const first = await firstOf(notes.changes())
+    await notes.put('tea', 'green')
+    await notes.delete('gone')
+    await peer.put([list, 'odd'], null, Uint8Array.of(0xff))
+    return firstOf(notes.changes({ cursor: first?.cursor }))
+  })
+  expect(page?.changes).toEqual([
+    { id: 'tea', value: 'green' },
+    { id: 'gone', value: undefined }
+  ])
+  expect(page?.unreadable).toMatchObject([{ id: 'odd', error: { code: 'ERR_VALUE_MALFORMED' } }])
+})
+
+describe('a reader is resumed without a reset', () => {
+  test('at each other owner, after its own has died', async () => {
+    const { cluster, owners, other, reader } = await followed()
+    cluster.crash(owners[0])
+    await write(cluster, other, { a: undefined, c: '3' }, 10_000)
+    expect([reader.copy, reader.resets, reader.isCurrent]).toEqual([{ b: '2', c: '3' }, 1, true])
+    reader.stop()
+    await write(cluster, other, { d: '4' })
+    await reader.start(owners[2])
+    expect([reader.named, reader.resets]).toEqual([['d'], 0])
+  })
+
+  test('after all owners have restarted, with the changes from before and after that', async () => {
+    const { cluster, owners, other, reader } = await followed()
+    reader.stop()
+    await write(cluster, other, { c: '3' })
+    for (const owner of owners) await cluster.restart(owner)
+    await cluster.settle()
+    await write(cluster, other, { a: undefined })
+    await reader.start(other)
+    expect([reader.named, reader.resets, reader.copy]).toEqual([['c', 'a'], 0, { b: '2', c: '3' }])
+  })
+
+  test('while every owner leaves, one after the other', async () => {
+    const { cluster, owners, other, reader } = await followed()
+    for (const owner of owners) {
+      cluster.add()
+      await cluster.settle()
+      cluster.peer(owner).leave()
+      await write(cluster, other, { [owner]: 'left' }, 20_000)
+    }
+    expect([Object.keys(reader.copy).length, reader.resets, reader.isCurrent]).toEqual([5, 1, true])
+  })
+
+  test('when the tombstone that it has missed is long reaped', async () => {
+    const { cluster, owners, other, reader } = await followed(undefined, { tombstoneGraceMs: graceMs })
+    reader.stop()
+    await write(cluster, other, { a: undefined }, 3 * graceMs)
+    expect(cluster.keys(owners[0])).toHaveLength(1)
+    await reader.start(other)
+    expect([reader.copy, reader.resets]).toEqual([{ b: '2' }, 0])
+  })
+
+  test('through more changes than fit into a page', async () => {
+    const { cluster, other, reader } = await followed()
+    reader.stop()
+    await write(cluster, other, manyItems(600))
+    await reader.start(other)
+    expect([reader.named.length, reader.resets, reader.pages.map(({ isCurrent }) => isCurrent)]).toEqual([600, 0, [false, true]])
+  })
+})
+
+describe('a reader that crashes before it saves its cursor', () => {
+  test.each([0, 3 * graceMs])('loses an item that was deleted meanwhile, %i ms later', async awayMs => {
+    const { cluster, other, reader } = await followed(undefined, { tombstoneGraceMs: graceMs })
+    reader.crashesAt = () => true
+    await write(cluster, other, { c: '3' })
+    expect(reader.copy).toHaveProperty('c')
+    await write(cluster, other, { c: undefined }, awayMs + 1000)
+    reader.crashesAt = () => false
+    expect((await reader.start(other)).copy).toEqual({ a: '1', b: '2' })
+  })
+
+  test('keeps no older value that a lagging owner has shown it', async () => {
+    const { cluster, owners, other, reader } = await followed()
+    const [first, , lagging] = owners
+    cluster.withholds = ({ to, message }) => to === lagging && ['replicate', 'handoff'].includes(message.type)
+    await write(cluster, first, { a: 'newer' })
+    // The lagging owner alone takes a sibling of the old value.
+    cluster.withholds = ({ message }) => ['replicate', 'handoff'].includes(message.type)
+    reader.stop()
+    await cluster.ask(lagging, peer => peer.put([list, 'a'], null, 'beside', { w: 1 }))
+    reader.crashesAt = ({ changes }) => changes.length > 0
+    await reader.start(lagging, 500)
+    expect(reader.copy['a']).toBe('1,beside')
+    reader.crashesAt = () => false
+    expect((await reader.start(other, 500)).copy['a']).toBe('newer')
+  })
+
+  test('is reset again if that happens during a reset', async () => {
+    const { cluster, other, reader } = await followed(manyItems(600))
+    const saved = reader.cursor
+    reader.stop()
+    await write(cluster, other, { item0: 'changed' })
+    const stranger = await clusterOf(1)
+    const elsewhere = new FeedReader(stranger, saved)
+    elsewhere.crashesAt = ({ reset }) => reset
+    await elsewhere.start(ada)
+    reader.cursor = elsewhere.cursor
+    expect((await reader.start(other)).resets).toBe(1)
+  })
+})
+
+describe('a reader is reset', () => {
+  test('when its cursor is damaged, or that of another list', async () => {
+    const { cluster, other, reader } = await followed()
+    const cursor = reader.cursor ?? ''
+    const foreign = (await cluster.ask(other, peer => firstOf(peer.changes('others'))))?.cursor
+    for (const bad of [
+      '',
+      'nonsense',
+      cursor.slice(0, -2),
+      `${cursor.slice(0, 6)}${cursor[6] === 'A' ? 'B' : 'A'}${cursor.slice(7)}`,
+      foreign
+    ]) {
+      const again = await new FeedReader(cluster, bad).start(other, 200)
+      expect([again.resets, again.copy], bad).toEqual([1, reader.copy])
+    }
+    await expect(cluster.ask(other, async peer => peer.changes(list, { cursor: 7 as never }))).rejects.toMatchObject({
+      code: 'ERR_OPTIONS'
+    })
+  })
+
+  test('when it is further behind than the log reaches, which stays bounded', async () => {
+    const cluster = await clusterOf(1)
+    const reader = await new FeedReader(cluster).start(ada)
+    reader.stop()
+    for (let round = 0; round < 32; round++)
+      await write(
+        cluster,
+        ada,
+        manyItems(100, () => `${round}`),
+        10
+      )
+    expect(cluster.peer(ada).storage.rows(prefixes.log).length).toBeLessThan(2.2 * logRowsMin)
+    await reader.start(ada)
+    expect([reader.resets, reader.copy]).toEqual([1, manyItems(100, () => '31')])
+  })
+})
+
+test('a damaged row hides only itself at a lone peer, and nothing where another owner has it', async () => {
+  for (const [peers, copy] of [[1, { b: '2' }] as const, [3, { a: '1', b: '2' }] as const]) {
+    const cluster = await clusterOf(peers)
+    await write(cluster, ada, { a: '1', b: '2' })
+    await cluster.restart(ada)
+    await new FeedReader(cluster, 'now').start(ada)
+    cluster.peer(ada).storage.flip(rowKey(keyOf('a')))
+    const reader = await new FeedReader(cluster).start(ada, 10_000)
+    expect([reader.copy, reader.isCurrent]).toEqual([copy, true])
+  }
+})
+
+test('an item with more values than a page or a row holds arrives whole, live and in a reset', async () => {
+  const { cluster, owners, other, reader } = await followed({ a: '1' }, { partBytesMax: 100_000 })
+  const values = ['x', 'y', 'z', 'zz'].map(letters => letters.repeat(90_000))
+  for (const value of values) await cluster.ask(owners[0], peer => peer.put([list, 'big'], null, value))
+  const late = await new FeedReader(cluster).start(other)
+  for (const { copy } of [reader, late]) expect(copy['big'] === values.join()).toBe(true)
+})
+
+test('a reader is told when it has lost the owners, and when it has caught up again', async () => {
+  const { cluster, owners, other, reader } = await followed()
+  await cutOff(cluster, other)
+  expect(reader.isCurrent).toBe(false)
+  await write(cluster, owners[0], { c: '3' })
+  cluster.heal()
+  await cluster.run(10_000)
+  expect([reader.isCurrent, reader.named]).toEqual([true, ['a', 'b', 'c']])
+})
+
+test('a reader leaves an owner that is cut off from the others, and one that misses writes', async () => {
+  const { cluster, owners, reader } = await followed()
+  cluster.partition([owners[0]], owners.slice(1))
+  await write(cluster, owners[1], { c: '3' }, 15_000)
+  expect(reader.copy).toHaveProperty('c')
+  cluster.heal()
+  await cluster.settle()
+  cluster.withholds = ({ to, message }) => to === owners[1] && ['replicate', 'handoff'].includes(message.type)
+  await write(cluster, owners[0], { d: '4' }, 125_000)
+  expect([reader.copy['d'], reader.resets]).toEqual(['4', 1])
+})
+
+describe('what a feed costs', () => {
+  test('an edit of a much-edited item is one small message for each peer, however many readers it has', async () => {
+    const { cluster, owners, other, reader } = await followed(manyItems(100))
+    const second = await new FeedReader(cluster).start(other)
+    for (let edit = 0; edit < 40; edit++) await write(cluster, owners[0], { item7: `${edit}` }, 0)
+    await cluster.run(1000)
+    const sent = feedMessages(cluster)
+    await write(cluster, owners[0], { item7: 'last' })
+    expect(sent.map(message => [message.type, bytesOf(message).length < 200])).toEqual([['list-changed', true]])
+    expect([reader.copy['item7'], second.copy['item7']]).toEqual(['last', 'last'])
+  })
+
+  test('an idle reader gets no pages, and causes less than 20 bytes a second', async () => {
+    const { cluster, reader } = await followed()
+    const sent = feedMessages(cluster)
+    await cluster.run(600_000)
+    expect(reader.pages).toHaveLength(1)
+    expect(sent.reduce((bytes, message) => bytes + bytesOf(message).length, 0) / 600).toBeLessThan(20)
+  })
+
+  test('a reader that is busy gets no queue, and then only the latest states', async () => {
+    const { cluster, owners, reader } = await followed({ a: '1' })
+    const done = Promise.withResolvers<void>()
+    reader.busy = done.promise
+    for (let edit = 0; edit < 20; edit++) await write(cluster, owners[0], { a: `${edit}` }, 200)
+    done.resolve()
+    await cluster.run(1000)
+    expect(reader.pages.map(({ changes }) => changes[0]?.texts[0])).toEqual(['1', '0', '19'])
+  })
+
+  test('a list that nobody follows has no log, and an owner stops sending to a reader that has ended', async () => {
+    const { cluster, owners, reader } = await followed()
+    const logRows = (): number => cluster.peer(owners[0]).storage.rows(prefixes.log).length
+    const before = logRows()
+    await cluster.ask(ada, peer => peer.put(['others', 'a'], null, 'unseen'))
+    expect(logRows()).toBe(before)
+    reader.stop()
+    await write(cluster, owners[0], { a: 'first' })
+    const sent = feedMessages(cluster)
+    await write(cluster, owners[0], { a: 'second' })
+    expect(sent).toEqual([])
+  })
+})
+
+test('a client follows a list under its grant, and gets nothing more once its ticket has shrunk', async () => {
+  const cluster = await guardedCluster()
+  let terms = own(list)
+  const client = await cluster.client(() => terms)
+  const reader = await new FeedReader(cluster).start(client)
+  await write(cluster, ada, { a: '1' })
+  expect(reader.copy).toEqual({ a: '1' })
+  terms = own([list, 'a'])
+  await cluster.code(client, peer => peer.renewTicket())
+  await cluster.run(1000)
+  const sent = feedMessages(cluster)
+  await write(cluster, ada, { a: 'secret', b: 'secret' })
+  expect(sent.filter(message => 'items' in message && message.items.length > 0)).toEqual([])
+  expect(reader.error).toMatchObject({ code: 'ERR_FORBIDDEN' })
+  const asked = { type: 'follow-list', id: 1, list: keyOf('a').subarray(0, -1), task: 'read', cursor: [], after: undefined } as const
+  expect(await cluster.raw(client, ada, asked)).toMatchObject([{ status: 'forbidden' }])
+})
