@@ -435,7 +435,11 @@ export const editedEntriesMax = 10_000
 export const deviceActorsMax = 24
 /** Bytes of a visitor's name and state; more is refused with `ERR_VALUE_TOO_LARGE`. */
 export const presenceBytesMax = 1024
-/** Other visitors that a peer follows in one room; further ones are not shown until some leave. */
-export const visitorsMax = 128
+/** Visitors of one room. A further one sees the others, but is not shown until some leave, and its room has the error `ERR_OVERLOADED`. */
+export const visitorsMax = 1024
+/** Visitors that one peer has in one room, with those that left in the last seconds. Further ones are treated as in a full room. */
+export const visitorsOfPeerMax = 64
+/** Visitors and readers in all the rooms that a peer hosts. No peer gets more than is still free, and is then refused with `ERR_OVERLOADED`. */
+export const roomPlacesMax = 65_536
 /** Expired keys that are deleted at the same time; the others wait. */
 export const expiryBatchMax = 16

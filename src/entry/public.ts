@@ -43,7 +43,7 @@ export type { HintInfo, KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../s
 export type { Peer } from '../store/api/peer.ts'
 export type { PeerEvents } from '../store/api/events.ts'
 export type { PeerOptions } from '../store/api/options.ts'
-export type { Presence, Visitor } from '../store/api/presence.ts'
+export type { Presence, Visitor, Visitors } from '../store/api/presence.ts'
 export type { SyncScope, SyncState } from '../store/api/sync.ts'
 export type {
   ChangePlan,

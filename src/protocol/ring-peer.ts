@@ -50,6 +50,7 @@ import { Comparisons } from './partition/comparison.ts'
 import { KeyIndex } from './partition/key-index.ts'
 import type { StoredSums } from './partition/partition-sums.ts'
 import type { Routing } from './partition/routing.ts'
+import { Rooms } from './presence/rooms.ts'
 import { EpochLease } from './replica/epoch-lease.ts'
 import { ReapedKeys } from './replica/reaped-keys.ts'
 import { ReplicaOperations } from './replica/replica-operation.ts'
@@ -144,6 +145,7 @@ export class RingPeer implements Routing {
   readonly logs: ListLogs
   readonly livePages: LivePages
   readonly followers: Followers
+  readonly rooms: Rooms
   readonly discard: Discard
   readonly absence: Absence
   readonly departure: Departure
@@ -200,6 +202,7 @@ export class RingPeer implements Routing {
     this.logs = new ListLogs(this, options.epochLease)
     this.livePages = new LivePages(this)
     this.followers = new Followers(this)
+    this.rooms = new Rooms(this)
     this.absence = new Absence(this, absenceRows.contact)
     this.departure = new Departure(this)
     this.damaged = new DamagedRows(this)
@@ -269,6 +272,8 @@ export class RingPeer implements Routing {
       case 'tickets':
         this.revocations.receive(from, message)
         return this.gate.renewed(from, message.ticket)
+      case 'visit':
+        return this.rooms.visit(from, message)
       case 'transfer-done':
         return this.completion.given(from, message)
       case 'transfer-query':
@@ -310,6 +315,7 @@ export class RingPeer implements Routing {
     this.membership.connected(peer, greeting?.member)
     this.detector.connected(peer)
     this.followers.review()
+    this.rooms.review(peer)
   }
 
   disconnected(peer: PeerId): void {
@@ -320,6 +326,7 @@ export class RingPeer implements Routing {
     this.livePages.disconnected(peer)
     this.followers.disconnected(peer)
     for (const lease of this.watches.leases.values()) lease.unsent(peer)
+    this.rooms.review(peer)
     // A suspect could still have answered on that connection.
     for (const put of this.puts.values()) put.unreachable(peer)
   }
@@ -342,6 +349,7 @@ export class RingPeer implements Routing {
 
   reachabilityChanged(peer: PeerId, reachable: boolean): void {
     this.io.report({ type: 'reachability', peer, reachable })
+    this.rooms.review(peer)
     if (reachable) {
       for (const request of this.#openRequests()) request.reachable(peer)
       this.sender.reachable(peer)
@@ -361,6 +369,7 @@ export class RingPeer implements Routing {
     if (areOtherRings) {
       for (const machine of [this.comparisons, this.moves, this.comparisonServer, this.gaps, this.transfer]) machine.ringChanged()
       this.transfer.settle()
+      this.rooms.review()
       this.completion.queryAgain()
       this.hints.pump()
       for (const request of this.#openRequests()) request.ringChanged?.()

@@ -177,7 +177,7 @@ export class PublicPeer extends EventTarget implements Peer {
 
   presence<State>(room: string): Presence<State> {
     const { clock, random } = this.#link
-    return presenceOf({ peer: this, clock, random }, room)
+    return presenceOf({ peer: this, clock, random, call: (name, back) => this.#link.call('visit', { back }, name) }, room)
   }
 
   sync(scope?: SyncScope): Live<SyncState> {

@@ -44,6 +44,7 @@ const folderOrder: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'handoff',
     'requests',
     'feed',
+    'presence',
     'absence',
     'anti-entropy',
     'inspection'

@@ -98,6 +98,14 @@ const trieNode = fc.record({
   entries: packed(16)
 })
 
+const roomEntry = fc.record({
+  slot: count,
+  version: count,
+  said: packed(9),
+  isRelayed: fc.boolean(),
+  who: fc.option(fc.record({ peer, id: digest }), { nil: undefined })
+})
+
 const reap = <Type extends MessageOf<'reap' | 'reaped'>['type']>(
   type: Type,
   least: number
@@ -294,6 +302,27 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     copies: fc.nat(),
     later: fc.subarray([0, 7, 8, 255]),
     hints: fc.nat()
+  }),
+  visit: fc.record({
+    type: fc.constant('visit'),
+    id,
+    room: key,
+    version: fc.nat(),
+    isBehind: fc.boolean(),
+    isRenewal: fc.boolean(),
+    isHost: fc.boolean(),
+    said: fc.array(fc.record({ id: digest, version: count, said: packed(9) }), { maxLength: 3 }),
+    renewed: fc.array(digest, { maxLength: 3 })
+  }),
+  visitors: fc.record({
+    type: fc.constant('visitors'),
+    id,
+    status,
+    from: fc.nat(),
+    to: fc.nat(),
+    changes: fc.option(fc.record({ entries: fc.array(roomEntry, { maxLength: 3 }), gone: fc.array(count, { maxLength: 3 }) }), {
+      nil: undefined
+    })
   }),
   reap: reap('reap', 1),
   reaped: reap('reaped', 0)

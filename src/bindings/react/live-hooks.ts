@@ -2,7 +2,7 @@
 import { use, useEffect, useMemo, useSyncExternalStore } from 'react'
 import type { CollectionReads, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import type { Presence, Visitor } from '../../store/api/presence.ts'
+import type { Presence, Visitors } from '../../store/api/presence.ts'
 import type { SyncState } from '../../store/api/sync.ts'
 import type { WatchRangeOptions } from '../../store/api/requests.ts'
 import { unknownEntries, unknownEntry } from '../../store/collections/unknown.ts'
@@ -56,7 +56,7 @@ export function usePresence<State = undefined>(
   peer: Peer | undefined,
   room: string,
   own?: Parameters<Presence<State>['set']>[0]
-): readonly Visitor<State>[] {
+): Visitors<State> {
   const presence = useMemo(() => peer?.presence<State>(room), [peer, room])
   useEffect(() => presence?.set(own), [presence, JSON.stringify(own)])
   return useLive(presence, nobody)

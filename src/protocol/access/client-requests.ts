@@ -2,7 +2,8 @@
 import { equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { contextActorsMax, hintBatchMax, siblingsMax } from '../../core/limits.ts'
-import { grantsKey, grantsList, type Grant } from '../../core/members/grants.ts'
+import { grantsKey, grantsList, type Grant, type Right } from '../../core/members/grants.ts'
+import { roomKey } from '../../core/room-key.ts'
 import type { ClientMessage, KeyCopy } from '../wire/messages.ts'
 import { isMintedBy } from './client-writes.ts'
 
@@ -20,10 +21,17 @@ export function isGranted(grants: readonly Grant[], request: ClientRequest): boo
     }
     case 'follow-list':
       return grantsList(grants, request.list)
+    case 'visit':
+      return !request.isHost && grantsRoom(grants, 'read', request.room)
     case 'handoff':
       // Each entry is judged by itself, so that one without a grant does not hold the others back.
       return request.entries.length <= hintBatchMax
   }
+}
+
+/** A grant covers a room by the room's name, as if that were a key, or by the room's own key. */
+export function grantsRoom(grants: readonly Grant[], right: Right, room: Uint8Array): boolean {
+  return grantsKey(grants, right, room) || grantsKey(grants, right, roomKey(room))
 }
 
 /** True for an entry of a handoff that holds the client's own writes, under its grants. */

@@ -8,7 +8,7 @@
 import { equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientsMax } from '../../core/limits.ts'
-import { grantsKey, grantsList } from '../../core/members/grants.ts'
+import { grantsKey, grantsList, type Right } from '../../core/members/grants.ts'
 import { isGone, type MemberRecord, type MemberVerifier } from '../../core/members/member-record.ts'
 import { checkTicket, hasExpired, termsOf, type Admittance, type TicketTerms } from '../../core/members/ticket.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
@@ -16,7 +16,7 @@ import type { Greeting, Refusal } from '../membership/hello.ts'
 import type { Membership } from '../membership/membership.ts'
 import { isForAnyone, ticketsOf, type ClientMessage, type KeyCopy, type Message, type MessageOf } from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
-import { isGranted, isOwnWrite, type ClientRequest } from './client-requests.ts'
+import { grantsRoom, isGranted, isOwnWrite, type ClientRequest } from './client-requests.ts'
 
 /** The longest time between two looks at the wall clock, the least between two tickets of a peer, and when a new ticket is sent again. */
 const gateMs = { look: 5000, renewal: 100, repeats: [500, 3000, 10_000] } as const
@@ -122,6 +122,11 @@ export class Gate extends Machine<GateParts> {
   /** The same for all items of a list. */
   mayList(peer: PeerId, prefix: Uint8Array): boolean {
     return this.isMember(peer) || grantsList(this.#termsOfClient(peer)?.grants ?? [], prefix)
+  }
+
+  /** To see the visitors of a room takes the right to read, and to be seen the right to write. */
+  mayVisit(peer: PeerId, right: Right, room: Uint8Array): boolean {
+    return this.isMember(peer) || grantsRoom(this.#termsOfClient(peer)?.grants ?? [], right, room)
   }
 
   mayHandOff(peer: PeerId, entry: KeyCopy): boolean {

@@ -263,6 +263,19 @@ export function codecOf<Table extends Fields>(
   }
 }
 
+/** The same codec, for a value that goes to many peers. Its bytes are kept as long as the value is, so it may have no field with `since`. */
+export function encodedOnce<Value extends object>({ write, read }: Codec<Value>): Codec<Value> {
+  const encoded = new WeakMap<Value, Uint8Array>()
+  const encode = (value: Value): Uint8Array => {
+    const out = new Writer(256)
+    write(out, value)
+    const made = out.finish()
+    encoded.set(value, made)
+    return made
+  }
+  return { write: (out, value) => out.raw(encoded.get(value) ?? encode(value)), read }
+}
+
 /** The codec of a stored row. A row that is absent or cannot be read decodes to `undefined`. */
 export function rowCodec<Table extends Fields>(
   what: string,

@@ -15,6 +15,7 @@ import {
   listedEntriesMax,
   messageEntriesMax,
   partitionsMax,
+  presenceBytesMax,
   rangeBoundBytesMax,
   rangeRowsMax,
   reapBatchMax,
@@ -39,6 +40,7 @@ import {
   bool,
   bytes,
   codecOf,
+  encodedOnce,
   hex,
   id,
   list,
@@ -63,6 +65,9 @@ import { digestBytes, entryBytes, packPrefixes, prefixBytes, unpackPrefixes } fr
 const replicaStatuses = ['ok', 'overloaded', 'full', 'failed', 'hints-full', 'max-keys', 'not-owner', 'forbidden'] as const
 const putStatuses = [...replicaStatuses, 'quorum', 'too-many-siblings'] as const
 
+const visitStatuses = [...replicaStatuses, 'read-only'] as const
+
+export type VisitStatus = (typeof visitStatuses)[number]
 export type ReplicaStatus = (typeof replicaStatuses)[number]
 export type PutStatus = (typeof putStatuses)[number]
 
@@ -74,6 +79,15 @@ const dot = (number: number): Field<Dot | undefined> => nested(number, 'Dot', wr
 const seen = (number: number): Field<Seen> => needed(nested(number, 'Seen', writeSeen, readSeen))
 const record = (number: number): Field<StoredRecord | undefined> =>
   nested(number, 'Record', writeRecord, readRecord, frameBytesMax, recordBytesGuess)
+
+const visitorName = { peer: peer(1), id: hex(2, 8) }
+const roomEntry = {
+  slot: needed(uint(1)),
+  version: needed(uint(2)),
+  said: bytes(3, presenceBytesMax),
+  isRelayed: bool(4),
+  who: part(5, 'VisitorName', codecOf('the name of a visitor', visitorName))
+}
 
 /** Nested messages. */
 export const parts = {
@@ -102,6 +116,26 @@ export const parts = {
   ReapEntry: { key: key(1), hash: digest(2) },
   /** A state of a list: the sum of its records (`feed/list-sums.ts`), and a cluster time at which it had that sum. */
   ListState: { sum: uint(1, 2 ** 48 - 1), atMs: uint(2) },
+  /** A visitor of the sender. */
+  Stay: {
+    id: hex(1, 8),
+    /** Rises with each change. */
+    version: needed(uint(2)),
+    /** The JSON array of its name and, if it has one, its state. Empty: it has left, or is hidden. */
+    said: bytes(3, presenceBytesMax)
+  },
+  /** The peer that a visitor spoke as, and the id of its stay. */
+  VisitorName: visitorName,
+  /**
+   * A stay as its host passes it on. The slot is the room's version at which the visitor came, and says who it is to a reader that has that
+   * version. A relayed entry is the guest of another host.
+   */
+  RoomEntry: roomEntry,
+  /** The entries that have changed, and the slots whose leases have run out. */
+  RoomChanges: {
+    entries: list(part(1, 'RoomEntry', codecOf('an entry of a room', roomEntry))),
+    gone: list(needed(uint(2)))
+  },
   /** Locks a peer out. */
   Revocation: {
     peer: peer(1),
@@ -128,6 +162,9 @@ const member = nested<MemberRecord>(1, 'Member', (out, said) => out.raw(encodeMe
 /** True for the whole prefix of a list's keys: a part of one would select other lists. */
 const namesList = ({ list: prefix }: { readonly list: Uint8Array }): boolean =>
   partsOf(concatBytes(prefix, Uint8Array.of(0)))?.[1].length === 1
+
+const stay = part(7, 'Stay', codecOf('a stay', parts.Stay))
+const roomChanges = part(5, 'RoomChanges', encodedOnce(codecOf('the changes of a room', parts.RoomChanges)))
 
 /** Tombstones that are older than the grace period. */
 const tombstones = {
@@ -438,6 +475,37 @@ export const messages = {
     later: numbers(6, partitionsMax),
     /** Hints that still wait for the co-owner. */
     hints: uint(7)
+  }),
+  /** Since version 2. Keeps the sender's copy of a room current, and its visitors in the room. */
+  visit: message(110, 'anyone', {
+    /** The same in all visits about one copy. */
+    id: id(),
+    room: bytes(2, keyBytesMax),
+    /** The version of the room that the copy has; 0 for a new copy. */
+    version: uint(3),
+    /** The sender has missed a batch. */
+    isBehind: bool(4),
+    /** Asks for a reply without changes. */
+    isRenewal: bool(5),
+    /** The sender hosts the room too. No client may say so. */
+    isHost: bool(6),
+    /** Visitors that the copy does not show like this yet. */
+    said: list(stay),
+    /** The ids of the others. */
+    renewed: list(hex(8, 8))
+  }),
+  /**
+   * Since version 2. A batch of a room's changes, or the reply to a renewal. The status of a reply is not-owner if the host has forgotten the
+   * copy, and read-only or full if it does not take the sender's visitors.
+   */
+  visitors: message(111, 'asked', {
+    id: id(),
+    status: word(2, visitStatuses),
+    /** The batch fits a copy of this version, or of a later one. 0: it is the whole room. */
+    from: uint(3),
+    /** The version of the copy once this and all earlier batches have arrived. */
+    to: uint(4),
+    changes: roomChanges
   })
 }
 
@@ -452,6 +520,8 @@ export type PutCall = Omit<MessageOf<'forward-put'>, 'type' | 'id'>
 export type Reply = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] extends 'asked' ? Type : never }[keyof Table]>
 export type ClientMessage = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] extends 'anyone' ? Type : never }[keyof Table]>
 export type Revocation = ValuesOf<typeof parts.Revocation>
+export type Stay = ValuesOf<typeof parts.Stay>
+export type RoomChanges = ValuesOf<typeof parts.RoomChanges>
 export type KeyCopy = ValuesOf<typeof parts.KeyCopy>
 export type ListState = ValuesOf<typeof parts.ListState>
 export type KeyStats = ValuesOf<typeof parts.KeyStats>

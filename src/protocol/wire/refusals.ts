@@ -16,7 +16,10 @@ export const noListPage = {
 } as const
 
 export function refusalOf(
-  { type, id }: MessageOf<'fetch' | 'fetch-range' | 'follow-list' | 'replicate' | 'forward-put' | 'handoff' | 'compare' | 'inspect'>,
+  {
+    type,
+    id
+  }: MessageOf<'fetch' | 'fetch-range' | 'follow-list' | 'replicate' | 'forward-put' | 'handoff' | 'compare' | 'inspect' | 'visit'>,
   status: ReplicaStatus
 ): Message {
   switch (type) {
@@ -34,6 +37,8 @@ export function refusalOf(
       return { type: 'handed-off', id, stored: [], copies: [] }
     case 'inspect':
       return { type: 'inspected', id, status, ...nothingInspected }
+    case 'visit':
+      return { type: 'visitors', id, status, from: 0, to: 0, changes: undefined }
     case 'compare':
       return { type: 'compared', id, isOwner: false, later: [], nodes: [] }
   }

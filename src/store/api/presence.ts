@@ -1,18 +1,26 @@
 /** Who is in a room. */
+import type { StoreError } from '../../core/errors.ts'
 import type { Live } from '../runtime/live.ts'
 
 /** Somebody in a room. Name and state are what the visitor says; nobody checks them. */
 export interface Visitor<State> {
   /** Unique for each stay in the room. */
   readonly id: string
+  /** The peer that the visitor is connected as. */
   readonly peerId: string
   readonly name: string
   readonly state: State | undefined
   readonly self: boolean
 }
 
-/** The visitors of a room, ordered by name. */
-export interface Presence<State> extends Live<readonly Visitor<State>[]> {
+/** The visitors of a room, ordered by name. One that has not changed is the same object as before. */
+export type Visitors<State> = readonly Visitor<State>[] & {
+  /** Set while the room refuses you: `ERR_FORBIDDEN` without a grant, `ERR_OVERLOADED` when it is full. It passes by itself. */
+  readonly error?: StoreError
+}
+
+/** A room, as a live value of its visitors. */
+export interface Presence<State> extends Live<Visitors<State>> {
   /**
    * Shows you to the others while you are subscribed; `undefined` hides you. Throws `ERR_VALUE_TOO_LARGE` beyond 1,024 bytes of JSON.
    *

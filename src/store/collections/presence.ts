@@ -1,52 +1,42 @@
 /**
- * Who is in a room: heartbeat counters, as in the failure detector of van Renesse et al. (1998), in one key per room.
- *
- * A visitor is here while its counter keeps rising, timed on the reader's monotonic clock. So wall clocks do not matter, and visitors
- * need no connection to each other. Each write leaves out the silent ones, so there are no tombstones.
+ * `peer.presence` in the calling tab. It shows the own visitor at once, and the others as the running peer tells them (`service/visit.ts`).
+ * How rooms work between peers is in `protocol/presence/`.
  */
 import { toHex } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { presenceBytesMax, visitorsMax } from '../../core/limits.ts'
-import type { GetResult } from '../api/requests.ts'
-import type { Presence, Visitor } from '../api/presence.ts'
-import { compare } from './data-types/dot-store.ts'
-import { keyBytes, presencePrefix } from '../input/key-input.ts'
+import { presenceBytesMax, visitorsMax, visitorsOfPeerMax } from '../../core/limits.ts'
+import { presencePrefix } from '../../core/room-key.ts'
+import type { Presence, Visitor, Visitors } from '../api/presence.ts'
+import { keyBytes } from '../input/key-input.ts'
 import { live } from '../runtime/live.ts'
-import { kindOf, utf8Bytes } from '../runtime/text.ts'
+import { kindOf, textOf, utf8, utf8Bytes } from '../runtime/text.ts'
+import { compare } from './data-types/dot-store.ts'
 import { jsonCopy } from './formats.ts'
-import type { Peer } from '../api/peer.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Random } from '../../ports/random.ts'
+import { KeyVisit, type KeyVisitParts, type Own, type Somebody } from './key-presence.ts'
+import type { RoomNews, VisitAnswer, VisitQuestion } from '../service/visit.ts'
 
-/** The time between heartbeats, the least time between writes, and the silence after which a visitor is gone. */
-const presenceMs = { beat: 2000, tick: 200, silence: 7000 } as const
+/**
+ * - `alive`: the time between two signs of life to the running peer.
+ * - `takeover`: how long the visitors that an earlier leading tab told of are shown, while the new one connects.
+ */
+const visitMs = { alive: 1000, takeover: 5000 } as const
 
-/** A visitor that has left has no name. */
-interface Heartbeat {
-  readonly id: string
-  readonly peerId: string
-  readonly count: number
-  readonly name?: string
-  readonly state?: unknown
+interface VisitParts extends KeyVisitParts {
+  readonly random: { bytes(count: number): Uint8Array }
+  /** Makes the call `visit`. */
+  call(room: Uint8Array, back: (question: VisitQuestion) => Promise<VisitAnswer>): Promise<void>
 }
-
-interface VisitParts {
-  readonly peer: Peer
-  readonly clock: Clock
-  readonly random: Random
-}
-
-type Own = Pick<Heartbeat, 'name' | 'state'>
 
 export function presenceOf<State>(parts: VisitParts, room: string): Presence<State> {
   if (typeof room !== 'string') throw new StoreError('ERR_KEY_TYPE', `the name of a room must be a string, got ${kindOf(room)}.`)
   const key = keyBytes(presencePrefix + room)
-  let own: Own = {}
+  let own: Own | undefined
   let visit: Visit | undefined
   return {
-    ...live<readonly Visitor<State>[]>([], (set, signal) => {
-      visit = new Visit(parts, key, signal, visitors => set(visitors as readonly Visitor<State>[]))
+    ...live<Visitors<State>>([], (set, signal) => {
+      visit = new Visit(parts, { name: room, key }, visitors => set(visitors as Visitors<State>))
       visit.set(own)
+      void visit.run(signal)
     }),
     set: given => {
       const { name, state } = jsonCopy(given ?? { name: '', state: undefined })
@@ -56,130 +46,176 @@ export function presenceOf<State>(parts: VisitParts, room: string): Presence<Sta
           'ERR_VALUE_TOO_LARGE',
           `A visitor's name and state may have ${presenceBytesMax} bytes. Put the rest into a collection.`
         )
-      own = given === undefined ? {} : { name, state }
+      own = given === undefined ? undefined : { name, state }
       visit?.set(own)
     }
   }
 }
 
-/** One stay in a room, until its signal aborts or the peer stops. */
+/** One stay in a room, until its last subscriber has gone or the peer stops. */
 class Visit {
   readonly #parts: VisitParts
-  readonly #key: Uint8Array
-  readonly #tell: (visitors: readonly Visitor<unknown>[]) => void
-  readonly #id: string
-  /** A heartbeat that was seen only once may be days old, so its visitor is not alive yet. */
-  readonly #others = new Map<string, { readonly beat: Heartbeat; readonly atMs: number; readonly isAlive: boolean }>()
-  #own: Own = {}
-  #count = 0
-  #dueMs = 0
-  #isListed = false
-  #writing: Promise<void> | undefined
-  #shown = ''
-  #cancel: () => void = () => undefined
+  readonly #room: { readonly name: string; readonly key: Uint8Array }
+  readonly #tell: (visitors: Visitors<unknown>) => void
+  readonly #stayId: string
+  #own: Own | undefined
+  #version = 0
+  #hasLeft = false
+  /** Resolves when the running peer is to be answered. */
+  #due = Promise.withResolvers<void>()
+  #others = new Map<string, Somebody>()
+  /** What earlier leading tabs told, until the present one tells it too. */
+  #earlier = new Map<string, Somebody>()
+  #earlierUntilMs = 0
+  #news: Pick<RoomNews, 'status' | 'isHosted'> = { status: 'ok', isHosted: false }
+  #inKey: KeyVisit | undefined
+  #shown: Visitors<unknown> | undefined
+  #cancelTick: () => void = () => undefined
 
-  constructor(parts: VisitParts, key: Uint8Array, signal: AbortSignal, tell: (visitors: readonly Visitor<unknown>[]) => void) {
+  constructor(parts: VisitParts, room: { readonly name: string; readonly key: Uint8Array }, tell: (visitors: Visitors<unknown>) => void) {
     this.#parts = parts
-    this.#key = key
+    this.#room = room
     this.#tell = tell
-    this.#id = toHex(parts.random.bytes(8))
-    void this.#run(signal)
+    this.#stayId = toHex(parts.random.bytes(8))
   }
 
-  set(own: Own): void {
-    if (JSON.stringify(own) !== JSON.stringify(this.#own)) this.#dueMs = 0
-    this.#own = own
+  set(own: Own | undefined): void {
+    if (this.#hasLeft) return
+    if (saidBy(own) !== saidBy(this.#own)) {
+      this.#own = own
+      this.#version += 1
+      this.#inKey?.set(own)
+      this.#wake()
+    }
     this.#show()
   }
 
-  async #run(signal: AbortSignal): Promise<void> {
+  async run(signal: AbortSignal): Promise<void> {
+    signal.addEventListener('abort', () => this.#leave())
     this.#tick()
     try {
-      for await (const change of this.#parts.peer.watch(this.#key, { signal })) this.#hear(change)
+      await this.#parts.call(utf8(this.#room.name), async question =>
+        'after' in question ? this.#stay(question.after) : this.#take(question)
+      )
     } catch {
       // The peer does not run, so nobody is here.
     }
-    this.#cancel()
-    await this.#writing
-    this.#own = {}
-    if (this.#isListed) await this.#beat()
+    this.#leave()
     this.#tell([])
+  }
+
+  /** The same as the visitor's name in the roster. */
+  get #id(): string {
+    return `${this.#parts.peer.peerId}/${this.#stayId}`
+  }
+
+  #leave(): void {
+    if (this.#own !== undefined) this.#version += 1
+    this.#own = undefined
+    this.#hasLeft = true
+    this.#cancelTick()
+    this.#inKey?.end()
+    this.#wake()
   }
 
   #tick(): void {
     const { clock } = this.#parts
-    this.#cancel = clock.schedule(presenceMs.tick, () => this.#tick())
-    this.#show()
-    if (this.#writing !== undefined || clock.monotonicMs() < this.#dueMs || (this.#own.name === undefined && !this.#isListed)) return
-    this.#dueMs = clock.monotonicMs() + presenceMs.beat
-    this.#writing = this.#beat().finally(() => (this.#writing = undefined))
-  }
-
-  async #beat(): Promise<void> {
-    const { peer } = this.#parts
-    try {
-      if (peer.status().state === 'isolated') return
-      const read = await peer.get(this.#key)
-      this.#hear(read)
-      // A heartbeat that was seen only once is not passed on, or those of departed visitors would circulate for ever.
-      const others = this.#alive()
-      const own: Heartbeat = { id: this.#id, peerId: peer.peerId, count: ++this.#count, ...this.#own }
-      this.#isListed = own.name !== undefined
-      await peer.put(this.#key, read.context, JSON.stringify([own, ...others]))
-    } catch {
-      // The next heartbeat replaces this one.
-    }
-  }
-
-  #hear({ texts, from }: Pick<GetResult, 'texts' | 'from'>): void {
-    // A kept copy may be old, and the owners' answer would then look like new heartbeats.
-    if (from === 'kept' && this.#others.size === 0) return
-    const beats = new Map(
-      texts
-        .flatMap(heartbeatsOf)
-        .sort((a, b) => a.count - b.count)
-        .map(beat => [beat.id, beat])
-    )
-    beats.delete(this.#id)
-    for (const [id, { atMs }] of this.#others) if (!beats.has(id) && !this.#isRecent(atMs)) this.#others.delete(id)
-    for (const [id, beat] of beats) {
-      const known = this.#others.get(id)
-      if (known === undefined ? this.#others.size >= visitorsMax : beat.count <= known.beat.count) continue
-      this.#others.set(id, { beat, atMs: this.#parts.clock.monotonicMs(), isAlive: known !== undefined })
-      // Answer a newcomer at once, so that both soon see a counter rise.
-      if (known?.isAlive !== true) this.#dueMs = 0
-    }
+    this.#cancelTick = clock.schedule(visitMs.alive, () => this.#tick())
+    this.#wake()
+    if (this.#earlier.size === 0 || clock.monotonicMs() < this.#earlierUntilMs) return
+    this.#earlier.clear()
     this.#show()
   }
 
-  #isRecent(atMs: number): boolean {
-    return this.#parts.clock.monotonicMs() - atMs < presenceMs.silence
+  #wake(): void {
+    this.#due.resolve()
+    this.#due = Promise.withResolvers()
   }
 
-  #alive(): readonly Heartbeat[] {
-    return [...this.#others.values()].filter(({ isAlive, atMs }) => isAlive && this.#isRecent(atMs)).map(({ beat }) => beat)
+  async #stay(after: number): Promise<VisitAnswer> {
+    if (this.#version <= after && !this.#hasLeft) await this.#due.promise
+    return { id: this.#stayId, version: this.#version, said: utf8(saidBy(this.#own)), hasLeft: this.#hasLeft }
   }
 
+  #take({ isFirst, changed, gone, hasOldHost, ...news }: RoomNews): undefined {
+    if (this.#hasLeft) return
+    if (isFirst) {
+      this.#earlier = new Map([...this.#earlier, ...this.#others])
+      this.#earlierUntilMs = this.#parts.clock.monotonicMs() + visitMs.takeover
+      this.#others = new Map()
+    }
+    for (const id of gone) this.#others.delete(id)
+    for (const { id, peerId, said } of changed) {
+      const own = ownOf(said)
+      if (own === undefined) this.#others.delete(id)
+      else this.#others.set(id, { id, peerId, ...own })
+      this.#earlier.delete(id)
+    }
+    this.#news = news
+    this.#meetInKey(hasOldHost)
+    this.#show()
+  }
+
+  #meetInKey(isNeeded: boolean): void {
+    if (isNeeded === (this.#inKey !== undefined)) return
+    this.#inKey?.end()
+    this.#inKey = isNeeded ? new KeyVisit(this.#parts, this.#room.key, this.#id, () => this.#show()) : undefined
+    this.#inKey?.set(this.#own)
+  }
+
+  /** A visitor that has not changed stays the same object, and so does the list. */
   #show(): void {
-    const visitors = [{ id: this.#id, peerId: this.#parts.peer.peerId, ...this.#own }, ...this.#alive()]
-      .flatMap(({ id, peerId, name, state }) => (name === undefined ? [] : [{ id, peerId, name, state, self: id === this.#id }]))
+    if (this.#hasLeft) return
+    const self = this.#own === undefined ? [] : [{ id: this.#id, peerId: this.#parts.peer.peerId, ...this.#own }]
+    const all = [...(this.#inKey?.others() ?? []), ...this.#earlier.values(), ...this.#others.values(), ...self]
+    const before = new Map(this.#shown?.map(visitor => [visitor.id, visitor]))
+    const visitors = [...new Map(all.map(each => [each.id, each])).values()]
+      .map(each => visitorOf(each, each === self[0], before.get(each.id)))
       .sort((a, b) => compare(a.name, b.name) || compare(a.id, b.id))
-    const before = this.#shown
-    this.#shown = JSON.stringify(visitors)
-    if (this.#shown !== before) this.#tell(visitors)
+    const isKeyRefused = this.#inKey?.isRefused === true && !this.#news.isHosted
+    const refusal = refusalOf(isKeyRefused ? 'forbidden' : this.#news.status, this.#room.name, this.#own !== undefined)
+    const known = this.#shown?.error
+    const isSame = visitors.length === this.#shown?.length && visitors.every((visitor, index) => visitor === this.#shown?.[index])
+    if (isSame && refusal?.[1] === known?.message) return
+    const error = refusal?.[1] === known?.message ? known : refusal && new StoreError(...refusal)
+    this.#shown = error === undefined ? visitors : Object.assign(visitors, { error })
+    this.#tell(this.#shown)
   }
 }
 
-/** Anything else in the key is ignored, and gone with the next heartbeat. */
-export function heartbeatsOf(text: string | undefined): readonly Heartbeat[] {
+function visitorOf({ id, peerId, name, state }: Somebody, self: boolean, known: Visitor<unknown> | undefined): Visitor<unknown> {
+  const isSame = known?.name === name && (known.state === state || JSON.stringify(known.state) === JSON.stringify(state))
+  return isSame ? known : { id, peerId, name, state, self }
+}
+
+/** What a visitor says on the wire. A hidden one says nothing. */
+function saidBy(own: Own | undefined): string {
+  if (own === undefined) return ''
+  return JSON.stringify(own.state === undefined ? [own.name] : [own.name, own.state])
+}
+
+/** A visitor that says anything else is not shown. */
+export function ownOf(said: Uint8Array): Own | undefined {
   try {
-    return (JSON.parse(text ?? '') as readonly Heartbeat[]).filter(
-      beat =>
-        [beat.id, beat.peerId, beat.name === undefined ? '' : beat.name].every(part => typeof part === 'string') &&
-        Number.isSafeInteger(beat.count) &&
-        utf8Bytes(JSON.stringify(beat)) <= 2 * presenceBytesMax
-    )
+    const parts: unknown = JSON.parse(textOf(said) ?? '')
+    return Array.isArray(parts) && typeof parts[0] === 'string' ? { name: parts[0], state: parts[1] } : undefined
   } catch {
-    return []
+    return undefined
   }
+}
+
+function refusalOf(
+  status: RoomNews['status'],
+  room: string,
+  isShown: boolean
+): readonly [code: 'ERR_FORBIDDEN' | 'ERR_OVERLOADED', message: string] | undefined {
+  const name = JSON.stringify(room)
+  if (status === 'forbidden')
+    return ['ERR_FORBIDDEN', `The ticket has no grant to read the room ${name}. Give it one that covers that name.`]
+  if (status === 'overloaded') return ['ERR_OVERLOADED', `The server of the room ${name} has no place left. It is asked again by itself.`]
+  if (!isShown) return undefined
+  if (status === 'read-only') return ['ERR_FORBIDDEN', `Others do not see you: the ticket has no grant to write to the room ${name}.`]
+  if (status !== 'full') return undefined
+  const limits = `A room takes ${visitorsMax} visitors, and ${visitorsOfPeerMax} of one peer.`
+  return ['ERR_OVERLOADED', `Others may not see you until somebody leaves the room ${name}. ${limits}`]
 }

@@ -171,6 +171,16 @@ export class Protocol {
     this.#driver.step(() => this.#peer.followers.delete(follower))
   }
 
+  /** Enters a visitor of this peer into a room, changes it, or says that it is still there. */
+  showVisitor(...visitor: Parameters<RingPeer['rooms']['show']>): void {
+    this.#driver.step(() => this.#peer.rooms.show(...visitor))
+  }
+
+  /** A room in which this peer has a visitor. */
+  roomState(room: Uint8Array): ReturnType<RingPeer['rooms']['stateOf']> {
+    return this.#peer.rooms.stateOf(room)
+  }
+
   /** Reports a row that was found damaged outside the protocol, so that other owners refill it. */
   damaged(row: Uint8Array): void {
     this.#driver.step(() => this.#peer.damaged.found([row]))

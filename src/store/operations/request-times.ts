@@ -38,7 +38,7 @@ export class RequestTimes implements Traffic {
   }
 
   sent(message: Message): void {
-    if (!('status' in message)) return
+    if (!('status' in message) || message.type === 'visitors') return
     const request = this.#open.take(message.id)
     if (request === undefined) return
     // Not-owner is the normal reply of a fallback, and makes a writer ask the next peer.

@@ -21,6 +21,7 @@ import type { RangePatch } from '../watch/patches.ts'
 import { markWatch, resizeWatch, watchKey, watchList } from '../watch/subjects.ts'
 import { listChanges } from './changes.ts'
 import type { Lifecycle } from './lifecycle.ts'
+import { serveVisit, type VisitAnswer, type VisitQuestion } from './visit.ts'
 
 /** Whoever makes a call. */
 export interface Caller {
@@ -68,6 +69,7 @@ export function serviceOf(peer: Lifecycle) {
       peer.mustRun()
       return listChanges(peer, asked, signal)
     },
+    visit: ({ signal, back }: AskedCaller<VisitQuestion, VisitAnswer>, room: Uint8Array) => serveVisit(peer, room, back, signal),
     async *keys(_caller: Caller, listing: CheckedListing) {
       yield* keysOf(running(), listing)
     },

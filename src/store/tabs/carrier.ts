@@ -132,6 +132,8 @@ function reads(tab: Tab): Careful {
       tab.unawaited(tab.calls.run('markWatch', [id, mark]))
     },
     changes: ({ signal }, asked) => carriedChanges(tab.calls, asked, signal),
+    // Each leader asks the tab for all that it needs.
+    visit: ({ back }, room) => tab.calls.run('visit', [room], { attempt: () => back }),
     keys: (_, listing) =>
       pulled<KeyInfo>(undefined, async (push, signal) => {
         // The next leader goes on after the last key.

@@ -18,7 +18,7 @@ import { encodeSum, sumOfRow } from '../../../src/protocol/partition/partition-s
 import { parseTombstoneKey, tombstoneKey } from '../../../src/protocol/replica/tombstone-index.ts'
 import { rowCodec } from '../../../src/protocol/wire/fields.ts'
 import { parts } from '../../../src/protocol/wire/messages.ts'
-import { heartbeatsOf } from '../../../src/store/collections/presence.ts'
+import { heartbeatsOf } from '../../../src/store/collections/key-presence.ts'
 import { decodeKept, encodeKept } from '../../../src/store/local/kept-rows.ts'
 import { parseDescription } from '../../../src/store/disk/storage-state.ts'
 import type { Target } from './fuzz.ts'

@@ -29,6 +29,8 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'recentWriteBytesMax',
     'watchersMax',
     'visitorsMax',
+    'visitorsOfPeerMax',
+    'roomPlacesMax',
     'presenceBytesMax'
   ],
   'Tickets and secrets': [

@@ -8,7 +8,6 @@ import { counter, flag, json, map, record, register, set, text, type Peer, type 
 import { syncDoc } from '../../../src/entry/yjs.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { decodeStore } from '../../../src/store/collections/data-types/dot-store.ts'
-import { long } from '../../setup/sample.ts'
 import { ada, addTab, ben, clusterOf, cutOff, cyd } from '../../setup/cast.ts'
 
 const fields = { title: text(), done: flag() }
@@ -187,7 +186,7 @@ describe('a counter', () => {
   })
 })
 
-test('presence follows visitors with wrong clocks as they come, change, leave and crash, and stores one key', async () => {
+test('presence follows visitors with wrong clocks as they come, change, leave and crash, and stores nothing', async () => {
   const cluster = await clusterOf(2)
   const tabs = [await addTab(cluster, 1), await addTab(cluster, 0)] as const
   cluster.peer(tabs[0]).clock.wallSkewMs += 1e11
@@ -218,7 +217,7 @@ test('presence follows visitors with wrong clocks as they come, change, leave an
   const late = await enter(ben, 'D')
   await cluster.run(20_000)
   expect(late.shown).toEqual(['D0'])
-  expect(cluster.keys(ben)).toHaveLength(1)
+  expect(cluster.keys(ben)).toEqual([])
 })
 
 test('one event tells of every change of members', async () => {
@@ -301,21 +300,6 @@ test('a map entry that an old client edits outlasts its removal with all fields;
   await cluster.ask(ada, peer => newer(peer).put('a', {}))
   await heal(cluster)
   expect((await cluster.ask(ben, peer => newer(peer).get('a'))).value).toEqual({ edited: { ...noted, done: true } })
-})
-
-test('visitors that have left do not pile up in their room', long, async () => {
-  const cluster = await clusterOf(3, { trace: false })
-  const enter = async (at: PeerId): Promise<() => void> => {
-    const room = await cluster.ask(at, async peer => peer.presence('hall'))
-    room.set({ name: at })
-    const leave = room.subscribe(() => undefined)
-    await cluster.run(3100)
-    return leave
-  }
-  for (const resident of [ada, ben]) await enter(resident)
-  for (let visit = 0; visit < 25; visit++) (await enter(cyd))()
-  const { values } = await cluster.get(ada, ':presence:hall')
-  expect((JSON.parse(values[0] ?? '') as unknown[]).length).toBeLessThan(8)
 })
 
 test('an upgrade brings back no map entry that an old client has removed', async () => {

@@ -151,6 +151,25 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     digests: new Uint8Array(256),
     isAnswer: true
   },
+  visit: {
+    type: 'visit',
+    id: 8,
+    room: key,
+    version: 3,
+    isBehind: true,
+    isRenewal: true,
+    isHost: true,
+    said: [{ id: ring, version: 2, said: key }],
+    renewed: [ring]
+  },
+  visitors: {
+    type: 'visitors',
+    id: 8,
+    status: 'read-only',
+    from: 3,
+    to: 5,
+    changes: { entries: [{ slot: 4, version: 2, said: key, isRelayed: true, who: { peer: 'ada' as PeerId, id: ring } }], gone: [] }
+  },
   reaped: { type: 'reaped', id: 7, ring, entries: [{ key, hash: ring }], isOrder: true }
 }
 

@@ -1,0 +1,155 @@
+/**
+ * A room in the memory of its host. It has the *guests*, who hold their leases here, and the guests of other hosts.
+ *
+ * Usually all visitors choose the same host. Where they do not, each host follows the candidates that it thinks better than itself, and is
+ * followed by them in return. So visitors see each other while they disagree, as long as their hosts are connected.
+ */
+import { Counts } from '../../core/counts.ts'
+import type { FairShare } from '../../core/fair-share.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { roomPlacesMax, visitorsMax, visitorsOfPeerMax } from '../../core/limits.ts'
+import type { Gate } from '../access/gate.ts'
+import { Machine, Timer } from '../machine/io.ts'
+import type { MessageOf, Stay, VisitStatus } from '../wire/messages.ts'
+import { Hosts } from './hosts.ts'
+import { RoomLink, type LinkHolder, type LinkParts } from './room-link.ts'
+import { RoomLog } from './room-log.ts'
+import { RoomReaders } from './room-readers.ts'
+import { nameOf, presenceMs, Roster } from './roster.ts'
+
+/** A timer that is later than this means that the host was busy or suspended, and has not read the renewals that wait for it. */
+const lateMs = 500
+
+export interface HostedParts extends LinkParts {
+  readonly gate: Gate
+}
+
+/** What the rooms of one host share. */
+export interface House {
+  /** Each guest and each reader takes a place. */
+  readonly places: FairShare<PeerId>
+  readonly nextVersion: () => number
+}
+
+export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
+  readonly room: Uint8Array
+  readonly roster: Roster = new Roster(this.io, (name, entry) => {
+    this.#log.set(name, entry)
+    this.#readers.changed()
+  })
+  readonly isHost = true
+  readonly #places: House['places']
+  readonly #hosts: Hosts
+  readonly #log: RoomLog
+  readonly #readers: RoomReaders
+  readonly #guests = this.roster.open()
+  readonly #leases = new Map<string, { readonly peer: PeerId; untilMs: number }>()
+  readonly #guestsOf = new Counts<PeerId>()
+  readonly #links = new Map<PeerId, RoomLink>()
+  readonly #timer = new Timer(this.io, () => this.#sweep())
+  readonly #ended: () => void
+  #sweepMs: number
+
+  constructor(parts: HostedParts, house: House, room: Uint8Array, ended: () => void) {
+    super(parts)
+    this.room = room
+    this.#places = house.places
+    this.#hosts = new Hosts(parts, room)
+    this.#log = new RoomLog(house.nextVersion)
+    this.#readers = new RoomReaders({ io: this.io, log: this.#log, mayRead: peer => parts.gate.mayVisit(peer, 'read', room) })
+    this.#ended = ended
+    this.#sweepMs = this.nowMs + presenceMs.lease
+    this.#timer.at(this.#sweepMs)
+  }
+
+  /** True if the room knows the copy that this visit is about. */
+  knows(from: PeerId, { id }: MessageOf<'visit'>): boolean {
+    return this.#readers.find(from, id) !== undefined
+  }
+
+  visit(from: PeerId, visit: MessageOf<'visit'>): void {
+    const known = this.#readers.find(from, visit.id)
+    if (known === undefined) this.#places.take(from, 1)
+    this.#readers.heard(known ?? this.#readers.add(from, visit), visit, this.#admit(from, visit))
+    if (known === undefined) this.review()
+  }
+
+  /** Follows the hosts that may have other visitors, as long as a visitor here wants to know. */
+  review(): void {
+    const wanted = new Set(this.#otherHosts().filter(host => host !== this.parts.routing.self && this.#hosts.isReady(host)))
+    for (const [host, link] of this.#links) {
+      if (wanted.has(host)) continue
+      link.end()
+      this.#links.delete(host)
+    }
+    for (const host of wanted) if (!this.#links.has(host)) this.#links.set(host, new RoomLink(this.parts, this, host))
+  }
+
+  stays(): readonly Stay[] {
+    return []
+  }
+
+  /** A host that refuses is asked again with the next renewal. */
+  answered(): void {}
+
+  #otherHosts(): readonly PeerId[] {
+    const { routing, gate } = this.parts
+    const readers = [...this.#readers.all.values()]
+    if (gate.isClient || readers.every(({ isHost }) => isHost)) return []
+    const candidates = this.#hosts.candidates()
+    const better = candidates.includes(routing.self) ? candidates.slice(0, candidates.indexOf(routing.self)) : candidates
+    return [...better, ...readers.filter(({ isHost }) => isHost).map(({ peer }) => peer)]
+  }
+
+  #admit(from: PeerId, { said, renewed }: MessageOf<'visit'>): VisitStatus {
+    if (said.length + renewed.length === 0) return 'ok'
+    if (!this.parts.gate.mayVisit(from, 'write', this.room)) return 'read-only'
+    const refused = said.filter(stay => !this.#enter(from, stay))
+    for (const id of [...renewed, ...said.map(stay => stay.id)]) {
+      const lease = this.#leases.get(nameOf(from, id))
+      if (lease !== undefined) lease.untilMs = this.nowMs + presenceMs.lease
+    }
+    return refused.length > 0 ? 'full' : 'ok'
+  }
+
+  /** False if there is no place for the visitor. */
+  #enter(peer: PeerId, { id, version, said }: Stay): boolean {
+    const name = nameOf(peer, id)
+    if (!this.#leases.has(name)) {
+      const hasPlace = this.#leases.size < visitorsMax && (this.#guestsOf.get(peer) ?? 0) < visitorsOfPeerMax
+      if (!hasPlace || !this.#places.hasRoom(peer, roomPlacesMax)) return false
+      this.#places.take(peer, 1)
+      this.#guestsOf.add(peer, 1)
+      this.#leases.set(name, { peer, untilMs: 0 })
+    }
+    if (version > (this.#guests.get(name)?.version ?? 0))
+      this.roster.set(this.#guests, name, { peer, id, version, said: said.slice(), isRelayed: false })
+    return true
+  }
+
+  #sweep(): void {
+    if (this.nowMs - this.#sweepMs > lateMs) {
+      this.#sweepMs = Number.POSITIVE_INFINITY
+      return this.#timer.after(presenceMs.renewal)
+    }
+    for (const [name, { peer }] of this.#takeExpired(this.#leases)) {
+      this.#guestsOf.add(peer, -1)
+      this.roster.set(this.#guests, name, undefined)
+    }
+    this.#takeExpired(this.#readers.all)
+    this.review()
+    const leases = [...this.#leases.values(), ...this.#readers.all.values()]
+    this.#sweepMs = leases.reduce((firstMs, { untilMs }) => Math.min(firstMs, untilMs), Number.POSITIVE_INFINITY)
+    if (leases.length > 0) this.#timer.at(this.#sweepMs)
+    else this.#ended()
+  }
+
+  #takeExpired<Lease extends { readonly peer: PeerId; readonly untilMs: number }>(leases: Map<string, Lease>): [string, Lease][] {
+    const expired = [...leases].filter(([, { untilMs }]) => untilMs <= this.nowMs)
+    for (const [name, { peer }] of expired) {
+      leases.delete(name)
+      this.#places.giveBack(peer, 1)
+    }
+    return expired
+  }
+}

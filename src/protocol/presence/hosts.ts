@@ -1,0 +1,54 @@
+/** Chooses the peers that may host a room. Peers with the same ring, which reach the same members, choose alike. */
+import type { PeerId } from '../../core/identifiers.ts'
+import { roomKey } from '../../core/room-key.ts'
+import type { FailureDetector } from '../membership/failure-detector.ts'
+import { partitionOfKey, type Routing } from '../partition/routing.ts'
+import type { WireVersions } from '../wire/versions.ts'
+
+/** Candidates that are considered at a time. */
+const candidatesMax = 3
+
+export interface HostParts {
+  readonly routing: Routing
+  readonly detector: FailureDetector
+  readonly wireVersions: WireVersions
+}
+
+export class Hosts {
+  readonly #parts: HostParts
+  readonly #partition: number
+
+  constructor(parts: HostParts, room: Uint8Array) {
+    this.#parts = parts
+    this.#partition = partitionOfKey(parts.routing.ring(), roomKey(room))
+  }
+
+  /** The first reachable peers of the room's preference list. Durable ones come first, because a tab may be closed at any time. */
+  candidates(): readonly PeerId[] {
+    const { routing } = this.#parts
+    const first = (peers: readonly PeerId[], isDurable: boolean): readonly PeerId[] =>
+      peers.filter(peer => routing.isDurable(peer) === isDurable && routing.isReachable(peer)).slice(0, candidatesMax)
+    // The whole list is long, and the owners are nearly always enough.
+    const owners = first(routing.ring().owners(this.#partition), true)
+    if (owners.length === candidatesMax) return owners
+    const all = routing.ring().preferenceList(this.#partition)
+    return [...first(all, true), ...first(all, false)].slice(0, candidatesMax)
+  }
+
+  /** True if the peer can be asked now. A distant one is dialled, because only its hello tells whether it knows rooms. */
+  isReady(peer: PeerId): boolean {
+    const { detector } = this.#parts
+    if (knowsRooms(this.#parts, peer)) return true
+    if (!detector.isConnected(peer) && detector.isReachable(peer)) detector.ping(peer)
+    return false
+  }
+
+  /** True for a connected peer of a release that has no rooms. */
+  isOld(peer: PeerId): boolean {
+    return this.#parts.detector.isConnected(peer) && !knowsRooms(this.#parts, peer)
+  }
+}
+
+export function knowsRooms({ routing, wireVersions }: HostParts, peer: PeerId): boolean {
+  return peer === routing.self || wireVersions.with(peer) >= 2
+}

@@ -1,0 +1,172 @@
+/**
+ * A peer's lease on a room at one host. It tells the host of this peer's visitors, and keeps a copy of the room in a roster.
+ *
+ * Nothing is acknowledged by itself. A visitor's state is sent until the copy shows it, and the answer to each renewal names the host's
+ * version, by which a lost batch is noticed.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import { messageEntriesMax } from '../../core/limits.ts'
+import { Machine, Timer, type Io } from '../machine/io.ts'
+import type { Rpc } from '../membership/rpc.ts'
+import { waits } from '../partition/routing.ts'
+import type { MessageOf, RoomChanges, Stay, VisitStatus } from '../wire/messages.ts'
+import { knowsRooms, type HostParts } from './hosts.ts'
+import { costOf, flow } from './room-log.ts'
+import { nameOf, presenceMs, type Entry, type Roster, type Source } from './roster.ts'
+
+/** Least time between two messages with changes of this peer's visitors. */
+const tellEveryMs = 50
+/** Renewals without an answer, after which the copy counts as lost. */
+const unansweredMax = 5
+
+export interface LinkParts extends HostParts {
+  readonly io: Io
+  readonly rpc: Rpc
+}
+
+/** Whoever holds a link. */
+export interface LinkHolder {
+  readonly room: Uint8Array
+  readonly roster: Roster
+  /** True for a host, which wants only the other host's own guests. */
+  readonly isHost: boolean
+  /** The visitors that the host should keep. */
+  stays(): readonly Stay[]
+  answered(status: VisitStatus): void
+}
+
+export class RoomLink extends Machine<LinkParts> {
+  readonly replyType = 'visitors'
+  readonly host: PeerId
+  readonly #holder: LinkHolder
+  readonly #renewal = new Timer(this.io, () => this.#renewalDue())
+  readonly #telling = new Timer(this.io, () => this.#send(false, this.#holder.stays()))
+  /** Names the copy at the host. Each new copy has a new one. */
+  #id: number
+  #source: Source
+  #slots = new Map<number, Pick<Entry, 'peer' | 'id'>>()
+  #version = 0
+  #isBehind = false
+  #unacknowledged = 0
+  #askedMs = 0
+  #unanswered = 0
+  #toldMs = Number.NEGATIVE_INFINITY
+
+  constructor(parts: LinkParts, holder: LinkHolder, host: PeerId) {
+    super(parts)
+    this.host = host
+    this.#holder = holder
+    this.#id = parts.rpc.expect<'visitors'>(this)
+    this.#source = holder.roster.open()
+    this.renew()
+  }
+
+  /** A visitor of this peer has changed. */
+  tell(): void {
+    this.#telling.by(Math.max(this.nowMs, this.#toldMs + tellEveryMs))
+  }
+
+  renew(): void {
+    this.#askedMs = this.nowMs
+    this.#unanswered += 1
+    this.#renewal.at(this.parts.detector.times.dueMs(this.host, this.nowMs, waits.replyMs))
+    this.#send(true, this.#holder.stays())
+  }
+
+  end(): void {
+    this.#renewal.stop()
+    this.#telling.stop()
+    this.parts.rpc.forget(this.#id)
+    this.#holder.roster.fade(this.#source)
+  }
+
+  replied(from: PeerId, { status, from: base, to, changes }: MessageOf<'visitors'>): void {
+    if (from !== this.host) return
+    if (changes === undefined) this.#answered(status, to)
+    else if (base > this.#version) this.#fellBehind()
+    else if (to > this.#version) this.#take(changes, base === 0, to)
+  }
+
+  /** The next renewal tries again. */
+  unsent(): void {}
+
+  #answered(status: VisitStatus, hostVersion: number): void {
+    this.#unanswered = 0
+    if (status === 'not-owner') {
+      this.#beginAgain()
+      return this.renew()
+    }
+    this.#renewal.at(this.#askedMs + (this.#isBehind ? waits.replyMs : presenceMs.renewal))
+    if (status === 'forbidden') {
+      this.#holder.roster.close(this.#source)
+      this.#beginAgain()
+    } else if (hostVersion > this.#version) this.#fellBehind()
+    this.#holder.answered(status)
+  }
+
+  #fellBehind(): void {
+    if (this.#isBehind) return
+    this.#isBehind = true
+    this.renew()
+  }
+
+  #take(changes: RoomChanges, isWhole: boolean, version: number): void {
+    const listed = new Set(changes.entries.map(({ slot }) => slot))
+    for (const slot of isWhole ? [...this.#slots.keys()].filter(each => !listed.has(each)) : changes.gone) {
+      const who = this.#slots.get(slot)
+      if (who !== undefined) this.#holder.roster.set(this.#source, nameOf(who.peer, who.id), undefined)
+      this.#slots.delete(slot)
+    }
+    for (const entry of changes.entries) this.#takeEntry(entry)
+    this.#version = version
+    this.#isBehind = false
+    this.#unacknowledged += costOf(changes)
+    if (this.#unacknowledged >= flow.acknowledged) this.#send(false, [])
+  }
+
+  #takeEntry({ slot, version, said, isRelayed, who: named }: RoomChanges['entries'][number]): void {
+    const { roster, isHost } = this.#holder
+    const who = this.#slots.get(slot) ?? (this.#slots.size < messageEntriesMax ? named : undefined)
+    if (who === undefined) return
+    this.#slots.set(slot, who)
+    // Two hosts that passed on what they have from each other would keep a vanished visitor for ever.
+    const isWanted = !isHost || !isRelayed
+    const entry = { ...who, version, said: said.slice(), isRelayed: isHost || isRelayed }
+    roster.set(this.#source, nameOf(who.peer, who.id), isWanted ? entry : undefined)
+  }
+
+  #renewalDue(): void {
+    const [askedMs, unanswered] = [this.#askedMs, this.#unanswered]
+    if (unanswered >= unansweredMax && this.#version > 0) this.#beginAgain()
+    this.renew()
+    // This comes last, because the holder ends the link when the host becomes a suspect.
+    if (unanswered > 0) this.parts.detector.missed(this.host, askedMs)
+  }
+
+  #beginAgain(): void {
+    this.end()
+    this.#id = this.parts.rpc.expect<'visitors'>(this)
+    this.#source = this.#holder.roster.open()
+    this.#slots = new Map()
+    this.#version = 0
+    this.#isBehind = false
+    this.#renewal.after(presenceMs.renewal)
+  }
+
+  #send(isRenewal: boolean, stays: readonly Stay[]): void {
+    if (!knowsRooms(this.parts, this.host)) return
+    const said = stays.filter(stay => !this.#isKept(stay))
+    const renewed = isRenewal ? stays.filter(stay => this.#isKept(stay)).map(({ id }) => id) : []
+    const { room, isHost } = this.#holder
+    if (said.length > 0) this.#toldMs = this.nowMs
+    this.#unacknowledged = 0
+    const copy = { id: this.#id, version: this.#version, isBehind: this.#isBehind }
+    this.io.send(this.host, { type: 'visit', room, isHost, isRenewal, said, renewed, ...copy })
+  }
+
+  /** True if the host has this state from this peer itself. */
+  #isKept({ id, version }: Stay): boolean {
+    const entry = this.#source.get(nameOf(this.parts.routing.self, id))
+    return entry !== undefined && !entry.isRelayed && entry.version >= version
+  }
+}

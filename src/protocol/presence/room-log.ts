@@ -1,0 +1,80 @@
+/**
+ * A room as its host tells it: the entries, and what has changed since each earlier version.
+ *
+ * Each visitor has a *slot*, which is the version at which it came. Only a reader that does not know the slot yet is told whose it is.
+ */
+import { messageEntriesMax, visitorsMax } from '../../core/limits.ts'
+import type { RoomChanges } from '../wire/messages.ts'
+import type { Entry } from './roster.ts'
+
+/**
+ * Flow control, in units of {@link costOf}. A host sends a reader nothing while `window` is unacknowledged, so the changes for a slow reader
+ * are joined in the log and wait in no queue. A reader acknowledges after `acknowledged`.
+ */
+export const flow = { window: 16_000, acknowledged: 4000 } as const
+
+/** About the bytes of a batch, and a share for the batch itself, so that only a few small ones are under way too. */
+export function costOf({ entries }: RoomChanges): number {
+  return entries.reduce((sum, { said, who }) => sum + said.length + (who === undefined ? 16 : 80), 1000)
+}
+
+export interface Batch {
+  /** 0 for the whole room. */
+  readonly from: number
+  readonly changes: RoomChanges
+  readonly cost: number
+}
+
+export class RoomLog {
+  version: number
+  readonly #nextVersion: () => number
+  readonly #slots = new Map<string, { readonly slot: number; readonly changedAt: number; readonly entry: Entry }>()
+  readonly #gone: { readonly slot: number; readonly changedAt: number }[] = []
+  /** The oldest version that the changes are known since. */
+  #oldest: number
+  /** Readers with the same version get the same object, which is encoded once. */
+  readonly #batches = new Map<number, Batch>()
+
+  /** Versions must not repeat within a run of the host, even if the room was empty and forgotten meanwhile. */
+  constructor(nextVersion: () => number) {
+    this.#nextVersion = nextVersion
+    this.version = nextVersion()
+    this.#oldest = this.version
+  }
+
+  set(name: string, entry: Entry | undefined): void {
+    const known = this.#slots.get(name)
+    if (known?.entry.version === entry?.version && known?.entry.isRelayed === entry?.isRelayed) return
+    if (known === undefined && this.#slots.size >= messageEntriesMax) return
+    const changedAt = (this.version = this.#nextVersion())
+    const slot = known?.slot ?? changedAt
+    this.#batches.clear()
+    if (entry !== undefined) return void this.#slots.set(name, { slot, changedAt, entry })
+    this.#slots.delete(name)
+    this.#gone.push({ slot, changedAt })
+    if (this.#gone.length > visitorsMax) this.#oldest = this.#gone.shift()?.changedAt ?? changedAt
+  }
+
+  /** What brings a reader from this version, or from any later one, to the present. */
+  since(version: number): Batch {
+    const from = version < this.#oldest ? 0 : version
+    const batch = this.#batches.get(from) ?? this.#batchFrom(from)
+    this.#batches.set(from, batch)
+    return batch
+  }
+
+  #batchFrom(from: number): Batch {
+    const entries = [...this.#slots.values()]
+      .filter(({ changedAt }) => changedAt > from)
+      .map(({ slot, entry: { peer, id, version, said, isRelayed } }) => ({
+        slot,
+        version,
+        said,
+        isRelayed,
+        who: slot > from ? { peer, id } : undefined
+      }))
+    const gone = from === 0 ? [] : this.#gone.filter(({ changedAt }) => changedAt > from).map(({ slot }) => slot)
+    const changes = { entries, gone }
+    return { from, changes, cost: costOf(changes) }
+  }
+}

@@ -1,0 +1,74 @@
+/** The peers that hold a copy of a hosted room, and the batches that keep their copies current. */
+import type { PeerId } from '../../core/identifiers.ts'
+import { Machine, Timer, type Io } from '../machine/io.ts'
+import type { MessageOf, VisitStatus } from '../wire/messages.ts'
+import { flow, type RoomLog } from './room-log.ts'
+import { presenceMs } from './roster.ts'
+
+/** Least time between two batches. It is below 100 ms, so that none of ten updates a second is skipped. */
+const batchEveryMs = 80
+/** A batch is sent again only when even a link of this speed has had time to carry it. Small messages overtake a large one. */
+const slowBytesPerMs = 4
+
+export interface Reader {
+  readonly peer: PeerId
+  readonly id: number
+  readonly isHost: boolean
+  untilMs: number
+  /** The version that it has once all batches have arrived. */
+  sent: number
+  underWay: readonly { readonly to: number; readonly cost: number; readonly dueMs: number }[]
+}
+
+interface ReaderParts {
+  readonly io: Io
+  readonly log: RoomLog
+  mayRead(peer: PeerId): boolean
+}
+
+export class RoomReaders extends Machine<ReaderParts> {
+  /** By peer and id. */
+  readonly all: Map<string, Reader> = new Map()
+  readonly #timer = new Timer(this.io, () => this.#sendBatches())
+  #sentMs = Number.NEGATIVE_INFINITY
+
+  find(peer: PeerId, id: number): Reader | undefined {
+    return this.all.get(`${peer}/${id}`)
+  }
+
+  add(peer: PeerId, { id, isHost }: MessageOf<'visit'>): Reader {
+    const reader = { peer, id, isHost, untilMs: 0, sent: 0, underWay: [] }
+    this.all.set(`${peer}/${id}`, reader)
+    return reader
+  }
+
+  heard(reader: Reader, { version, isBehind, isRenewal }: MessageOf<'visit'>, status: VisitStatus): void {
+    reader.untilMs = this.nowMs + presenceMs.lease
+    reader.underWay = reader.underWay.filter(({ to }) => to > version)
+    if (isBehind && this.nowMs >= (reader.underWay[0]?.dueMs ?? 0)) {
+      reader.sent = version
+      reader.underWay = []
+    }
+    if (isRenewal) this.io.send(reader.peer, { type: 'visitors', id: reader.id, status, from: 0, to: reader.sent, changes: undefined })
+    if (reader.sent !== this.parts.log.version) this.changed()
+  }
+
+  /** The log may have news. */
+  changed(): void {
+    this.#timer.by(Math.max(this.nowMs, this.#sentMs + batchEveryMs))
+  }
+
+  #sendBatches(): void {
+    const { log } = this.parts
+    for (const reader of this.all.values()) {
+      const isFull = reader.underWay.reduce((sum, { cost }) => sum + cost, 0) >= flow.window
+      // The grant is checked for each batch, because a lease may outlive the ticket that it was taken under.
+      if (reader.sent === log.version || isFull || !this.parts.mayRead(reader.peer)) continue
+      const { from, changes, cost } = log.since(reader.sent)
+      this.io.send(reader.peer, { type: 'visitors', id: reader.id, status: 'ok', from, to: log.version, changes })
+      reader.sent = log.version
+      reader.underWay = [...reader.underWay, { to: log.version, cost, dueMs: this.nowMs + cost / slowBytesPerMs }]
+      this.#sentMs = this.nowMs
+    }
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * Who is in a room, merged from several sources that may disagree.
+ *
+ * Each visitor numbers its own changes, so the highest version is right, whichever way it came. A visitor that has left stays for a while
+ * as an entry that says nothing, and so outranks the older entries that other sources still have.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import type { Io } from '../machine/io.ts'
+import type { Stay } from '../wire/messages.ts'
+
+/**
+ * - `lease`: how long a host keeps a visitor or a reader that is not renewed.
+ * - `renewal`: the time between two renewals. Several retries fit into the rest of the lease.
+ * - `fading`: how long the entries of a lost source are still shown. In that time all visitors notice the loss, and enter at the next host.
+ */
+export const presenceMs = { lease: 7000, renewal: 2500, fading: 5000 } as const
+
+export interface Entry extends Stay {
+  /** The peer on whose connection the visitor spoke to its host. */
+  readonly peer: PeerId
+  /** True if the host has it from another host. */
+  readonly isRelayed: boolean
+}
+
+/** Entries by {@link nameOf}. */
+export type Source = Map<string, Entry>
+
+/** Names a visitor. The peer is part of the name, so that nobody can take the place of another peer's visitor. */
+export function nameOf(peer: PeerId, id: string): string {
+  return `${peer}/${id}`
+}
+
+export class Roster {
+  readonly #io: Io
+  readonly #changed: (name: string, best: Entry | undefined) => void
+  readonly #sources = new Set<Source>()
+
+  /** `changed` may also be called with an entry that it was given before. */
+  constructor(io: Io, changed: (name: string, best: Entry | undefined) => void) {
+    this.#io = io
+    this.#changed = changed
+  }
+
+  /** A new, empty source. */
+  open(): Source {
+    const source: Source = new Map()
+    this.#sources.add(source)
+    return source
+  }
+
+  set(source: Source, name: string, entry: Entry | undefined): void {
+    if (entry === undefined) source.delete(name)
+    else source.set(name, entry)
+    this.#changed(name, this.#best(name))
+  }
+
+  /** Takes the entries of a source away now. */
+  close(source: Source): void {
+    this.#sources.delete(source)
+    for (const name of source.keys()) this.#changed(name, this.#best(name))
+  }
+
+  /** Takes them away once their visitors have had time to show up in another source. */
+  fade(source: Source): void {
+    if (source.size === 0) this.close(source)
+    else this.#io.at(this.#io.now.ms + presenceMs.fading, () => this.close(source))
+  }
+
+  #best(name: string): Entry | undefined {
+    let best: Entry | undefined
+    for (const source of this.#sources) {
+      const entry = source.get(name)
+      if (entry !== undefined && (best === undefined || outranks(entry, best))) best = entry
+    }
+    return best
+  }
+}
+
+function outranks(entry: Entry, other: Entry): boolean {
+  return entry.version === other.version ? other.isRelayed && !entry.isRelayed : entry.version > other.version
+}

@@ -1,0 +1,124 @@
+/**
+ * A room in which this peer has visitors. They share one link, which goes to the best host that can be asked.
+ *
+ * When another host is better, the link moves there. The old host is told nothing, and its copy fades. So each visitor is in both places for
+ * a while, and nobody blinks out. With no host at all, this peer hosts the room itself, and its tabs still see each other.
+ */
+import { Machine, Timer } from '../machine/io.ts'
+import type { Stay, VisitStatus } from '../wire/messages.ts'
+import { Hosts } from './hosts.ts'
+import { RoomLink, type LinkHolder, type LinkParts } from './room-link.ts'
+import { presenceMs, Roster, type Entry } from './roster.ts'
+
+/** A visitor's tab shows it again each second. After this silence the tab is closed or frozen, and the lease is left to run out. */
+const staleMs = 2500
+
+/** A room as a peer knows it. */
+export interface RoomState {
+  /** The visitors that show themselves, by their names in the roster. */
+  readonly visitors: ReadonlyMap<string, Entry>
+  /** The host's latest answer. */
+  readonly status: VisitStatus
+  /** True if another peer hosts the room. */
+  readonly isHosted: boolean
+  /** True while a peer of wire version 1 would be among the hosts. Visitors then also meet in the room's key, as its pages do. */
+  readonly hasOldHost: boolean
+}
+
+interface OwnStay {
+  readonly stay: Stay
+  readonly changedMs: number
+  readonly shownMs: number
+  readonly changed: () => void
+}
+
+export class VisitedRoom extends Machine<LinkParts> implements LinkHolder, RoomState {
+  readonly room: Uint8Array
+  readonly roster: Roster = new Roster(this.io, (name, entry) => this.#changed(name, entry))
+  readonly isHost = false
+  readonly visitors: Map<string, Entry> = new Map()
+  status: VisitStatus = 'ok'
+  readonly #hosts: Hosts
+  readonly #own = new Map<string, OwnStay>()
+  readonly #timer = new Timer(this.io, () => this.#sweep())
+  readonly #ended: () => void
+  #link: RoomLink | undefined
+  #oldHostMs = Number.NEGATIVE_INFINITY
+
+  constructor(parts: LinkParts, room: Uint8Array, ended: () => void) {
+    super(parts)
+    this.room = room
+    this.#hosts = new Hosts(parts, room)
+    this.#ended = ended
+  }
+
+  get isHosted(): boolean {
+    return this.#link?.host !== this.parts.routing.self
+  }
+
+  /** It outlasts a short break of the connection. */
+  get hasOldHost(): boolean {
+    return this.nowMs - this.#oldHostMs < presenceMs.lease
+  }
+
+  /** Enters a visitor, changes it, or says that it is still there. Version 0 only looks. */
+  show(stay: Stay, changed: () => void): void {
+    const known = this.#own.get(stay.id)
+    const isNews = stay.version > (known?.stay.version ?? 0)
+    const own = known === undefined || isNews ? { stay, changedMs: this.nowMs } : known
+    this.#own.set(stay.id, { ...own, shownMs: this.nowMs, changed })
+    this.#timer.by(this.nowMs + presenceMs.lease)
+    const link = this.#link
+    this.review()
+    if (link !== this.#link) return
+    if (isNews) link?.tell()
+    else if (known !== undefined && this.#isStale(known)) link?.renew()
+  }
+
+  /** The ring or the reachable peers may have changed. */
+  review(): void {
+    const candidates = this.#hosts.candidates()
+    if (candidates.some(peer => this.#hosts.isOld(peer))) this.#oldHostMs = this.nowMs
+    const host = candidates.find(peer => this.#hosts.isReady(peer)) ?? this.parts.routing.self
+    if (host === this.#link?.host) return
+    this.#link?.end()
+    this.#link = new RoomLink(this.parts, this, host)
+  }
+
+  stays(): readonly Stay[] {
+    // That a visitor has gone needs saying only while a host may still keep what it said before.
+    const isListed = (own: OwnStay): boolean =>
+      own.stay.said.length > 0 ? !this.#isStale(own) : own.stay.version > 0 && this.nowMs - own.changedMs < presenceMs.lease
+    return [...this.#own.values()].filter(isListed).map(({ stay }) => stay)
+  }
+
+  answered(status: VisitStatus): void {
+    if (status === this.status) return
+    this.status = status
+    this.#tell()
+  }
+
+  #isStale({ shownMs }: OwnStay): boolean {
+    return this.nowMs - shownMs > staleMs
+  }
+
+  #changed(name: string, entry: Entry | undefined): void {
+    if (entry === undefined || entry.said.length === 0) this.visitors.delete(name)
+    else this.visitors.set(name, entry)
+    this.#tell()
+  }
+
+  #tell(): void {
+    for (const { changed } of this.#own.values()) changed()
+  }
+
+  #sweep(): void {
+    for (const [id, { shownMs }] of this.#own) {
+      if (shownMs + presenceMs.lease <= this.nowMs) this.#own.delete(id)
+      else this.#timer.by(shownMs + presenceMs.lease)
+    }
+    if (this.#own.size > 0) return
+    this.#link?.end()
+    this.#ended()
+  }
+}
