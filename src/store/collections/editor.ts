@@ -4,7 +4,8 @@
  * An edit is made to what this tab shows, if that is fit for it, and otherwise to what the running peer reads. Either way the application's
  * function runs once. What others have written meanwhile is merged with the result, like any concurrent write.
  */
-import { equalBytes } from '../../core/bytes.ts'
+import { equalBytes, toMapKey } from '../../core/bytes.ts'
+import { RecentMap } from '../../core/recent-map.ts'
 import { hybridTime, wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { keyBytes } from '../input/key-input.ts'
@@ -34,10 +35,17 @@ export interface Expected {
   readonly value?: Uint8Array
 }
 
+/** Edits of an entry that follow each other within this time are one run, as when somebody types. */
+const runPauseMs = 5000
+/** Entries whose runs are remembered. */
+const runsMax = 64
+
 export class Editor {
   readonly #link: Link
   readonly #edits: Edits
   readonly #actors: Actors
+  /** When an edit was last made to what is shown of an entry, by the wall clock, which also runs while a device sleeps. */
+  readonly #runs = new RecentMap<string, number>(runsMax)
 
   constructor(link: Link, edits: Edits) {
     this.#link = link
@@ -58,7 +66,7 @@ export class Editor {
     }
     const shown = this.#shown(edit, request)
     let made: Made | undefined
-    if (shown?.isEditable === true && !request.named.includes('r')) {
+    if (shown !== undefined && !request.named.includes('r') && this.#isFit(edit, shown)) {
       made = make(shown.siblings)
       edit.previous = shown.edit
     } else if (shown !== undefined && change.isPut) this.#foresee(edit, shown, bytesAfter)
@@ -75,7 +83,8 @@ export class Editor {
       if (made === undefined) this.#edits.show(edit)
       return { ...plan, value }
     }
-    return this.#edits.during(edit, () => this.#link.call('update', { signal: request.signal, back }, edit.key, change.isPut, request))
+    const mayBeBlind = change.isPut || made !== undefined
+    return this.#edits.during(edit, () => this.#link.call('update', { signal: request.signal, back }, edit.key, mayBeBlind, request))
   }
 
   /** Makes a call whose value does not depend on what is stored, and shows what it is expected to leave. */
@@ -95,6 +104,17 @@ export class Editor {
   /** A retry is not shown ahead of the running peer, which alone knows whether its first attempt has counted. */
   #shown({ key }: Edit, { requestId, signal }: CheckedRequestOptions): Shown | undefined {
     return requestId === undefined && signal?.aborted !== true ? this.#edits.shown(key) : undefined
+  }
+
+  /**
+   * Whether an edit is made to what is shown. A run of edits that began on a fit view goes on through a reconnect or a change of the leading
+   * tab, because a text field that waits loses the letters that are typed meanwhile.
+   */
+  #isFit({ key }: Edit, { isKnown, isEditable }: Shown): boolean {
+    const [entry, nowMs] = [toMapKey(key), this.#link.clock.wallMs()]
+    const isFit = isKnown && (isEditable || Math.abs(nowMs - (this.#runs.get(entry) ?? -Infinity)) < runPauseMs)
+    if (isFit) this.#runs.set(entry, nowMs)
+    return isFit
   }
 
   /** Shows the value of a put whose bytes will be made again, of the state that the running peer reads. */

@@ -23,7 +23,9 @@ export interface Shown {
   readonly siblings: Siblings
   /** The edit that they come from, unless they are the mirror's. */
   readonly edit: Edit | undefined
-  /** False if an edit must not be made to it, because the owners may be about to say something else. */
+  /** False if the entry is not known, or an earlier edit of it has not been made yet. */
+  readonly isKnown: boolean
+  /** False if the owners may be about to say something else. */
   readonly isEditable: boolean
 }
 
@@ -84,10 +86,11 @@ export class Edits {
       const siblings = (edit?.item ?? items.get(name))?.siblings
       const isAbsent = state?.isWhole === true && subject.order.isBefore(name, mirror.reach(Infinity))
       const isKnown = edit !== undefined || (state?.isKnown === true && (siblings !== undefined || isAbsent))
-      return [{ siblings: siblings ?? [], edit, isEditable: state?.isEditable === true && isKnown && !isAnyWaiting }]
+      return [{ siblings: siblings ?? [], edit, isKnown: isKnown && !isAnyWaiting, isEditable: state?.isEditable === true }]
     })
     // A mirror that has the last edit may also have what others wrote since.
-    return all.find(({ isEditable, edit }) => isEditable && edit === undefined) ?? all.find(({ isEditable }) => isEditable) ?? all[0]
+    const rank = ({ isKnown, isEditable, edit }: Shown): number => Number(isKnown) * 4 + Number(isEditable) * 2 + Number(edit === undefined)
+    return all.toSorted((a, b) => rank(b) - rank(a))[0]
   }
 
   /** What is shown in place of a mirror's item, if anything. */

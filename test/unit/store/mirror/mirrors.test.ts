@@ -1,0 +1,130 @@
+/** The mirrors of a tab against a scripted running peer, which can send what a real one sends only at great cost or by rare chance. */
+import { assert, asyncProperty, array, boolean, constantFrom, integer, record, subarray } from 'fast-check'
+import { expect, test } from 'vitest'
+import { StoreError } from '../../../../src/core/errors.ts'
+import type { Peer } from '../../../../src/store/api/peer.ts'
+import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
+import { collectionReads } from '../../../../src/store/collections/collection-reads.ts'
+import { codecFormat } from '../../../../src/store/collections/formats.ts'
+import { json } from '../../../../src/store/collections/json-codec.ts'
+import { checkRangeWatch } from '../../../../src/store/input/watch-input.ts'
+import { Mirrors } from '../../../../src/store/mirror/mirrors.ts'
+import { watchRange } from '../../../../src/store/mirror/raw-watches.ts'
+import { textOf, utf8 } from '../../../../src/store/runtime/text.ts'
+import type { Link } from '../../../../src/store/service/link.ts'
+import type { RangePatch, RangeState, ViewItem } from '../../../../src/store/watch/patches.ts'
+import { settled, virtualClock } from '../../../setup/virtual-clock.ts'
+
+const current: RangeState = { from: 'owners', isWhole: true, next: undefined, isKnown: true, isEditable: true, mark: 0 }
+const context = new Uint8Array(1)
+
+function itemOf(id: string, value: number | string): ViewItem {
+  const sibling = { value: utf8(String(value)), dot: `a:${value}`, requestId: '', hybridTime: 0 } as SiblingInfo
+  return { item: utf8(id), siblings: [sibling], context }
+}
+
+/** Each decoding takes `decodeMs` by the tab's clock. */
+function scriptedTab(decodeMs = 0) {
+  const timers = virtualClock()
+  const streams: ReadableStreamDefaultController<RangePatch>[] = []
+  const calls: string[] = []
+  const counts = { decoded: 0 }
+  const call = (name: string, _caller: unknown, ...input: unknown[]): unknown => {
+    calls.push(name === 'resizeWatch' ? `resize to ${String(input[1])}` : name)
+    return name === 'watchList' ? new ReadableStream<RangePatch>({ start: stream => void streams.push(stream) }) : undefined
+  }
+  const clock = { ...timers, monotonicMs: () => timers.monotonicMs() + counts.decoded * decodeMs }
+  const mirrors = new Mirrors({ call, clock, random: { bytes: (count: number) => new Uint8Array(count) } } as unknown as Link)
+  const codec = json<number>()
+  const format = codecFormat({ codec: { ...codec, decode: bytes => (counts.decoded++, codec.decode(bytes)) }, merge: 'last-write-wins' })
+  const numbers = collectionReads({ peer: {} as Peer, mirrors, mustRun: () => undefined }, 'numbers', () => format)
+  const send = (patch: Partial<RangePatch>): Promise<void> => {
+    streams.at(-1)?.enqueue({ isFirst: false, changed: [], removed: [], view: current, ...patch })
+    return settled()
+  }
+  const fail = (error: StoreError): Promise<void> => (streams.at(-1)?.error(error), settled())
+  return { timers, calls, counts, mirrors, numbers, send, fail }
+}
+
+test('watches and live values of one range share one stream, which is as long as the largest limit', async () => {
+  const { numbers, mirrors, calls } = scriptedTab()
+  const stops = [10, 10, 50, 20].map(limit => numbers.live({ limit }).subscribe(() => undefined))
+  void watchRange(mirrors, checkRangeWatch('numbers', { limit: 5 }).range, undefined)
+    [Symbol.asyncIterator]()
+    .next()
+  stops[2]?.()
+  await settled()
+  expect(calls).toEqual(['watchList', 'resize to 50', 'markWatch', 'resize to 20'])
+})
+
+test('a list of 30,000 items is decoded in slices, and a change of it decodes one item', async () => {
+  const { numbers, send, counts, timers } = scriptedTab(0.02)
+  const live = numbers.live()
+  const lengths: number[] = []
+  live.subscribe(({ entries }) => lengths.push(entries.length))
+  await send({ isFirst: true, changed: Array.from({ length: 30_000 }, (_, index) => itemOf(String(100_000 + index), index)) })
+  expect(counts.decoded * 0.02).toBeLessThan(20)
+  await send({ changed: [itemOf('100000', -1)], removed: [utf8('129999')] })
+  await timers.advance(0)
+  expect(lengths).toEqual([0, 29_999])
+  const [{ entries: before }, decoded] = [live.snapshot(), counts.decoded]
+  expect(before[0]).toEqual({ id: '100000', value: -1 })
+  await send({ changed: [itemOf('115000', -2)] })
+  expect(counts.decoded - decoded).toBe(1)
+  expect(live.snapshot().entries.filter((entry, index) => entry !== before[index])).toEqual([{ id: '115000', value: -2 }])
+})
+
+test('a listing in pieces is shown only when it is whole, and raw entries that it repeats keep their identity', async () => {
+  const { mirrors, send } = scriptedTab()
+  const shown: (readonly { readonly itemText: string | undefined }[])[] = []
+  void (async () => {
+    for await (const { entries } of watchRange(mirrors, checkRangeWatch('numbers', {}).range, undefined)) shown.push(entries)
+  })()
+  await send({ isFirst: true, changed: [itemOf('a', 1), itemOf('b', 2)] })
+  await send({ isFirst: true, changed: [itemOf('b', 2)], view: undefined })
+  await send({ changed: [itemOf('c', 3)] })
+  await send({ changed: [itemOf('c', 3)] })
+  expect(shown.map(entries => entries.map(({ itemText }) => itemText).join())).toEqual(['a,b', 'b,c'])
+  expect(shown[1]?.[0]).toBe(shown[0]?.[1])
+})
+
+test('a live list keeps its entries through an error that can pass, and an unreadable entry hides only itself', async () => {
+  const { numbers, send, fail, timers, calls } = scriptedTab()
+  const live = numbers.live()
+  live.subscribe(() => undefined)
+  await send({ isFirst: true, changed: [itemOf('a', 1), itemOf('b', 'no JSON')] })
+  const read = { entries: [{ id: 'a' }], unreadable: [{ id: 'b' }], isKnown: true }
+  await fail(new StoreError('ERR_STORE_EVICTED', 'The storage is gone.'))
+  await timers.advance(1000)
+  expect(live.snapshot()).toMatchObject({ ...read, from: 'kept', error: { code: 'ERR_STORE_EVICTED' } })
+  await send({ isFirst: true, changed: [itemOf('a', 1), itemOf('b', 2)] })
+  expect(live.snapshot()).toMatchObject({ entries: [{ id: 'a' }, { id: 'b' }], unreadable: [], from: 'owners', error: undefined })
+  await fail(new StoreError('ERR_CLOSED', 'The peer was stopped.'))
+  await timers.advance(60_000)
+  expect(calls).toEqual(['watchList', 'watchList'])
+})
+
+test('after any patches, readers with any limits show the front of the list, and a cursor to the rest', async () => {
+  const ids = [...'abcdefgh']
+  const step = record({ changed: subarray(ids), removed: subarray(ids), isFirst: boolean(), joins: integer({ min: 1, max: 9 }) })
+  const run = asyncProperty(array(step, { maxLength: 8 }), constantFrom(false, true), async (steps, reverse) => {
+    const { numbers, send } = scriptedTab()
+    const model = new Map<string, number>()
+    const readers = []
+    for (const [version, { changed, removed, isFirst, joins }] of steps.entries()) {
+      readers.push({ limit: joins, live: numbers.live({ limit: joins, reverse }) })
+      readers.at(-1)?.live.subscribe(() => undefined)
+      if (isFirst) model.clear()
+      for (const id of changed) model.set(id, version)
+      for (const id of removed) model.delete(id)
+      await send({ isFirst, changed: changed.map(id => itemOf(id, version)), removed: removed.map(utf8) })
+      const all = (reverse ? ids.toReversed() : ids).flatMap(id => (model.has(id) ? [{ id, value: model.get(id) }] : []))
+      for (const { limit, live } of readers) {
+        const { entries, next } = live.snapshot()
+        expect(entries).toEqual(all.slice(0, limit))
+        expect(next && textOf(next)).toBe(all.length > limit ? `${all[limit - 1]?.id}${reverse ? '' : '\0'}` : undefined)
+      }
+    }
+  })
+  await assert(run)
+})
