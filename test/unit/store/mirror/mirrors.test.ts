@@ -1,5 +1,5 @@
 /** The mirrors of a tab against a scripted running peer, which can send what a real one sends only at great cost or by rare chance. */
-import { assert, asyncProperty, array, boolean, constantFrom, integer, record, subarray } from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { StoreError } from '../../../../src/core/errors.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
@@ -106,8 +106,13 @@ test('a live list keeps its entries through an error that can pass, and an unrea
 
 test('after any patches, readers with any limits show the front of the list, and a cursor to the rest', async () => {
   const ids = [...'abcdefgh']
-  const step = record({ changed: subarray(ids), removed: subarray(ids), isFirst: boolean(), joins: integer({ min: 1, max: 9 }) })
-  const run = asyncProperty(array(step, { maxLength: 8 }), constantFrom(false, true), async (steps, reverse) => {
+  const step = fc.record({
+    changed: fc.subarray(ids),
+    removed: fc.subarray(ids),
+    isFirst: fc.boolean(),
+    joins: fc.integer({ min: 1, max: 9 })
+  })
+  const run = fc.asyncProperty(fc.array(step, { maxLength: 8 }), fc.boolean(), async (steps, reverse) => {
     const { numbers, send } = scriptedTab()
     const model = new Map<string, number>()
     const readers = []
@@ -126,5 +131,5 @@ test('after any patches, readers with any limits show the front of the list, and
       }
     }
   })
-  await assert(run)
+  await fc.assert(run)
 })
