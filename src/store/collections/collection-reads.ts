@@ -86,7 +86,8 @@ export function collectionReads<Value>(
       next = page.next
       if (page.from === 'kept') from = 'kept'
       isWhole &&= page.isWhole
-    } while (next !== undefined && options?.limit === undefined)
+      if (options?.limit !== undefined) break
+    } while (next !== undefined)
     return { entries: read.flatMap(({ row }) => row ?? []), unreadable: read.flatMap(({ fault }) => fault ?? []), next, from, isWhole }
   }
   return {

@@ -80,13 +80,14 @@ export class Mirrors {
   ): AsyncGenerator<Change, undefined, undefined> {
     if (over.aborted) return
     let wake = (): void => undefined
-    let end: { readonly error: unknown } | undefined
+    const end: { isReached: boolean; error?: unknown } = { isReached: false }
     let shown: Projected<Row, Fault> | undefined
     // A mirror that is there already may lack a write whose answer the caller has seen, or the rest of a larger limit.
     const isShared = this.#find(subject) !== undefined
     let isBehind = isShared
     const ended = (error?: unknown): void => {
-      end ??= { error }
+      end.isReached = true
+      end.error ??= error
       projection.close()
       wake()
     }
@@ -96,7 +97,7 @@ export class Mirrors {
     projection.refresh()
     if (isShared) void projection.caughtUp().then(() => ((isBehind = false), wake()))
     try {
-      while (end === undefined) {
+      while (!end.isReached) {
         const now = projection.snapshot()
         const isReady = shown !== undefined || (now.isKnown && !isBehind && (!isShared || projection.isFull))
         if (isReady && now !== shown) yield changeOf((shown = now))

@@ -2,7 +2,7 @@
 import { createElement, memo, Suspense, useLayoutEffect, useState, type ChangeEvent } from 'react'
 import { createRoot } from 'react-dom/client'
 import { createPeer, record, text, type Entry, type PeerOptions } from '../../../src/entry/browser-split.ts'
-import { useEntries } from '../../../src/entry/react.ts'
+import { useEntries } from '../../../src/bindings/react/live-hooks.ts'
 
 const options = JSON.parse(new URLSearchParams(location.search).get('options') ?? '') as PeerOptions
 const peer = await createPeer(options)

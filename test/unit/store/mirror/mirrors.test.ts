@@ -49,9 +49,8 @@ function scriptedTab(decodeMs = 0) {
 test('watches and live values of one range share one stream, which is as long as the largest limit', async () => {
   const { numbers, mirrors, calls } = scriptedTab()
   const stops = [10, 10, 50, 20].map(limit => numbers.live({ limit }).subscribe(() => undefined))
-  void watchRange(mirrors, checkRangeWatch('numbers', { limit: 5 }).range, undefined)
-    [Symbol.asyncIterator]()
-    .next()
+  const watch = watchRange(mirrors, checkRangeWatch('numbers', { limit: 5 }).range, undefined)
+  void watch[Symbol.asyncIterator]().next()
   stops[2]?.()
   await settled()
   expect(calls).toEqual(['watchList', 'resize to 50', 'markWatch', 'resize to 20'])
@@ -105,7 +104,7 @@ test('a live list keeps its entries through an error that can pass, and an unrea
 })
 
 test('after any patches, readers with any limits show the front of the list, and a cursor to the rest', async () => {
-  const ids = [...'abcdefgh']
+  const ids = Array.from('abcdefgh')
   const step = fc.record({
     changed: fc.subarray(ids),
     removed: fc.subarray(ids),
