@@ -1,11 +1,12 @@
 /** Hardens libp2p's Node.js listeners for public addresses. By default they accept every connection and keep it open. */
-import type { EventEmitter } from 'node:events'
+import { createSocket } from 'node:dgram'
+import { once, type EventEmitter } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Listener } from '@libp2p/interface'
 import { webRtcHandshakesMax, webSocketBytesMax } from '../../core/limits.ts'
-import { hostText } from './addresses.ts'
+import { endpointOf, hostText } from './addresses.ts'
 import { peerListPath } from './peer-list.ts'
 import { requiredPart, requiredParts } from './private-parts.ts'
 import { clientsBehind, type ClientOf } from './proxies.nodejs.ts'
@@ -162,7 +163,16 @@ const webRtcHandshakeMs = 10_000
  * refused client retries by itself. Once it has answered, the usual limits for strangers apply.
  */
 export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): TransportFactory {
+  /** The listeners for IPv4 and IPv6 share a port. */
+  const ownPorts = new Set<string>()
   return withListeners(factory, created => {
+    const listen = created.listen.bind(created)
+    created.listen = async address => {
+      const [host, port] = endpointOf(address)
+      if (!ownPorts.has(port)) await mustBeFree(host, Number(port))
+      ownPorts.add(port)
+      return listen(address)
+    }
     const listener = requiredPart<WebRtcListener>(requiredParts.webRtcListener, created)
     const incoming = listener.incomingConnection.bind(listener)
     let underWay = 0
@@ -189,6 +199,16 @@ export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): Tr
       })
     }
   })
+}
+
+/** libp2p does not say why a UDP port could not be bound, and remembers the failure: it could then neither stop nor try again. */
+async function mustBeFree(host: string, port: number): Promise<void> {
+  const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4')
+  try {
+    await once(socket.bind(port, host), 'listening')
+  } finally {
+    await once(socket.close(), 'close')
+  }
 }
 
 /** Reports received bytes for as long as the other end may still be a stranger. */

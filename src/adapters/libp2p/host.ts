@@ -202,7 +202,7 @@ async function listenAgain(manager: TransportManager, address: string, earlier: 
 /** A plain explanation for common listen errors; otherwise the first line of the error. */
 function reasonOf(error: unknown): string {
   const text = error instanceof Error ? error.message : String(error)
-  if (/EADDRINUSE|Failed to register ICE UDP mux/.test(text)) return 'another process already listens there'
+  if (text.includes('EADDRINUSE')) return 'another process already listens there'
   if (text.includes('EACCES')) return 'this user may not use that port'
   if (text.includes('EADDRNOTAVAIL')) return 'this machine does not have that address'
   return text.split('\n').find(line => line.trim() !== '') ?? text

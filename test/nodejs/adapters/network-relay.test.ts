@@ -1,4 +1,6 @@
 /** Peers that nobody can dial, and the relay that makes them reachable. */
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { nodejsIdentity } from '../../../src/adapters/identity/ed25519-identity.nodejs.ts'
@@ -158,5 +160,15 @@ describe('a peer that listens by webrtc-direct', () => {
     expect(certificateOf(seed)).toEqual(certificateOf(seed))
     const other = await run({ listen: [], join: edge.network.addresses() })
     expect((await other.seen.seen('connected')).peer).toBe(edge.network.peerId)
+  })
+
+  test('is told when its port is taken', async () => {
+    const socket = createSocket('udp4')
+    onTestFinished(() => void socket.close())
+    await once(socket.bind(0, '127.0.0.1'), 'listening')
+    await expect(run({ listen: [`/ip4/127.0.0.1/udp/${socket.address().port}/webrtc-direct`] })).rejects.toMatchObject({
+      code: 'ERR_LISTEN',
+      message: expect.stringContaining('another process') as string
+    })
   })
 })
