@@ -18,6 +18,7 @@ import { wrongSums } from '../checks/stored-sums.ts'
 import { FaultSchedule } from '../faults/fault-schedule.ts'
 import { Faults } from '../faults/faults.ts'
 import { peerName } from '../cluster/simulated-identity.ts'
+import { FeedReaders } from './feed-readers.ts'
 import { isWithheld } from './healing.ts'
 import { LastWriteChecks } from '../checks/last-write-checks.ts'
 import { listProblems } from '../checks/list-checks.ts'
@@ -73,6 +74,7 @@ class Simulation {
   readonly #deletes: DeleteChecks | undefined
   readonly #workload: Workload
   readonly #set: SharedSet
+  readonly #feeds: FeedReaders
   readonly #faults: Faults
   readonly #evicted = new Set<string>()
   readonly #problems: string[] = []
@@ -98,6 +100,7 @@ class Simulation {
     this.#deletes = this.#createDeleteChecks()
     this.#workload = new Workload(this.#cluster, random.fork('clients'), workload, this.#history, this.#checks)
     this.#set = new SharedSet(this.#cluster, random.fork('shared set'), this.#profile.set, problem => this.#found(problem))
+    this.#feeds = new FeedReaders(this.#cluster, random.fork('feeds'), this.#profile)
     const numbers = options.only?.filter(entry => typeof entry === 'number')
     const only = numbers === undefined ? undefined : new Set(numbers)
     this.#faults = new Faults(this.#cluster, new FaultSchedule(random.fork('faults'), kinds, faultsEveryMs, only), faults)
@@ -110,6 +113,7 @@ class Simulation {
       for (const [number, line] of this.#profile.lines.entries()) this.#cluster.network.lines.set(peerName(number), line)
       this.#workload.start()
       this.#set.start()
+      this.#feeds.start()
       this.#faults.start()
       await this.#play()
     } catch (error) {
@@ -120,8 +124,9 @@ class Simulation {
 
   async #play(): Promise<void> {
     const cluster = this.#cluster
-    if (!(await cluster.runUntil(() => this.#workload.isDone && this.#set.isDone, 3_600_000)))
+    if (!(await cluster.runUntil(() => this.#workload.isDone && this.#set.isDone && this.#feeds.isDone, 3_600_000)))
       this.#problems.push('some calls were never answered')
+    this.#feeds.stop()
     this.#faults.stop()
     if (!(await cluster.settle(restWithinMs))) this.#problems.push(`not at rest ${restWithinMs / 1000} s after the faults stopped`)
     else await this.#converge()
@@ -131,6 +136,7 @@ class Simulation {
     await this.#awaitReaping()
     this.#problems.push(
       ...(await quietProblems(cluster)),
+      ...(await this.#feeds.problems(this.#workload.listKeys)),
       ...(await listProblems(cluster, list, this.#workload.listKeys, this.#profile.workload.timeoutMs))
     )
     this.#checkFinalState()
@@ -156,7 +162,7 @@ class Simulation {
   }
 
   get #keys(): readonly string[] {
-    return [...this.#workload.keys, ...this.#set.keys]
+    return [...this.#workload.keys, ...this.#set.keys, ...this.#feeds.keys]
   }
 
   /** Reads every key from all its owners. */
@@ -225,6 +231,7 @@ class Simulation {
         this.#shown?.reported(peer, event)
         this.#lastWrites?.reported(peer, event)
         this.#deletes?.reported(peer, event)
+        this.#feeds.reported(event)
         if (event.type === 'key-changed') this.#checks.sawRecord(event.key, event.record)
         if (event.type === 'misconduct') this.#found(`ACCUSED: ${peer} reports ${event.report.kind} by the honest ${event.report.via}`)
         if (event.type === 'members-changed') this.#noteEvicted(peer, event.peers)
@@ -296,7 +303,7 @@ class Simulation {
           discarded: this.#deletes?.counts.discarded ?? 0,
           visitors: this.#workload.visitors.seen
         },
-        outcomes: { ...this.#workload.statistics, 'update ok': this.#set.added },
+        outcomes: { ...this.#workload.statistics, ...this.#feeds.counts, 'update ok': this.#set.added },
         events: this.#cluster.time.happened,
         virtualMs: this.#cluster.time.nowMs,
         messages: statistics.sent,

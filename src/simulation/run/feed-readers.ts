@@ -1,0 +1,208 @@
+/**
+ * Back ends that keep a copy of a list by following its feed, through one peer after the other. They crash between handling a page and
+ * saving its cursor, and some stay away for longer than a grace period. Whatever happens, each must end with what the owners hold.
+ *
+ * One follows the list of the clients. The others follow a quieter list, in which items come and go: only there can a sum return.
+ */
+import { toMapKey } from '../../core/bytes.ts'
+import { isStoreError } from '../../core/errors.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { tombstoneGraceMsDefault } from '../../core/limits.ts'
+import type { Prng } from '../../core/prng.ts'
+import { covers, type CausalContext } from '../../core/versions/causal-context.ts'
+import { formatDot, parseDot } from '../../core/versions/dot.ts'
+import { emptyRecord, maximalSiblings } from '../../core/versions/record.ts'
+import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
+import type { ListChanges } from '../../store/api/changes.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { SiblingInfo } from '../../store/api/requests.ts'
+import { agreedRecord } from '../checks/convergence.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { bytesOfKey } from './client-keys.ts'
+import type { RunProfile } from './run-profile.ts'
+import { list as busyList } from './workload.ts'
+
+const quietList = 'fed'
+/** Items of the quiet list that are written again and again. */
+const lastingItems = 2
+/** The quiet list gets one write for so many calls of the clients. */
+const callsPerWrite = 12
+/** A back end crashes at one in so many pages. */
+const crashesOneIn = 5
+/** Virtual time within which a back end must have caught up with a cluster at rest. */
+const catchUpWithinMs = 180_000
+
+interface BackEnd {
+  readonly list: string
+  /** The siblings of each item, deletes included. */
+  readonly copy: Map<string, readonly SiblingInfo[]>
+  cursor: string | undefined
+  isCurrent: boolean
+  isAway: boolean
+}
+
+export class FeedReaders {
+  readonly counts = { 'feed page': 0, 'feed reset': 0, 'feed crash': 0 }
+  readonly #cluster: Cluster
+  readonly #random: Prng
+  readonly #profile: Pick<RunProfile, 'workload' | 'tombstoneGraceMs'>
+  readonly #backEnds: readonly BackEnd[]
+  readonly #items = new Set<string>()
+  /** The contexts of the tombstones that were reaped, by key. */
+  readonly #reaped = new Map<string, CausalContext[]>()
+  #writesLeft: number
+  #open = 0
+  #quietUntilMs = 0
+  #phase: 'crashing' | 'catching up' | 'ended' = 'crashing'
+
+  constructor(cluster: Cluster, random: Prng, profile: Pick<RunProfile, 'workload' | 'tombstoneGraceMs'>) {
+    this.#cluster = cluster
+    this.#random = random
+    this.#profile = profile
+    this.#writesLeft = Math.floor(profile.workload.operations / callsPerWrite)
+    const lists = [quietList, profile.workload.listItems > 0 ? busyList : quietList]
+    this.#backEnds = lists.map(list => ({ list, copy: new Map(), cursor: undefined, isCurrent: false, isAway: true }))
+  }
+
+  start(): void {
+    for (const backEnd of this.#backEnds) this.#returnAfter(backEnd, this.#random.below(2000))
+    this.#think()
+  }
+
+  /** The keys of the quiet list. */
+  get keys(): readonly string[] {
+    return [...this.#items].map(item => `${quietList}/${item}`)
+  }
+
+  get isDone(): boolean {
+    return this.#open === 0
+  }
+
+  /** Nobody writes or crashes any more. */
+  stop(): void {
+    this.#phase = 'catching up'
+  }
+
+  reported(event: ProtocolEvent): void {
+    if (event.type !== 'tombstone-reaped') return
+    this.#reaped.set(toMapKey(event.key), [...(this.#reaped.get(toMapKey(event.key)) ?? []), event.record.context])
+  }
+
+  /** For a cluster at rest. Brings back those that are away, and lists what still differs after a while. */
+  async problems(busyKeys: readonly string[]): Promise<readonly string[]> {
+    const found = (): readonly string[] =>
+      this.#backEnds.flatMap(each => this.#problemsOf(each, each.list === busyList ? busyKeys : this.keys))
+    for (const backEnd of this.#backEnds) this.#returnAfter(backEnd, 0)
+    for (let ms = 0; ms < catchUpWithinMs && found().length > 0; ms += 1000) await this.#cluster.run(1000)
+    this.#phase = 'ended'
+    return this.#cluster.running().length === 0 ? [] : found()
+  }
+
+  #problemsOf({ list, copy, isCurrent }: BackEnd, keys: readonly string[]): readonly string[] {
+    if (!isCurrent) return [`FEED: a reader of ${list} does not catch up`]
+    return keys.flatMap(key => {
+      const record = agreedRecord(this.#cluster, key) ?? emptyRecord
+      const siblings = copy.get(key.slice(list.length + 1)) ?? []
+      const has = siblings.flatMap(({ dot, value }) => (value === undefined ? [] : [dot])).sort()
+      const due = maximalSiblings(record)
+        .flatMap(({ dot, value }) => (value === undefined ? [] : [formatDot(dot)]))
+        .sort()
+      // A feed reads one owner, so it can show a write that no other gets, and that is lost with that owner's disk.
+      const known = [record.context, ...(this.#reaped.get(toMapKey(bytesOfKey(key))) ?? [])]
+      const hasLostWrite = siblings.some(({ dot }) => !known.some(context => covers(context, parseDot(dot))))
+      return has.join() === due.join() || hasLostWrite
+        ? []
+        : [`FEED: a reader ends with ${key} = [${has.join()}] instead of [${due.join()}]`]
+    })
+  }
+
+  #returnAfter(backEnd: BackEnd, ms: number): void {
+    this.#cluster.time.after(ms, () => {
+      const peer = this.#anyPeer()
+      if (!backEnd.isAway || this.#phase === 'ended') return
+      if (peer === undefined) this.#returnAfter(backEnd, 1000)
+      else void this.#read(backEnd, peer)
+    })
+  }
+
+  async #read(backEnd: BackEnd, peer: PeerId): Promise<void> {
+    backEnd.isAway = false
+    const awayMs = await this.#call(peer, async asked => {
+      for await (const page of asked.changes(backEnd.list, { cursor: backEnd.cursor })) {
+        this.#apply(backEnd, peer, page)
+        if (this.#phase === 'crashing' && this.#random.below(crashesOneIn) === 0) return this.#crash(backEnd, page)
+        backEnd.cursor = page.cursor
+        backEnd.isCurrent = page.isCurrent
+      }
+      return undefined
+    })
+    backEnd.isAway = true
+    backEnd.isCurrent = false
+    this.#returnAfter(backEnd, awayMs ?? 500)
+  }
+
+  #apply({ list, copy }: BackEnd, peer: PeerId, { reset, changes, isCurrent }: ListChanges): void {
+    const items = changes.map(
+      ({ itemText, siblings }) => `${itemText}=${siblings.map(({ dot, value }) => (value ? dot : `-${dot}`)).join()}`
+    )
+    const flags = `${reset ? ', reset' : ''}${isCurrent ? ', current' : ''}`
+    this.#cluster.trace.add(this.#cluster.time.nowMs, peer, `feed of ${list}${flags}: ${items.join(' ')}`)
+    this.counts['feed page'] += 1
+    if (reset) this.counts['feed reset'] += 1
+    if (reset) copy.clear()
+    for (const { itemText = '', siblings } of changes) copy.set(itemText, siblings)
+  }
+
+  /** Returns how long the back end stays away. Often the passing items that it has just got are deleted, and nothing else happens. */
+  #crash({ list }: BackEnd, { changes }: ListChanges): number {
+    const { tombstoneGraceMs: graceMs } = this.#profile
+    const isLong = graceMs < tombstoneGraceMsDefault && this.#random.below(2) === 0
+    const awayMs = isLong ? graceMs + this.#random.below(2 * graceMs) : this.#random.below(5000)
+    const passing = changes.filter(({ itemText, values }) => itemText?.startsWith('passing') === true && values.length > 0)
+    this.counts['feed crash'] += 1
+    if (list === quietList && passing.length > 0) this.#quietUntilMs = this.#cluster.time.nowMs + Math.min(awayMs, 10_000)
+    for (const { itemText = '' } of passing) void this.#write(itemText, undefined)
+    return awayMs
+  }
+
+  #think(): void {
+    const { thinkMs, clients } = this.#profile.workload
+    this.#cluster.time.after(this.#random.below(Math.ceil((thinkMs * callsPerWrite) / clients) + 1), () => {
+      if (this.#phase !== 'crashing' || this.#writesLeft === 0) return
+      this.#think()
+      if (this.#cluster.time.nowMs < this.#quietUntilMs) return
+      const value = `f${this.#writesLeft--}`
+      const item = this.#random.below(2) === 0 ? `passing-${value}` : `lasting-${this.#random.below(lastingItems)}`
+      void this.#write(item, item.startsWith('lasting') && this.#random.below(4) === 0 ? undefined : value)
+    })
+  }
+
+  async #write(item: string, value: string | undefined): Promise<void> {
+    const peer = this.#anyPeer()
+    if (peer === undefined) return
+    const options = { timeoutMs: this.#profile.workload.timeoutMs }
+    this.#items.add(item)
+    this.#open += 1
+    await this.#call<unknown>(peer, asked =>
+      value === undefined
+        ? asked.delete([quietList, item], null, { ...options, force: true })
+        : asked.update([quietList, item], () => value, options)
+    )
+    this.#open -= 1
+  }
+
+  /** `undefined` when the call fails, or the peer ends. */
+  async #call<Answer>(peer: PeerId, ask: (peer: Peer) => Promise<Answer>): Promise<Answer | undefined> {
+    try {
+      return await this.#cluster.peer(peer).call(ask)
+    } catch (error) {
+      if (!isStoreError(error)) throw error
+      return undefined
+    }
+  }
+
+  #anyPeer(): PeerId | undefined {
+    const running = this.#cluster.running()
+    return running[this.#random.below(Math.max(running.length, 1))]?.peer
+  }
+}
