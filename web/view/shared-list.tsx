@@ -108,15 +108,10 @@ interface RowProps {
 
 function Row({ item: { title, done, amount }, onEdit, onRemove }: RowProps) {
   const name = title.slice(0, titleLengthMax)
-  const toggle = (event: Event): void => {
-    // The box shows what is stored, so it changes once the write is done.
-    event.preventDefault()
-    onEdit(() => ({ done: !done }))
-  }
   return (
     <li class='item'>
       <label class='check'>
-        <input type='checkbox' checked={done} onClick={toggle} />
+        <input type='checkbox' checked={done} onChange={() => onEdit(() => ({ done: !done }))} />
         <span>
           {amount !== 1 && `${amount} × `}
           <PlainText text={title} lengthMax={titleLengthMax} />
