@@ -100,7 +100,7 @@ export class Mirrors {
       while (!end.isReached) {
         const now = projection.snapshot()
         const isReady = shown !== undefined || (now.isKnown && !isBehind && (!isShared || projection.isFull))
-        if (isReady && now !== shown) yield changeOf((shown = now))
+        if (isReady && !projection.isBusy && now !== shown) yield changeOf((shown = now))
         else await new Promise<void>(resolve => (wake = resolve))
       }
       if (end.error !== undefined && !isClosed(end.error)) throw end.error as Error

@@ -50,7 +50,7 @@ export class Projection<Row, Fault> implements Reader {
   #reach: string
   #filled: string
   #state: RangeState | undefined
-  #last: { readonly next: string; readonly projected: Projected<Row, Fault> } | undefined
+  #last: { readonly all: readonly Row[]; readonly next: string; readonly projected: Projected<Row, Fault> } | undefined
   #cancelSlice: (() => void) | undefined
 
   constructor(parts: { mirror: Mirror; edits: Edits; clock: Clock }, reading: Reading<Row, Fault>, events: ProjectionEvents) {
@@ -75,7 +75,7 @@ export class Projection<Row, Fault> implements Reader {
     const next = isCut ? order.after(names[this.limit - 1] as string) : isKnown ? this.#reach : order.end
     const last = this.#last?.projected
     const projected: Projected<Row, Fault> = {
-      rows: isCut ? all.slice(0, this.limit) : all,
+      rows: last !== undefined && all === this.#last?.all ? last.rows : isCut ? all.slice(0, this.limit) : all,
       faults: this.#faults.all,
       next: next === this.#last?.next ? last?.next : next === order.end ? undefined : Uint8Array.from(next, byte => byte.charCodeAt(0)),
       from,
@@ -84,7 +84,7 @@ export class Projection<Row, Fault> implements Reader {
       isUnavailable: !isKnown && this.#state !== undefined
     }
     if (last !== undefined && Object.entries(projected).every(([name, value]) => Reflect.get(last, name) === value)) return last
-    this.#last = { next, projected }
+    this.#last = { all, next, projected }
     return projected
   }
 
@@ -94,6 +94,11 @@ export class Projection<Row, Fault> implements Reader {
     return items.names.length >= this.limit || state?.next === undefined || state.from === 'kept'
   }
 
+  /** True between two slices of a large change. */
+  get isBusy(): boolean {
+    return this.#cancelSlice !== undefined
+  }
+
   touch(name: string): void {
     this.#touched.add(name)
   }
@@ -101,6 +106,7 @@ export class Projection<Row, Fault> implements Reader {
   refresh(): void {
     const { mirror, clock } = this.#parts
     this.#cancelSlice?.()
+    this.#cancelSlice = undefined
     this.#moveReach()
     const slice = new Slice(clock)
     if (this.#turnTouched(slice) && this.#fill(slice)) {

@@ -1,0 +1,100 @@
+/** What an edit is made to, and what a live value shows of it, on a device that is 300 ms of round trip away from its server. */
+import { expect, test, vi } from 'vitest'
+import { json, text, type Peer, type UpdateOptions } from '../../../src/entry/public.ts'
+import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
+
+const notes = (peer: Peer) => peer.collection('notes', { of: text() })
+const carts = (peer: Peer) => peer.collection('carts', { codec: json<string[]>(), merge: all => [...new Set(all.flat())].sort() })
+
+async function farDevice() {
+  const cluster = await clusterOf(1)
+  const tab = await addTab(cluster, 0)
+  cluster.network.lines.set(tab, { bytesPerMs: 10_000, distanceMs: 150 })
+  await cluster.ask(tab, peer => notes(peer).put('a', 'one'))
+  /** Subscribes to the notes, and returns what they show from then on, without repetitions. */
+  const screen = async (): Promise<string[]> => {
+    const shown: string[] = []
+    await cluster.ask(tab, async peer =>
+      notes(peer)
+        .live()
+        .subscribe(({ entries, isKnown }) => {
+          const now = entries.map(({ value }) => value).join()
+          if (isKnown && now !== shown.at(-1)) shown.push(now)
+        })
+    )
+    await cluster.runUntil(() => shown.length > 0)
+    return shown
+  }
+  return { cluster, tab, screen }
+}
+
+test.each<[string, UpdateOptions]>([
+  ['by default', {}],
+  ['with a strict quorum', { sloppy: false }]
+])('edits %s never go back between the call, the answer and the echo', async (_, options) => {
+  const { cluster, tab, screen } = await farDevice()
+  const shown = await screen()
+  await cluster.run(3000)
+  const peer = await cluster.ask(tab, async each => each)
+  const calls: Promise<unknown>[] = []
+  for (const word of ['two', 'three', 'four']) {
+    calls.push(notes(peer).update('a', note => `${note} ${word}`, options))
+    expect(shown.at(-1)).toMatch(new RegExp(`${word}$`))
+    await cluster.run(120)
+  }
+  calls.push(notes(peer).delete('a', options))
+  await cluster.ask(tab, () => Promise.all(calls))
+  await cluster.run(5000)
+  expect(shown).toEqual(['one', 'one two', 'one two three', 'one two three four', ''])
+  await cluster.ask(ada, each => notes(each).put('a', 'again'))
+  await cluster.run(5000)
+  expect(shown.slice(5)).toEqual(['again'])
+})
+
+test('just after a start an update is made to what the owners have, although a kept copy is shown', async () => {
+  const { cluster, tab, screen } = await farDevice()
+  await cluster.ask(tab, peer => notes(peer).entries())
+  await cluster.run(3000)
+  await cluster.stop(tab)
+  await cluster.ask(ada, peer => notes(peer).put('a', 'one two'))
+  await cluster.restart(tab)
+  const shown = await screen()
+  expect(shown).toEqual(['one'])
+  const change = vi.fn((note = '') => `${note} three`)
+  await cluster.ask(tab, peer => notes(peer).update('a', change))
+  await cluster.run(5000)
+  expect(change.mock.calls).toEqual([['one two']])
+  expect(shown.at(-1)).toBe('one two three')
+})
+
+test('offline an update is made to the kept copy within its call', async () => {
+  const { cluster, tab, screen } = await farDevice()
+  const shown = await screen()
+  await cutOff(cluster, tab)
+  await cluster.run(60_000)
+  const peer = await cluster.ask(tab, async each => each)
+  const updated = notes(peer).update('a', note => `${note} two`)
+  expect(shown).toEqual(['one', 'one two'])
+  await cluster.ask(tab, () => updated)
+  cluster.heal()
+  await cluster.run(60_000)
+  expect(shown).toEqual(['one', 'one two'])
+  expect((await cluster.ask(ada, each => notes(each).get('a'))).value).toBe('one two')
+})
+
+test('a write that the screen had not shown yet is merged with the edit, not replaced by it', async () => {
+  const { cluster, tab } = await farDevice()
+  await cluster.ask(ada, peer => carts(peer).put('a', null, ['milk']))
+  const [peer, cart] = await cluster.ask(tab, async each => [each, carts(each).liveEntry('a')] as const)
+  cart.subscribe(() => undefined)
+  await cluster.run(3000)
+  const change = vi.fn((items: string[] = []) => [...items, 'tea'])
+  // A strict quorum makes the running peer read, and that read has the other write.
+  const updated = carts(peer).update('a', change, { sloppy: false })
+  await cluster.ask(ada, each => carts(each).update('a', (items = []) => [...items, 'jam']))
+  await cluster.ask(tab, () => updated)
+  await cluster.run(3000)
+  expect(change.mock.calls).toEqual([[['milk']]])
+  expect(cart.snapshot().value).toEqual(['jam', 'milk', 'tea'])
+  expect((await cluster.ask(ada, each => carts(each).get('a'))).values).toEqual([['jam', 'milk', 'tea']])
+})
