@@ -401,6 +401,13 @@ export const evictAfterMsDefault = 600_000
 export const settleMsBrowser = 60_000
 /** Tombstones that owners agree to reap at a time; the rest waits for the next round. (*wire*) */
 export const reapBatchMax = 256
+/**
+ * Bytes of graves that a peer keeps, or an eighth of `storageBytesMax` if that is less. A grave has about 130 bytes. Past it the oldest
+ * quarter is forgotten.
+ */
+export const gravesBytesMaxDefault: number = 64 * 1024 * 1024
+/** Graves that are read or sent at a time; the rest follows. (*wire*) */
+export const graveBatchMax = 256
 /** How long an owner remembers what it reaped, in milliseconds. */
 export const reapedRememberedMs = 600_000
 /**

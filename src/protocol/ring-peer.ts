@@ -13,7 +13,7 @@ import type { Prng } from '../core/prng.ts'
 import type { Ring } from '../core/ring/ring.ts'
 import { Absence } from './absence/absence.ts'
 import { Departure } from './absence/departure.ts'
-import { Discard } from './absence/discard.ts'
+import { GraveExchange } from './absence/grave-exchange.ts'
 import { Gate } from './access/gate.ts'
 import { Revocations, type RevocationsOptions } from './access/revocations.ts'
 import { AntiEntropy } from './anti-entropy/anti-entropy.ts'
@@ -49,9 +49,10 @@ import { ComparisonServer } from './partition/comparison-server.ts'
 import { Comparisons } from './partition/comparison.ts'
 import { KeyIndex } from './partition/key-index.ts'
 import type { StoredSums } from './partition/partition-sums.ts'
-import type { Routing } from './partition/routing.ts'
 import { Rooms } from './presence/rooms.ts'
+import { partitionOfKey, type Routing } from './partition/routing.ts'
 import { EpochLease } from './replica/epoch-lease.ts'
+import { Graves } from './replica/graves.ts'
 import { ReapedKeys } from './replica/reaped-keys.ts'
 import { ReplicaOperations } from './replica/replica-operation.ts'
 import { Replica } from './replica/replica.ts'
@@ -84,7 +85,10 @@ export interface RingPeerOptions extends MembershipOptions, RevocationsOptions, 
   readonly mintingId?: ReplicaId
   readonly hintRows: readonly ScannedRow[]
   readonly sums: StoredSums
-  readonly absenceRows: { readonly contact: Uint8Array | undefined; readonly discard: Uint8Array | undefined }
+  /** From `contactKey`. */
+  readonly contactRow: Uint8Array | undefined
+  /** @default `gravesBytesMaxDefault` */
+  readonly gravesBytesMax?: number
   /** Storage keys of the rows that the start found damaged. */
   readonly damagedRows?: readonly Uint8Array[]
   /** Rows of the store that never change. They are written again if they are found damaged. */
@@ -146,7 +150,8 @@ export class RingPeer implements Routing {
   readonly livePages: LivePages
   readonly followers: Followers
   readonly rooms: Rooms
-  readonly discard: Discard
+  readonly graves: Graves
+  readonly graveExchange: GraveExchange
   readonly absence: Absence
   readonly departure: Departure
   readonly damaged: DamagedRows
@@ -161,7 +166,7 @@ export class RingPeer implements Routing {
   readonly #damagedAtStart: readonly Uint8Array[]
 
   constructor(options: RingPeerOptions) {
-    const { own, absenceRows } = options
+    const { own, contactRow } = options
     this.self = options.signer.peerId
     this.random = options.random
     this.io = new Io(options.random.fork('tokens').uint32())
@@ -172,12 +177,11 @@ export class RingPeer implements Routing {
     this.admission = new AdmissionControl(this)
     this.gate = new Gate(this, options)
     this.revocations = new Revocations(this, options)
-    this.time = new ClusterTime(absenceRows.contact, options.tombstoneGraceMs)
+    this.time = new ClusterTime(contactRow, options.tombstoneGraceMs)
     this.detector = new FailureDetector(this)
     this.rpc = new Rpc(this)
     this.neighbourhood = new Neighbourhood(this, options)
-    this.discard = new Discard(this, absenceRows.discard)
-    this.membership = new Membership(this, { ...options, own: this.discard.isRunning ? { ...own, status: 'joining' } : own })
+    this.membership = new Membership(this, options)
     this.clientViews = new ClientViews(this)
     this.settling = new Settling(this, options.settling)
     this.index = new KeyIndex(this.io, options.configuration.partitions, options.sums)
@@ -187,6 +191,8 @@ export class RingPeer implements Routing {
     this.values = new ValueReader(this)
     this.lease = new EpochLease(this, options.epochLease)
     this.reaped = new ReapedKeys(this)
+    this.graves = new Graves(this, options.gravesBytesMax)
+    this.graveExchange = new GraveExchange(this)
     this.operations = new ReplicaOperations(this, options.mintingId ?? own.replica, options.keysMax)
     this.hints = new HintedHandoff(this)
     this.moves = new MoveTally(this)
@@ -203,7 +209,7 @@ export class RingPeer implements Routing {
     this.livePages = new LivePages(this)
     this.followers = new Followers(this)
     this.rooms = new Rooms(this)
-    this.absence = new Absence(this, absenceRows.contact)
+    this.absence = new Absence(this, contactRow)
     this.departure = new Departure(this)
     this.damaged = new DamagedRows(this)
     this.#server = new ReplicaServer(this)
@@ -219,7 +225,7 @@ export class RingPeer implements Routing {
     this.detector.start()
     this.lease.renew()
     spawn(this.absence.run())
-    this.discard.begin()
+    this.graves.start()
     this.membership.start()
     this.transfer.start()
     this.revocations.start()
@@ -280,6 +286,10 @@ export class RingPeer implements Routing {
         return isServing ? this.completion.queried(from, message) : undefined
       case 'list-changed':
         return this.followers.pushed(from, message)
+      case 'compare-graves':
+        return this.graveExchange.compared(from, message)
+      case 'fetch-graves':
+        return spawn(this.graveExchange.give(from, message))
       case 'reap':
         return spawn(this.#reaper.answer(from, message))
       default:
@@ -367,7 +377,8 @@ export class RingPeer implements Routing {
   membersChanged(peers: readonly PeerId[]): void {
     const { areOtherRings, hopeful } = this.neighbourhood.update(this.view, peers)
     if (areOtherRings) {
-      for (const machine of [this.comparisons, this.moves, this.comparisonServer, this.gaps, this.transfer]) machine.ringChanged()
+      for (const machine of [this.comparisons, this.moves, this.comparisonServer, this.graveExchange, this.gaps, this.transfer])
+        machine.ringChanged()
       this.transfer.settle()
       this.rooms.review()
       this.completion.queryAgain()
@@ -391,7 +402,6 @@ export class RingPeer implements Routing {
     this.departure.check()
     if (this.status !== 'joining' || this.isClosed()) return
     this.membership.setStatus('up')
-    this.discard.refilled()
   }
 
   /** The disk is an older state of itself. It has lost dots and copies, and nothing tells which. */
@@ -404,10 +414,21 @@ export class RingPeer implements Routing {
 
   /** The disk has lost a copy, or one of its values. */
   copyLost(key: Uint8Array): void {
-    this.gaps.lost(key)
     this.logs.doubt(key)
+    this.gaps.lost(partitionOfKey(this.ring(), key))
     // If this peer stops before the copy is back, the next start asks for it.
     this.transfer.unsettle()
+  }
+
+  gravesChanged(): void {
+    this.graveExchange.gravesChanged()
+    this.gravesConfirmed()
+  }
+
+  /** A join or a leave may have waited for graves. */
+  gravesConfirmed(): void {
+    this.completion.answerQueries()
+    this.departure.check()
   }
 
   copyChanged(key: Uint8Array): void {
@@ -468,6 +489,6 @@ export class RingPeer implements Routing {
   }
 
   isClosed(): boolean {
-    return this.absence.rejoin !== undefined || this.discard.isRunning
+    return this.absence.rejoin !== undefined
   }
 }

@@ -60,7 +60,7 @@ const peer = new RingPeer({
   sums: { isComplete: true, rows: [], damaged: [] },
   evictAfterMs: evictAfterMsDefault,
   tombstoneGraceMs: tombstoneGraceMsDefault,
-  absenceRows: { contact: undefined, discard: undefined }
+  contactRow: undefined
 })
 
 const longestMs = new Map<string, number>()

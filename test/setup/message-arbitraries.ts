@@ -89,6 +89,13 @@ const digest = hex(8)
 const bothRings = hex(16)
 const packed = (itemBytes: number, minItems = 0): fc.Arbitrary<Uint8Array> =>
   fc.integer({ min: minItems, max: 4 }).chain(items => fc.uint8Array({ minLength: items * itemBytes, maxLength: items * itemBytes }))
+const partitions = fc.uniqueArray(fc.nat(1023)).map(list => new Set(list))
+const graveSums = fc.array(fc.record({ partition: fc.nat(1023), sum: fc.nat() }), { maxLength: 3 })
+const grave = fc.record({
+  place: fc.uint8Array({ minLength: 16, maxLength: 16 }),
+  dugMs: fc.nat(),
+  record: record.map(made => ({ ...made, siblings: made.siblings.map(sibling => ({ ...sibling, value: undefined })) }))
+})
 const word = fc.nat({ max: 2 ** 32 - 1 })
 const numbersBelow = (bound: number): fc.Arbitrary<number[]> =>
   fc.uniqueArray(fc.nat({ max: bound - 1 }), { maxLength: 9 }).map(numbers => numbers.sort((a, b) => a - b))
@@ -233,8 +240,20 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     timeMs: fc.nat(),
     mayVouch: fc.boolean(),
     seen: peers,
-    gaps: fc.uniqueArray(fc.nat(1023)).map(list => new Set(list))
+    gaps: partitions,
+    gravesMs: fc.nat()
   }),
+  'compare-graves': fc.record({ type: fc.constant('compare-graves'), id, sums: graveSums }),
+  'compared-graves': fc.record({ type: fc.constant('compared-graves'), id, sums: graveSums, lacking: partitions }),
+  'fetch-graves': fc.record({
+    type: fc.constant('fetch-graves'),
+    id,
+    partition: fc.nat(1023),
+    after: packed(8),
+    until: packed(8),
+    known: packed(6)
+  }),
+  'fetched-graves': fc.record({ type: fc.constant('fetched-graves'), id, graves: fc.array(grave, { maxLength: 3 }), last: packed(8) }),
   'view-summary': fc.oneof(
     fc.record({
       type: fc.constant('view-summary'),

@@ -48,7 +48,7 @@ export function peerOf(self: PeerId, members: readonly PeerId[], configuration: 
     sums: { isComplete: true, rows: [], damaged: [] },
     evictAfterMs: evictAfterMsDefault,
     tombstoneGraceMs: tombstoneGraceMsDefault,
-    absenceRows: { contact: undefined, discard: undefined }
+    contactRow: undefined
   })
   peer.io.begin(now)
   return peer

@@ -1,18 +1,18 @@
 /**
  * Notices that this peer was away for so long that tombstones may have been reaped without it.
  *
- * A peer that was out of the ring meanwhile still holds the deleted values, and would bring them back. So each peer notes up to which
+ * A peer that was out of the ring meanwhile still holds the deleted values. Owners refuse them, but the peer must not show them either. So each peer notes up to which
  * cluster time it knows all deletes. Every hello tells the cluster time. If that is later by nearly the grace period, the peer rejoins
  * (`rejoin.ts`).
- *
- * Not covered: peers that were cut off together, and so were in contact all the time.
  */
 import type { PeerId } from '../../core/identifiers.ts'
+import type { BatchOperation } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
 import type { Task } from '../machine/task.ts'
 import { contactKey, decodeNote, encodeNote, type ContactNote } from '../membership/contact-note.ts'
 import type { PutCoordinator } from '../requests/put-coordinator.ts'
 import type { MessageOf } from '../wire/messages.ts'
+import { discardKey } from './discard.ts'
 import { Rejoin, type RejoinParts } from './rejoin.ts'
 import { Vouchers } from './vouchers.ts'
 import { ceilingAt } from '../../core/ceiling.ts'
@@ -34,8 +34,6 @@ export class Absence extends Machine<AbsenceParts> {
   confirmedMs: number
   #knownMs: number
   #noted: ContactNote | undefined
-  /** A peer without an earlier contact was not away. */
-  #isNew: boolean
   #wasInDoubt: boolean
   /** True once anti-entropy has had time to deliver what the last run could not. */
   #hasSettled = false
@@ -50,7 +48,6 @@ export class Absence extends Machine<AbsenceParts> {
   constructor(parts: AbsenceParts, note: Uint8Array | undefined) {
     super(parts)
     this.#noted = decodeNote(note)
-    this.#isNew = this.#noted === undefined
     this.#wasInDoubt = this.#noted?.isInDoubt ?? false
     this.#knownMs = this.#noted?.knownMs ?? 0
     this.confirmedMs = this.#noted?.confirmedMs ?? 0
@@ -79,11 +76,13 @@ export class Absence extends Machine<AbsenceParts> {
   }
 
   pinged(from: PeerId, { id, timeMs, missed }: MessageOf<'ping'>): void {
-    const { routing, discard, membership, gaps, detector, time } = this.parts
+    const { routing, membership, gaps, graves, detector, time } = this.parts
     if (timeMs > 0) this.#told(timeMs)
-    const mayVouch = !routing.isClosed() && discard.refill === 0 && membership.status === 'up'
+    const mayVouch = !routing.isClosed() && membership.status === 'up'
     const seen = missed.filter(peer => detector.isConnected(peer))
-    this.io.send(from, { type: 'pong', id, timeMs: time.at(this.io.now), mayVouch, seen, gaps: gaps.unfilled })
+    const nowMs = time.at(this.io.now)
+    const gravesMs = Math.max(nowMs - graves.sinceMs, 0)
+    this.io.send(from, { type: 'pong', id, timeMs: nowMs, mayVouch, seen, gaps: gaps.unfilled, gravesMs })
   }
 
   ponged(from: PeerId, pong: MessageOf<'pong'>): void {
@@ -95,11 +94,10 @@ export class Absence extends Machine<AbsenceParts> {
     return timeMs - this.#knownMs > this.#limitMs
   }
 
-  /** The doubt has ended. `toldMs` may be old by now, so no write is dated by it before another member tells its time. */
-  decided(toldMs: number): void {
+  /** The doubt has ended. The time that was told may be old by now, so no write is dated by it before a member tells its time again. */
+  decided(): void {
     this.rejoin = undefined
     this.#wasInDoubt = false
-    this.parts.time.follow(toldMs)
     this.#knowAll()
     this.noteAgain()
   }
@@ -144,9 +142,8 @@ export class Absence extends Machine<AbsenceParts> {
       this.rejoin.toldMs = Math.max(this.rejoin.toldMs, timeMs)
       return
     }
-    if (this.#isNew || this.#isAlone) this.#knownMs = Math.max(this.#knownMs, timeMs)
+    if (this.#isAlone) this.#knownMs = Math.max(this.#knownMs, timeMs)
     else if (this.isFarAhead(timeMs)) return this.#doubt(timeMs)
-    this.#isNew = false
     this.parts.time.follow(timeMs)
   }
 
@@ -184,6 +181,8 @@ export class Absence extends Machine<AbsenceParts> {
       confirmedMs: this.confirmedMs
     }
     this.#noted = { ...times, isInDoubt: this.rejoin !== undefined, vouchers: this.vouchers.all }
-    this.io.emit({ kind: 'write', batch: [{ type: 'put', key: contactKey, value: encodeNote(this.#noted) }], fail: () => this.noteAgain() })
+    const note: BatchOperation = { type: 'put', key: contactKey, value: encodeNote(this.#noted) }
+    // After a rollback, an earlier release must not take up a discard of long ago.
+    this.io.emit({ kind: 'write', batch: [note, { type: 'delete', key: discardKey }], fail: () => this.noteAgain() })
   }
 }

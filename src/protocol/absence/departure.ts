@@ -83,12 +83,13 @@ export class Departure extends Machine<AbsenceParts> {
   }
 
   #hasHandedOver(): boolean {
-    const { routing, hints, coordinator, membership, transfer, index } = this.parts
+    const { routing, hints, coordinator, membership, transfer, index, graveExchange } = this.parts
     this.#noteHeirs()
     if (transfer.isRunning) return false
     const knowsOthers = keepers(membership.view, routing.self).length > 0
     if (knowsOthers && (!this.isDismissed || coordinator.open.size > 0)) return false
-    if (otherMembers(routing).length > 0) return hints.waiting().length === 0
+    if (otherMembers(routing).length > 0)
+      return hints.waiting().length === 0 && !otherMembers(routing).some(heir => graveExchange.owes(heir))
     // The last member waits for others that are still handing their copies to it.
     if (knowsOthers && routing.ring().members.length > 0) return false
     return index.keys === 0 || this.#heirs.size === 0

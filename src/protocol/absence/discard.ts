@@ -1,107 +1,44 @@
 /**
- * Drops the copies of a peer that was away while tombstones were reaped: those from before its return, in partitions that another owner
- * vouches for. The other owners then refill it.
+ * The last resort of a peer that returns, for deletes that have no graves: those that an earlier release has reaped, and those whose graves
+ * were forgotten. The peer drops its old copies of the partitions that another owner vouches for (`vouchers.ts`), and is then refilled.
  *
  * Copies with a hint are kept. So are writes that were coordinated here just before the absence, and may have no hints yet; they get them
- * now. So no acknowledged write goes before its owners have it, though such a write may bring a deleted value back. So may
- * a put that a closed peer coordinates because no other can: a hint stands for the whole copy.
- *
- * The extent stays in storage until the peer is refilled, so a discard goes on after a crash.
+ * now. So no acknowledged write goes before its owners have it.
  */
-import { epochOf, type PeerId } from '../../core/identifiers.ts'
-import type { Completion, CompletionParts } from '../handoff/completion.ts'
+import { epochOf } from '../../core/identifiers.ts'
+import type { CompletionParts } from '../handoff/completion.ts'
 import { hintsStored } from '../handoff/hint-book.ts'
-import type { BatchOperation, Effect, ScannedRow } from '../machine/effect.ts'
-import { Machine, storageRetryMs } from '../machine/io.ts'
+import type { Effect, ScannedRow } from '../machine/effect.ts'
 import { keyOfRow, metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
-import { spawn, type Task } from '../machine/task.ts'
-import type { ClusterTime } from '../membership/cluster-time.ts'
+import type { Task } from '../machine/task.ts'
 import { ownersOf, partitionOfKey } from '../partition/routing.ts'
 import type { RowChange } from '../replica/row-operation.ts'
 import { updateAll } from '../replica/row-walk.ts'
-import { partitionSet, rowCodec, uint } from '../wire/fields.ts'
 
-/** Meta row of the extent: the copies in `partitions` whose epoch is below `keptFrom`. */
+/** Meta row in which earlier releases noted a discard that was under way. */
 export const discardKey: Uint8Array = metaKey('discard')
-export const noDiscard: BatchOperation = { type: 'delete', key: discardKey }
-export const extentRow = rowCodec('the extent of a discard', { keptFrom: uint(1), partitions: partitionSet(2) })
 
+/** The copies in `partitions` whose epoch is below `keptFrom`. */
 interface Extent {
   readonly keptFrom: number
   readonly partitions: ReadonlySet<number>
+  /** See `ContactNote`. */
+  readonly confirmedMs: number
 }
 
-export interface DiscardParts extends CompletionParts {
-  readonly completion: Completion
-  readonly time: ClusterTime
-  readonly absence: { readonly confirmedMs: number }
+export function* discard(parts: CompletionParts, extent: Extent): Task {
+  const keysOf = (rows: readonly ScannedRow[]): readonly Uint8Array[] => rows.map(({ key }) => keyOfRow(key))
+  yield* updateAll(parts, { prefix: prefixes.row }, keysOf, (key, row) => discardCopy(parts, extent, key, row))
+  for (const partition of extent.partitions) parts.gaps.lost(partition)
 }
 
-export class Discard extends Machine<DiscardParts> {
-  /** True until all old copies are gone. */
-  isRunning: boolean
-  #extent: Extent | undefined
-  #giveUpAtMs = Number.POSITIVE_INFINITY
-
-  /** `stored` is from {@link discardKey}. */
-  constructor(parts: DiscardParts, stored: Uint8Array | undefined) {
-    super(parts)
-    this.#extent = extentRow.decode(stored)
-    this.isRunning = this.#extent !== undefined
-  }
-
-  /** Names the discard after which this peer has to be refilled; 0 for none. */
-  get refill(): number {
-    return this.#extent?.keptFrom ?? 0
-  }
-
-  /** Without an extent, takes up the discard of the last run, if any. */
-  begin(extent: Extent | undefined = this.#extent): void {
-    if (extent === undefined) return
-    const isStored = extent === this.#extent
-    this.#extent = extent
-    this.isRunning = true
-    this.parts.transfer.hold()
-    spawn(this.#run(extent, isStored), undefined, () => extent !== this.#extent)
-  }
-
-  /** True when another owner has given each discarded partition that has one. An owner that is away is awaited for one grace period. */
-  isRefilled(hasGiven: (member: PeerId) => boolean): boolean {
-    if (this.#extent === undefined || this.nowMs >= this.#giveUpAtMs) return true
-    const { routing } = this.parts
-    return [...this.#extent.partitions].every(partition => {
-      const owners = routing.ring().owners(partition)
-      if (!owners.includes(routing.self) || owners.length === 1) return true
-      return owners.some(owner => hasGiven(owner) && routing.isReachable(owner) && !routing.isJoining(owner))
-    })
-  }
-
-  refilled(): void {
-    // If this write fails, the next start refills this peer again.
-    if (this.#extent !== undefined) this.io.emit({ kind: 'write', batch: [noDiscard] })
-    this.#extent = undefined
-  }
-
-  *#run(extent: Extent, isStored: boolean): Task {
-    const row: BatchOperation = { type: 'put', key: discardKey, value: extentRow.encode(extent) }
-    if (!isStored) while (!(yield* this.io.write([row]))) yield* this.io.sleep(storageRetryMs)
-    const keysOf = (rows: readonly ScannedRow[]): readonly Uint8Array[] => rows.map(({ key }) => keyOfRow(key))
-    yield* updateAll(this.parts, { prefix: prefixes.row }, keysOf, (key, found) => this.#discard(extent, key, found))
-    this.isRunning = false
-    this.#giveUpAtMs = this.nowMs + this.parts.time.graceMs
-    this.parts.transfer.release()
-    this.parts.completion.begin()
-  }
-
-  #discard({ keptFrom, partitions }: Extent, key: Uint8Array, row: LocalRow | undefined): RowChange {
-    const { hints, routing, absence } = this.parts
-    if (row === undefined || row.epoch >= keptFrom || hints.holds(key)) return { row }
-    const { epoch, record } = row
-    const kept: Effect = { kind: 'report', event: { type: 'key-kept', key } }
-    if (!partitions.has(partitionOfKey(routing.ring(), key))) return { row, then: [kept] }
-    const mayBeOnlyHere = record.siblings.some(({ dot, clusterMs }) => epochOf(dot.actor) === epoch && clusterMs >= absence.confirmedMs)
-    if (!mayBeOnlyHere) return { row: undefined, then: [{ kind: 'report', event: { type: 'key-discarded', key, record } }] }
-    const owners = ownersOf(routing, key).filter(owner => owner !== routing.self)
-    return { row, operations: hints.store(owners, key, record), then: [kept, ...hintsStored(owners, key)] }
-  }
+function discardCopy({ hints, routing }: CompletionParts, extent: Extent, key: Uint8Array, row: LocalRow | undefined): RowChange {
+  if (row === undefined || row.epoch >= extent.keptFrom || hints.holds(key)) return { row }
+  const { epoch, record } = row
+  const kept: Effect = { kind: 'report', event: { type: 'key-kept', key } }
+  if (!extent.partitions.has(partitionOfKey(routing.ring(), key))) return { row, then: [kept] }
+  const mayBeOnlyHere = record.siblings.some(({ dot, clusterMs }) => epochOf(dot.actor) === epoch && clusterMs >= extent.confirmedMs)
+  if (!mayBeOnlyHere) return { row: undefined, then: [{ kind: 'report', event: { type: 'key-discarded', key, record } }] }
+  const owners = ownersOf(routing, key).filter(owner => owner !== routing.self)
+  return { row, operations: hints.store(owners, key, record), then: [kept, ...hintsStored(owners, key)] }
 }

@@ -10,7 +10,6 @@
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { mendsMax } from '../../core/limits.ts'
 import type { Absence } from '../absence/absence.ts'
-import { noDiscard } from '../absence/discard.ts'
 import type { CompletionParts } from '../handoff/completion.ts'
 import { settledRingKey } from '../handoff/transfer.ts'
 import type { BatchOperation } from '../machine/effect.ts'
@@ -23,12 +22,14 @@ import { indexHeaderBytes } from '../partition/index-rows.ts'
 import { indexedRow } from '../partition/key-index.ts'
 import { ownersOf } from '../partition/routing.ts'
 import type { EpochLease } from '../replica/epoch-lease.ts'
+import type { Graves } from '../replica/graves.ts'
 import { parseTombstoneKey, tombstoneOperations } from '../replica/tombstone-index.ts'
 
 export interface DamagedRowsParts extends CompletionParts {
   readonly lease: EpochLease
   readonly absence: Absence
   readonly logs: { broke(): void }
+  readonly graves: Graves
   /** Rows of the store that never change: the peer's key pair and its cluster. */
   readonly fixedRows: readonly BatchOperation[]
   copyLost(key: Uint8Array): void
@@ -72,6 +73,7 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
       case prefixes.log[0]:
         this.parts.logs.broke()
         return yield* this.io.write([gone])
+      case prefixes.grave[0]:
       case prefixes.edit[0]:
       case prefixes.outbox[0]:
       case prefixes.kept[0]:
@@ -112,7 +114,7 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
   }
 
   *#mendMeta({ key }: BatchOperation): Task {
-    const { lease, absence, membership, transfer, index, fixedRows } = this.parts
+    const { lease, absence, membership, transfer, index, graves, fixedRows } = this.parts
     if (equalBytes(key, epochLeaseKey)) return lease.renew()
     if (equalBytes(key, contactKey)) return absence.noteAgain()
     const rows = [
@@ -121,7 +123,7 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
       index.sums.summedRow(),
       indexedRow,
       takeMintingId,
-      noDiscard,
+      graves.timesRow(),
       ...fixedRows
     ]
     const row = rows.find(each => equalBytes(each.key, key))

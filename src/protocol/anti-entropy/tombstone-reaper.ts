@@ -1,12 +1,12 @@
 /**
- * Reaps tombstones. A delete is kept for `tombstoneGraceMs`, so that it meets every copy of the value. Then all owners forget it together.
+ * Reaps tombstones. A delete is kept for `tombstoneGraceMs`, so that it meets every copy of the value. Then all owners drop it together.
  *
  * The first owner finds the tombstones that are due, and asks the other owners whether they hold exactly the same record. If all do, it
  * orders them to drop it, and drops its own copy last. An interrupted round therefore leaves the tombstone at the first owner, which asks
  * again. An owner drops the record only if it is unchanged, so a concurrent write stays.
  *
- * Nothing is reaped while an owner is away, the ring is changing, or an owner holds a hint for the key. A hint from elsewhere that arrives
- * after the grace period may bring a deleted value back: an acknowledged write outranks a delete (the paper, section 4.4).
+ * Nothing is reaped while an owner is away, the ring is changing, or an owner holds a hint for the key. Other peers may still hold the
+ * value, so each owner keeps a grave (`replica/graves.ts`).
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -19,7 +19,9 @@ import { decodeNumber, prefixes, type LocalRow } from '../machine/storage-layout
 import { all, type Task } from '../machine/task.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import type { Rpc } from '../membership/rpc.ts'
-import { ownersOf, type Routing } from '../partition/routing.ts'
+import { ownersOf, positionOf, type Routing } from '../partition/routing.ts'
+import { graveOf } from '../replica/grave-rows.ts'
+import type { Graves } from '../replica/graves.ts'
 import type { ReapedKeys } from '../replica/reaped-keys.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { RowChange } from '../replica/row-operation.ts'
@@ -37,6 +39,7 @@ export interface TombstoneReaperParts {
   readonly replica: Replica
   readonly hints: Pick<HintedHandoff, 'holds'>
   readonly reaped: ReapedKeys
+  readonly graves: Pick<Graves, 'add'>
   readonly time: ClusterTime
   /** True while this peer is up and no copies move. */
   readonly isSteady: boolean
@@ -66,7 +69,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
     const { routing, isSteady } = this.parts
     const isTheirs = ({ key }: ReapEntry): boolean => ownersOf(routing, key)[0] === from && ownersOf(routing, key).includes(routing.self)
     const entries = isSteady && message.ring === routing.ring().digest ? message.entries.filter(isTheirs) : []
-    const results = yield* all(entries, entry => (message.isOrder ? this.#drop(entry, from) : this.#agrees(entry, from)))
+    const results = yield* message.isOrder ? this.#bury(entries, from) : all(entries, entry => this.#agrees(entry, from))
     this.io.send(from, { ...message, type: 'reaped', entries: entries.filter((_, index) => results[index]) }, 'bulk')
   }
 
@@ -110,7 +113,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
     if (routing.ring().digest !== ring) return
     const dropped = yield* this.#acceptedByAll(ring, agreed, true)
     if (dropped.length < agreed.length) this.io.count('tombstone.interrupted')
-    yield* all(dropped, entry => this.#drop(entry, undefined))
+    yield* this.#bury(dropped, undefined)
   }
 
   *#acceptedByAll(ring: string, entries: readonly ReapEntry[], isOrder: boolean): Task<readonly ReapEntry[]> {
@@ -146,6 +149,24 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
   #isReapable({ key, hash }: ReapEntry, { record }: LocalRow): boolean {
     const atMs = deletedAtMs(record)
     return atMs !== undefined && this.#isOld(atMs) && recordHash(record) === hash && !this.parts.hints.holds(key)
+  }
+
+  /** Replaces tombstones by graves, and tells which are gone. A full disk takes no graves, and is not kept full for that. */
+  *#bury(entries: readonly ReapEntry[], from: PeerId | undefined): Task<readonly boolean[]> {
+    const { replica, graves, time } = this.parts
+    const rows = yield* all(entries, ({ key }) => replica.load(key, from))
+    const dug = entries.map((entry, index) => {
+      const row = rows[index]
+      const isDue = typeof row === 'object' && this.#isReapable(entry, row)
+      return isDue ? graveOf(positionOf(entry.key), row.record, time.at(this.io.now)) : undefined
+    })
+    const due = dug.filter(grave => grave !== undefined)
+    if (due.length > 0 && (yield* graves.add(due)) === 'failed') return []
+    const dropped = yield* all(
+      entries.filter((_, index) => dug[index] !== undefined),
+      entry => this.#drop(entry, from)
+    )
+    return entries.map((_, index) => (dug[index] === undefined ? rows[index] === undefined : dropped.shift() === true))
   }
 
   /** Drops the record if it is still the one that all agreed on. True when it is gone. */

@@ -26,7 +26,8 @@ export interface CompletionParts extends TransferParts {
   readonly membership: Membership
   readonly neighbourhood: Neighbourhood
   readonly comparisonServer: ComparisonServer
-  readonly discard: { readonly refill: number; isRefilled(hasGiven: (member: PeerId) => boolean): boolean }
+  readonly absence: { readonly count: number }
+  readonly graveExchange: { owes(peer: PeerId): boolean }
   /** All reachable members have the same rings as this peer, and have given it what it owns. */
   completed(): void
 }
@@ -72,7 +73,7 @@ export class Completion extends Machine<CompletionParts> {
   /** Sends the querying peers what they lack, and replies to those that have everything. */
   answerQueries(): void {
     if (this.#queries.size === 0) return
-    const { routing, transfer, gaps, membership } = this.parts
+    const { routing, transfer, gaps, membership, graveExchange } = this.parts
     const rings = digestOfBoth(routing.rings())
     for (const [peer, query] of this.#queries) {
       // It queries again when it is back.
@@ -81,6 +82,7 @@ export class Completion extends Machine<CompletionParts> {
       if (query.pass !== transfer.pass) transfer.fill(peer)
       query.pass = transfer.pass
       if (transfer.owes(peer)) continue
+      if (graveExchange.owes(peer)) continue
       // A leaving peer may go once its status is durable here, and it has given this peer everything.
       if (membership.view.get(peer)?.status === 'leaving' && (!membership.isKept(peer) || gaps.lacks(peer))) continue
       this.#queries.delete(peer)
@@ -89,7 +91,7 @@ export class Completion extends Machine<CompletionParts> {
   }
 
   #query(): void {
-    const { routing, neighbourhood, discard } = this.parts
+    const { routing, neighbourhood, absence } = this.parts
     const rings = digestOfBoth(routing.rings())
     this.#timer.after(completionMs.look)
     for (const member of neighbourhood.concerned()) {
@@ -100,7 +102,7 @@ export class Completion extends Machine<CompletionParts> {
       const last = this.#queried.get(member)
       if (last?.rings === rings && this.nowMs - last.atMs < completionMs.repeat) continue
       this.#queried.set(member, { rings, atMs: this.nowMs })
-      this.io.send(member, { type: 'transfer-query', rings, refill: discard.refill })
+      this.io.send(member, { type: 'transfer-query', rings, refill: routing.isClosed() ? 0 : absence.count })
     }
     this.#judge()
   }
@@ -116,13 +118,13 @@ export class Completion extends Machine<CompletionParts> {
 
   #judge(): void {
     if (this.#beganAtMs === undefined) return
-    const { routing, neighbourhood, detector, membership, discard } = this.parts
+    const { routing, neighbourhood, detector, membership } = this.parts
     const members = neighbourhood.concerned()
     if (this.nowMs < this.#beganAtMs + completionMs.meet && members.some(member => detector.opinion(member) === 'unknown')) return
     const reachable = members.filter(member => routing.isReachable(member))
     const hasGiven = (member: PeerId): boolean => this.#given.get(member) === digestOfBoth(routing.rings())
     const isAlone = (): boolean => membership.status === 'joining' && keepers(membership.view, routing.self).length === 0
-    if (!(reachable.length === 0 ? isAlone() : reachable.every(hasGiven)) || !discard.isRefilled(hasGiven)) return
+    if (!(reachable.length === 0 ? isAlone() : reachable.every(hasGiven))) return
     this.#beganAtMs = undefined
     this.#timer.stop()
     for (const map of [this.#given, this.#queried, this.#pingedAtMs]) map.clear()

@@ -13,7 +13,7 @@ import type { Membership } from '../membership/membership.ts'
 import type { Neighbourhood } from '../membership/neighbourhood.ts'
 import { digestOfBoth, ownersInBoth, type Rings } from '../membership/rings.ts'
 import type { KeyIndex } from '../partition/key-index.ts'
-import { partitionOfKey, type Routing } from '../partition/routing.ts'
+import type { Routing } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
 
 const askAgainMs = 1000
@@ -90,10 +90,9 @@ export class Gaps extends Machine<GapsParts> {
     this.#query()
   }
 
-  /** A copy was lost. Its absence must not count as "not found" until the other owners have been queried. */
-  lost(key: Uint8Array): void {
+  /** Copies were lost or discarded. Their absence must not count as "not found" until the other owners have been queried. */
+  lost(partition: number): void {
     const { routing } = this.parts
-    const partition = partitionOfKey(routing.ring(), key)
     const owners = ownersInBoth(routing.rings(), partition)
     if (!owners.includes(routing.self)) return
     this.#given.delete(partition)

@@ -3,7 +3,8 @@
  *
  * `m` meta rows by name · `z` spares of some meta rows · `r` replica rows by key · `t` their hashes by position and key · `s` sums of the
  * hashes by partition · `h` hints by target and key · `x` large values by key and dot · `d` tombstones by time and key · `v` member records
- * by peer id · `e` expiring values by time and key · `l` the logs of followed lists · of the store: `k` kept copies by key,
+ * by peer id · `e` expiring values by time and key · `l` the logs of followed lists · `g` graves by position and hash ·
+ * of the store: `k` kept copies by key,
  * `a` the dots of its last edits by key, `o` the entries of the outbox by number, `n` the new rows during a migration.
  *
  * A change of any row is a new format: see `core/stored-format.ts`.
@@ -32,6 +33,7 @@ export const prefixes: {
       | 'edit'
       | 'draft'
       | 'log'
+      | 'grave'
       | 'outbox'
   ]: Uint8Array
 } = {
@@ -42,6 +44,7 @@ export const prefixes: {
   sum: letter('s'),
   hint: letter('h'),
   tombstone: letter('d'),
+  grave: letter('g'),
   member: letter('v'),
   kept: letter('k'),
   expiry: letter('e'),

@@ -36,7 +36,7 @@ export function encodeNote({ timeMs, countedMs, knownMs, confirmedMs, isInDoubt,
   return noteRow.encode({ ...times, isInDoubt, vouchers: [...vouchers].map(([owner, partitions]) => ({ owner, partitions })) })
 }
 
-/** `undefined` for a missing or unreadable note. The peer then counts as new. */
+/** `undefined` for a missing or unreadable note. The peer then counts as away since the cluster began. */
 export function decodeNote(bytes: Uint8Array | undefined): ContactNote | undefined {
   const note = noteRow.decode(bytes)
   return note && { ...note, vouchers: new Map(note.vouchers.map(({ owner, partitions }) => [owner, partitions])) }

@@ -32,6 +32,8 @@ import type { ClusterTime } from '../membership/cluster-time.ts'
 import type { BatchOperation, Effect } from '../machine/effect.ts'
 import type { KeyIndex } from '../partition/key-index.ts'
 import type { MessageOf, PutCall } from '../wire/messages.ts'
+import { recordForRetry, takenDots, takenOf } from './buried-writes.ts'
+import type { Graves } from './graves.ts'
 import type { EpochLease } from './epoch-lease.ts'
 import { freshReplicaId } from '../membership/minting-id.ts'
 import type { Replica } from './replica.ts'
@@ -48,6 +50,7 @@ export interface ReplicaOperationsParts {
   readonly replica: Replica
   readonly lease: EpochLease
   readonly reaped: ReapedKeys
+  readonly graves: Pick<Graves, 'of'>
   readonly time: ClusterTime
   readonly self: PeerId
   readonly gate: { readonly isClient: boolean; isMember(peer: PeerId): boolean }
@@ -112,7 +115,10 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       from: source.peer,
       bytes: bytesAtHand(record),
       apply: row => {
-        const change = this.#merge(source, row, key, isTrusted ? theirs : this.#ofClient(source.peer, theirs, row), listener)
+        const graves = this.parts.graves.of(key)
+        if (graves === 'wait') return graves
+        const taken = takenOf(isTrusted ? theirs : this.#ofClient(source.peer, theirs, row), graves)
+        const change = this.#merge(source, row, key, taken, listener)
         births = this.#countBirth(row, change)
         return change
       },
@@ -151,18 +157,24 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     return listener.takesHints?.(record) === false ? 'hints-full' : undefined
   }
 
-  #mint(from: PeerId, row: LocalRow | undefined, write: PutCall, listener: MintListener): RowChange | 'wait' | Limit {
+  #mint(from: PeerId, held: LocalRow | undefined, write: PutCall, listener: MintListener): RowChange | 'wait' | Limit {
+    const graves = this.parts.graves.of(write.key)
+    if (graves === 'wait') return graves
+    const unearthed = recordForRetry(held, write, graves)
+    const epoch = unearthed && (held?.epoch ?? this.parts.lease.take())
+    if (unearthed !== undefined && epoch === undefined) return 'wait'
+    const row = unearthed === undefined || epoch === undefined ? held : { epoch, minted: held?.minted ?? 0, record: unearthed }
     const record = row?.record ?? this.parts.reaped.contextOf(write.key) ?? emptyRecord
     const earlier = row && (writeOf(record, write.request) ?? this.#metBefore(record, write))
     const repeated = row && earlier && repeat(row, earlier, listener, this.parts.replica.partBytesMax)
     if (repeated !== undefined) return repeated
-    const mint = this.#nextMint(row, record.context, write)
+    const mint = this.#nextMint(row, record.context, takenDots(write.seen, graves))
     if (mint === undefined) return 'wait'
     const dot: Dot = { actor: actorOf(this.mintingId, mint.epoch), counter: mint.minted }
-    const beside = filtered(record.siblings, held => !covers(write.seen.context, held.dot))
+    const beside = filtered(record.siblings, other => !covers(write.seen.context, other.dot))
     const wallTime = hybridTime(
       this.io.now.wallMs,
-      mapped(beside, held => held.wallTime)
+      mapped(beside, other => other.wallTime)
     )
     const clusterMs = this.parts.time.ofWrite(this.io.now)
     const { request, value } = write
@@ -212,7 +224,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
    * Epoch and counter of the next dot; `undefined` until more epochs are leased. A copy begins a new epoch when its counter disagrees with
    * the contexts.
    */
-  #nextMint(row: LocalRow | undefined, held: CausalContext, { seen: { context } }: PutCall): Omit<LocalRow, 'record'> | undefined {
+  #nextMint(row: LocalRow | undefined, held: CausalContext, context: CausalContext): Omit<LocalRow, 'record'> | undefined {
     if (row !== undefined) {
       const last: Dot = { actor: actorOf(this.mintingId, row.epoch), counter: row.minted }
       const next = { epoch: row.epoch, minted: row.minted + 1 }
@@ -248,6 +260,8 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       this.parts.reaped.heldElsewhere(key, theirs)
       return { row, then }
     }
+    // Each of the two copies had lost the other's writes to a grave.
+    if (record.siblings.length === 0) return { row: undefined, then }
     const epoch = row?.epoch ?? this.parts.lease.take()
     if (epoch === undefined) return 'wait'
     return { row: { epoch, minted: row?.minted ?? 0, record }, operations: hints(record), then }

@@ -11,6 +11,7 @@ import {
   comparedPrefixesMax,
   cursorStatesMax,
   frameBytesMax,
+  graveBatchMax,
   keyBytesMax,
   listedEntriesMax,
   messageEntriesMax,
@@ -32,6 +33,7 @@ import { encodeMember, readMember, type MemberRecord, signatureBytesMax } from '
 import { ticketBytesMax } from '../../core/members/ticket.ts'
 import { branchDigestBytes } from '../../core/members/view-branches.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
+import { positionBytes } from '../../core/ring/position.ts'
 import { dotBytesMax, readDot, writeDot } from '../../core/versions/context-codec.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import type { Seen, StoredRecord } from '../../core/versions/record.ts'
@@ -136,6 +138,16 @@ export const parts = {
     entries: list(part(1, 'RoomEntry', codecOf('an entry of a room', roomEntry))),
     gone: list(needed(uint(2)))
   },
+  /** A tombstone that was reaped. */
+  Grave: {
+    /** The position of its key. */
+    place: needed(bytes(1, positionBytes, positionBytes)),
+    /** The cluster time at which it was reaped. */
+    dugMs: uint(2),
+    record: needed(record(3))
+  },
+  /** The sum of the marks of a partition's graves, modulo 2^48; 0 for none. */
+  GraveSum: { partition: uint(1, partitionsMax - 1), sum: uint(2) },
   /** Locks a peer out. */
   Revocation: {
     peer: peer(1),
@@ -156,6 +168,13 @@ const viewEntry = part(1, 'ViewEntry', codecOf('a view entry', parts.ViewEntry))
 const trieNode = part(4, 'TrieNode', codecOf('a trie node', parts.TrieNode))
 const keyStats = part(3, 'KeyStats', codecOf('the figures of a key', parts.KeyStats))
 const reapEntry = part(3, 'ReapEntry', codecOf('a tombstone', parts.ReapEntry))
+/** A grave holds deletes, and nothing else. */
+export const graveCodec: Codec<Grave> = codecOf(
+  'a grave',
+  parts.Grave,
+  ({ record: { siblings } }) => siblings.length > 0 && siblings.every(({ value }) => value === undefined)
+)
+const graveSums = list(part(2, 'GraveSum', codecOf('a sum of graves', parts.GraveSum)))
 const revocation = part(2, 'Revocation', codecOf('a revocation', parts.Revocation))
 const member = nested<MemberRecord>(1, 'Member', (out, said) => out.raw(encodeMember(said)), readMember)
 
@@ -388,7 +407,7 @@ export const messages = {
   /** Asks for all copies that the sender owns in the next ring. Sent by a peer that joins, leaves or has gaps. */
   'transfer-query': message(13, 'member', {
     rings: bothRings(1),
-    /** Identifies the discard after which the sender needs a refill; 0 for none. */
+    /** Changes with each long absence, after which the sender may have dropped copies. */
     refill: uint(2)
   }),
   /** The sender has handed over everything for these rings. This may come long after the query. */
@@ -401,6 +420,32 @@ export const messages = {
   reap: message(15, 'first owner', tombstones, isAboutSome),
   /** The tombstones that the sender holds, or has dropped. */
   reaped: message(16, 'asked', tombstones),
+  /** Version 2. The sums of the sender's graves. The receiver fetches those that it lacks of its own partitions. */
+  'compare-graves': message(120, 'member', { id: id(), sums: graveSums }),
+  'compared-graves': message(121, 'asked', {
+    id: id(),
+    /** The sender's own sums, where it has other graves. */
+    sums: graveSums,
+    /** Partitions that the sender does not own, or of which it may lack graves. */
+    lacking: partitionSet(3)
+  }),
+  /** Version 2. Asks for one page of a partition's graves, in the order of their rows. */
+  'fetch-graves': message(122, 'member', {
+    id: id(),
+    partition: uint(2, partitionsMax - 1),
+    /** The key of the row before the page; empty: from the beginning. */
+    after: bytes(3, 32),
+    /** The key of the page's last row; empty: to the end. */
+    until: bytes(4, 32),
+    /** The marks of the graves of this page that the sender has, 6 bytes each. */
+    known: bytes(5, 6 * graveBatchMax, 6)
+  }),
+  'fetched-graves': message(123, 'asked', {
+    id: id(),
+    graves: list(part(2, 'Grave', graveCodec), graveBatchMax),
+    /** The key of the row after which the next page begins; empty at the end of the partition. */
+    last: bytes(3, 32)
+  }),
   ping: message(17, 'anyone', {
     id: id(),
     /** The latest cluster time that the sender has heard of; 0 where that does not matter. */
@@ -417,7 +462,9 @@ export const messages = {
     /** Of the missed members, those that the sender is connected to. */
     seen: peers(4),
     /** Partitions of which the sender may lack copies. It cannot vouch for these. */
-    gaps: partitionSet(5)
+    gaps: partitionSet(5),
+    /** The sender has the graves of all tombstones that it reaped in this much cluster time. */
+    gravesMs: { ...uint(6), since: 2 }
   }),
   /** The versions of the sender's member records, or only the digests of the view's branches. */
   'view-summary': message(
@@ -526,6 +573,8 @@ export type KeyCopy = ValuesOf<typeof parts.KeyCopy>
 export type ListState = ValuesOf<typeof parts.ListState>
 export type KeyStats = ValuesOf<typeof parts.KeyStats>
 export type TrieNode = ValuesOf<typeof parts.TrieNode>
+export type Grave = ValuesOf<typeof parts.Grave>
+export type GraveSum = ValuesOf<typeof parts.GraveSum>
 export type ReapEntry = ValuesOf<typeof parts.ReapEntry>
 
 const codecs = new Map<string, Codec<Message>>()

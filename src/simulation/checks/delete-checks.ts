@@ -1,30 +1,27 @@
 /**
  * Checks that deletes stay deleted. A tombstone is reaped only after the grace period in true time, whatever the clocks say, and only after
- * every owner has confirmed that exact record. A reaped tombstone is not accepted again, and no value that it deleted exists at the end.
- *
- * Two cases are exempt, write by write: a write still held as a hint when the tombstone was reaped, and a write that a peer keeps after a
- * long absence because it may be the last copy, or because a put that no other peer could take was stored beside it.
- * An acknowledged write outranks a delete.
+ * every owner has confirmed that exact record. A reaped tombstone is not accepted again, and no value that it deleted exists at the end,
+ * whoever held it and however long they were away.
  *
  * Peers that have never met the others have their own cluster time. To the others, their deletes look older by the difference.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { covers, type CausalContext } from '../../core/versions/causal-context.ts'
 import { formatDot } from '../../core/versions/dot.ts'
-import type { PeerId, RequestId } from '../../core/identifiers.ts'
+import type { PeerId } from '../../core/identifiers.ts'
 import { reapedRememberedMs } from '../../core/limits.ts'
 import { emptyRecord, isDeleted, maximalSiblings, recordHash, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, ProtocolEvent } from '../../protocol/machine/effect.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
-import { keyOfRow, parseHintKey, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
+import { keyOfRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { parseTombstoneKey } from '../../protocol/replica/tombstone-index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { describeRecord, keyText } from '../run/trace.ts'
 import { hasSeen } from './safety-checks.ts'
 import { storedRow } from '../cluster/stored-copy.ts'
 
-/** A reaped tombstone, and the run of the peer that remembers it. */
-interface Grave {
+/** A tombstone that was reaped, and the run of the peer that remembers it. */
+interface Reaping {
   readonly context: CausalContext
   readonly startedAtMs: number | undefined
   readonly atMs: number
@@ -44,24 +41,18 @@ export class DeleteChecks {
   readonly #parts: DeleteChecksParts
   /** Copies that are nothing but tombstones. */
   readonly #tombstones = new Map<string, StoredRecord>()
-  readonly #graves = new Map<string, Grave>()
+  readonly #reapings = new Map<string, Reaping>()
   /** Virtual time at which each delete was first on a disk. */
   readonly #deletedAtMs = new Map<string, number>()
   /** How far the cluster time of disconnected peers was ahead at each delete. */
   readonly #leadMs = new Map<string, number>()
   /** Hashes of the tombstones that a peer was told to drop, or told others to drop, by peer and key. */
   readonly #orders = new Map<string, Set<string>>()
-  readonly #mayReturn = new Set<RequestId>()
   /** Copies that were reaped, and that were discarded. */
   readonly counts: { reaped: number; discarded: number } = { reaped: 0, discarded: 0 }
 
   constructor(parts: DeleteChecksParts) {
     this.#parts = parts
-  }
-
-  /** Deleted writes that are allowed to reappear. */
-  get mayReturn(): ReadonlySet<RequestId> {
-    return this.#mayReturn
   }
 
   /** A peer sends a message. */
@@ -90,10 +81,6 @@ export class DeleteChecks {
   reported(peer: PeerId, event: ProtocolEvent): void {
     if (event.type === 'tombstone-reaped') this.#reaped(peer, event.key, event.record)
     else if (event.type === 'key-discarded') this.counts.discarded += 1
-    else if (event.type === 'key-kept') this.#excuse(peer, event.key)
-    else if (event.type === 'hint-stored' && this.#parts.cluster.peer(peer).ringPeer?.isClosed() === true) this.#excuse(peer, event.key)
-    else if (event.type === 'counted' && event.name === 'absence.kept')
-      for (const { key } of this.#parts.cluster.peer(peer).storage.rows(prefixes.row)) this.#excuse(peer, keyOfRow(key))
   }
 
   /** Tombstones that are left anywhere. */
@@ -142,10 +129,10 @@ export class DeleteChecks {
 
   /** Within one run a peer remembers what it reaped for a while, and must not store it again. */
   #checkNew(peer: PeerId, key: Uint8Array, record: StoredRecord): void {
-    const grave = this.#graves.get(nameOf(peer, key))
-    if (grave === undefined || grave.startedAtMs !== this.#parts.cluster.peer(peer).startedAtMs) return
-    if (this.#parts.cluster.time.nowMs - grave.atMs >= reapedRememberedMs) return
-    if (record.siblings.every(({ dot }) => covers(grave.context, dot)))
+    const reaping = this.#reapings.get(nameOf(peer, key))
+    if (reaping === undefined || reaping.startedAtMs !== this.#parts.cluster.peer(peer).startedAtMs) return
+    if (this.#parts.cluster.time.nowMs - reaping.atMs >= reapedRememberedMs) return
+    if (record.siblings.every(({ dot }) => covers(reaping.context, dot)))
       this.#parts.found(`${peer} takes back what it reaped of ${keyText(key)}: ${describeRecord(record)}`)
   }
 
@@ -158,12 +145,11 @@ export class DeleteChecks {
     // Tolerates small differences in cluster time.
     if (ageMs + leadMs < (graceMs * 9) / 10) found(`${peer} forgot a delete of ${keyText(key)} after ${ageMs} ms`)
     const { startedAtMs } = cluster.peer(peer)
-    this.#graves.set(nameOf(peer, key), { context: record.context, startedAtMs, atMs: cluster.time.nowMs })
+    this.#reapings.set(nameOf(peer, key), { context: record.context, startedAtMs, atMs: cluster.time.nowMs })
     const owners = cluster.owners(keyText(key), peer)
     for (const owner of owners) this.#checkOwner(peer, owner, key, record)
     if (owners.length > 1 && this.#orders.get(nameOf(peer, key))?.has(recordHash(record)) !== true)
       this.#parts.found(`${peer} reaped ${describeRecord(record)} of ${keyText(key)}, which nobody ordered`)
-    for (const other of cluster.peers) if (this.#hasHint(other, key)) this.#excuse(other, key)
   }
 
   /** Each owner must hold the tombstone, a successor of it, or nothing. */
@@ -176,20 +162,9 @@ export class DeleteChecks {
     this.#parts.found(`${peer} reaped ${keyText(key)}, and its owner ${owner} holds ${held} instead of ${describeRecord(record)}`)
   }
 
-  /** Allows a peer's whole copy of a key to reappear. Copies are kept and handed off whole, including older deletes. */
-  #excuse(peer: PeerId, key: Uint8Array): void {
-    for (const { request } of this.#copy(peer, key)?.siblings ?? []) this.#mayReturn.add(request)
-  }
-
   #copy(peer: PeerId, key: Uint8Array): StoredRecord | undefined {
     const row = this.#parts.cluster.peer(peer).storage.get(rowKey(key))
     return row === undefined ? undefined : storedRow(row).record
-  }
-
-  #hasHint(peer: PeerId, key: Uint8Array): boolean {
-    const mapKey = toMapKey(key)
-    const { storage } = this.#parts.cluster.peer(peer)
-    return storage.rows(prefixes.hint).some(row => toMapKey(parseHintKey(row.key)?.key ?? row.key) === mapKey)
   }
 }
 

@@ -176,9 +176,9 @@ export class SafetyChecks {
 
   /**
    * Checks the owners' final record of a key. It must hold exactly the maximal elements of the true history: all acknowledged, stored and
-   * reaped writes. Deleted writes in `mayReturn` are tolerated.
+   * reaped writes.
    */
-  finalState(key: string, record: WholeRecord, mayReturn: ReadonlySet<RequestId> = new Set()): void {
+  finalState(key: string, record: WholeRecord): void {
     this.#checkInvented(key, record)
     const present = new Set(maximalSiblings(record).map(({ request }) => request))
     const writes = this.#history.of(key)
@@ -190,7 +190,7 @@ export class SafetyChecks {
         this.#problem(`LOST: ${nameOf(write)} was acknowledged, is not in the final state and nobody who wrote it had seen it`)
     const deleted = this.#history.pastOf(reaped.map(({ request }) => request))
     for (const request of present) {
-      if (expected.has(request) || (deleted.has(request) && mayReturn.has(request))) continue
+      if (expected.has(request)) continue
       const others = [...present].filter(other => other !== request)
       if (deleted.has(request) && !this.#history.pastOf(others).has(request))
         this.#problem(

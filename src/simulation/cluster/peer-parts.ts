@@ -36,6 +36,8 @@ export interface PeerProfile {
   readonly keysMax?: number
   /** Bytes of hints for one peer. @default `hintBytesPerTargetMax` */
   readonly hintBytesMax?: number
+  /** Bytes of graves. @default `gravesBytesMaxDefault` */
+  readonly gravesBytesMax?: number
   /** Siblings of one copy. @default the protocol's limit */
   readonly heldSiblingsMax?: number
 }

@@ -174,6 +174,7 @@ export class PeerRun {
       starts: ringPeer => {
         this.ringPeer = ringPeer
         ringPeer.hints.bytesMax = this.#host.parts.profile.hintBytesMax ?? ringPeer.hints.bytesMax
+        ringPeer.graves.bytesMax = this.#host.parts.profile.gravesBytesMax ?? ringPeer.graves.bytesMax
         ringPeer.reserves.siblingsMax = this.#host.parts.profile.heldSiblingsMax ?? ringPeer.reserves.siblingsMax
       },
       performs: effect => !this.isOver && this.#host.survives() && this.#performs(effect),

@@ -176,7 +176,7 @@ class Simulation {
 
   #checkFinalState(): void {
     for (const key of this.#workload.keys) {
-      this.#checks.finalState(key, agreedRecord(this.#cluster, key) ?? emptyRecord, this.#deletes?.mayReturn)
+      this.#checks.finalState(key, agreedRecord(this.#cluster, key) ?? emptyRecord)
     }
     this.#set.finalState()
   }

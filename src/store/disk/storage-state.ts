@@ -16,7 +16,6 @@ import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
 import { contactKey } from '../../protocol/membership/contact-note.ts'
 import { expiryMark } from '../../protocol/replica/tombstone-index.ts'
 import { joinKey } from './remembered-join.ts'
-import { discardKey } from '../../protocol/absence/discard.ts'
 import { replicaIdKey } from '../../protocol/membership/membership.ts'
 import { mintingIdKey } from '../../protocol/membership/minting-id.ts'
 import {
@@ -31,7 +30,6 @@ import {
   spareKey
 } from '../../protocol/machine/storage-layout.ts'
 import { settledRingKey } from '../../protocol/handoff/transfer.ts'
-import type { RingPeerOptions } from '../../protocol/ring-peer.ts'
 import { firstIntact, intactRows, intactValues, readOrDamaged } from './intact-rows.ts'
 import { formatKeys, formatOf, markFormat, migrateFrom } from './row-format.ts'
 import { distrustIndex, ensureIndexed, storedSums } from './stored-index.ts'
@@ -65,7 +63,7 @@ export interface StorageState {
   readonly view: MembershipView
   readonly epochLease: number
   readonly settledRing: string
-  readonly absenceRows: RingPeerOptions['absenceRows']
+  readonly contactRow: Uint8Array | undefined
   readonly hintRows: readonly StorageRow[]
   readonly revocationRows: readonly StorageRow[]
   /** The minting id that the last run saved for this one. */
@@ -213,7 +211,7 @@ function unknownPeerError(location: string): StoreError {
   return new StoreError('ERR_RECORD_CORRUPT', message, { details: { location } })
 }
 
-type Memory = Pick<StorageState, 'replica' | 'epochLease' | 'settledRing' | 'absenceRows' | 'mintingId'>
+type Memory = Pick<StorageState, 'replica' | 'epochLease' | 'settledRing' | 'contactRow' | 'mintingId'>
 
 /** Loads the replica's bookkeeping. Discards all of it if any part was lost. */
 async function loadMemory(
@@ -221,19 +219,18 @@ async function loadMemory(
   random: Random,
   damaged: (key: Uint8Array) => void
 ): Promise<{ readonly memory: Memory; readonly made: readonly StorageOperation[] }> {
-  const keys = [replicaIdKey, epochLeaseKey, settledRingKey, contactKey, discardKey, mintingIdKey] as const
+  const keys = [replicaIdKey, epochLeaseKey, settledRingKey, contactKey, mintingIdKey] as const
   const rows = await Promise.all(keys.map(key => readOrDamaged(storage, key, damaged)))
-  const [replica, lease, settled, contact, discard, mintingId] = rows
+  const [replica, lease, settled, contact, mintingId] = rows
   const isLost = storage.status().recovered > 0 || replica === 'damaged' || lease === 'damaged' || settled === 'damaged'
-  // A damaged contact row still shows that there was contact. An empty value means a long absence.
-  const absenceRows = { contact: contact === 'damaged' ? new Uint8Array(0) : contact, discard: unless(discard) }
-  if (replica === undefined && !isLost) return newMemory(random, undefined, absenceRows)
-  if (isLost || replica === undefined) return newMemory(random, await firstEpochBehindCopies(storage, damaged), absenceRows)
+  const contactRow = unless(contact)
+  if (replica === undefined && !isLost) return newMemory(random, undefined, contactRow)
+  if (isLost || replica === undefined) return newMemory(random, await firstEpochBehindCopies(storage, damaged), contactRow)
   const memory: Memory = {
     replica: textOf(replica) as ReplicaId,
     epochLease: lease === undefined ? 1 : decodeNumber(lease),
     settledRing: settled === undefined ? '' : textOf(settled),
-    absenceRows,
+    contactRow,
     mintingId: unless(mintingId)
   }
   return { memory, made: [] }
@@ -243,7 +240,7 @@ async function loadMemory(
 function newMemory(
   random: Random,
   firstEpoch: number | undefined,
-  absenceRows: RingPeerOptions['absenceRows']
+  contactRow: Uint8Array | undefined
 ): { readonly memory: Memory; readonly made: readonly StorageOperation[] } {
   const replica = toHex(random.bytes(8)) as ReplicaId
   const epochLease = firstEpoch ?? anyEpoch(replica)
@@ -252,7 +249,7 @@ function newMemory(
     { type: 'put', key: epochLeaseKey, value: encodeNumber(epochLease) }
   ]
   return {
-    memory: { replica, epochLease, settledRing: '', absenceRows, mintingId: undefined },
+    memory: { replica, epochLease, settledRing: '', contactRow, mintingId: undefined },
     made
   }
 }

@@ -4,7 +4,7 @@ import { contextSeal, type ContextSeal } from '../../core/versions/context-token
 import type { ReplicaId } from '../../core/identifiers.ts'
 import { isGone } from '../../core/members/member-record.ts'
 import { prng } from '../../core/prng.ts'
-import { membersMax, partBytesMaxDefault } from '../../core/limits.ts'
+import { gravesBytesMaxDefault, membersMax, partBytesMaxDefault } from '../../core/limits.ts'
 import type { Identity } from '../../ports/identity.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
 import { mintingIdOf } from '../../protocol/membership/minting-id.ts'
@@ -68,7 +68,8 @@ export function createRingPeer(
     evictAfterMs,
     settling: { weight, settleMs: options.settleMs },
     tombstoneGraceMs,
-    absenceRows: state.absenceRows,
+    contactRow: state.contactRow,
+    gravesBytesMax: Math.min(gravesBytesMaxDefault, (options.storageBytesMax ?? Number.POSITIVE_INFINITY) / 8),
     ...sharedWork(platform.inspection)
   })
   ringPeer.inspector = platform.inspector?.(ringPeer)

@@ -10,10 +10,10 @@ import { isTableSound, rescueTable } from '../../../src/adapters/filesystem/salv
 import { pack, unpack, type Packed } from '../../../src/adapters/indexeddb/packed-rows.ts'
 import * as checksummed from '../../../src/adapters/rows/row-checksum.ts'
 import type { ReplicaId } from '../../../src/core/identifiers.ts'
-import { extentRow } from '../../../src/protocol/absence/discard.ts'
 import { decodeNumber, decodeRow, encodeNumber, encodeRow, hintKey, parseHintKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { noteRow } from '../../../src/protocol/membership/contact-note.ts'
 import { leftRow } from '../../../src/protocol/membership/minting-id.ts'
+import { graveTimesRow } from '../../../src/protocol/replica/grave-rows.ts'
 import { encodeSum, sumOfRow } from '../../../src/protocol/partition/partition-sums.ts'
 import { parseTombstoneKey, tombstoneKey } from '../../../src/protocol/replica/tombstone-index.ts'
 import { rowCodec } from '../../../src/protocol/wire/fields.ts'
@@ -98,7 +98,7 @@ export const targets: readonly Target[] = [
   rows('closing note', { encode: encodeClosingNote, decode: decodeClosingNote }, [new Map([['000003.log', 77]])]),
   jsonRows('cluster description', parseDescription, ['shop', 1024, 3]),
   jsonRows('presence', bytes => heartbeatsOf(Buffer.from(bytes).toString()), [{ id: 'a', peerId, count: 1, name: 'Ada', state: { x: 1 } }]),
-  rows('extent of a discard', extentRow, [{ keptFrom: 7, partitions }]),
+  rows('times of graves', graveTimesRow, [{ beganMs: 7, forgottenMs: 1e9 }]),
   rows('minting id', leftRow, [{ id: 'ab'.repeat(8) as ReplicaId, run: '1.2', wallMs: 1e12 }]),
   rows('revocation', rowCodec('a revocation', parts.Revocation), [
     { peer: peerId, atMs: 1e12, wasMember: true, issuer: peerId, signature: signer.sign(key), ticket: replicaTicket }

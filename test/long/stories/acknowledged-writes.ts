@@ -14,18 +14,17 @@ export class AcknowledgedWrites {
   readonly #all: TrueWrite[] = []
   /** Requests that were sent more than once. */
   readonly #repeated = new Set<RequestId>()
-  /** Writes that another peer kept for an owner. */
-  readonly #hinted = new Set<RequestId>()
   /** Writes that were not yet on the disks of all owners when a disk was lost. */
   readonly #exposed = new Set<RequestId>()
   /** Since when the cluster has been at rest with nothing but joins and leaves after it; `undefined` once something else has happened. */
   #calmSinceMs: number | undefined = 0
   /** Writes that were acknowledged before this time are on the disks of all owners. */
   #lastRestMs = 0
-  readonly #graceMs: number
+  readonly #forgetsGraves: boolean
 
-  constructor(graceMs: number) {
-    this.#graceMs = graceMs
+  /** Without graves, a deleted value may return. No acknowledged write may be lost even then. */
+  constructor(forgetsGraves: boolean) {
+    this.#forgetsGraves = forgetsGraves
   }
 
   begin(request: RequestId, key: string, value: string | undefined, seen: ReadonlySet<RequestId>): TrueWrite {
@@ -44,7 +43,6 @@ export class AcknowledgedWrites {
     if (answer.status === 'ok') {
       write.acknowledgedBy = new Map([...answer.acknowledged.map(peer => [peer, nowMs] as const), ...write.acknowledgedBy])
       write.state = 'acknowledged'
-      if (answer.hinted.length > 0) this.#hinted.add(write.request)
     } else write.state = stateAfterFailure(write.state, answer.mayHaveHappened || this.#repeated.has(write.request))
   }
 
@@ -86,25 +84,23 @@ export class AcknowledgedWrites {
   }
 
   /** What a key holds at the end, when everything is at rest. */
-  finalState(key: string, values: readonly string[], nowMs: number): void {
+  finalState(key: string, values: readonly string[]): void {
     for (const write of this.#missingIn(key, values)) this.problems.push(`LOST: ${key} ends without ${nameOf(write)}`)
     if (new Set(values).size < values.length) this.problems.push(`TWICE: ${key} ends with ${values.map(shortened).join(', ')}`)
     for (const value of values) {
       const write = this.#history.of(key).find(each => each.value === value)
       if (write === undefined || write.state === 'refused') this.problems.push(`INVENTED: ${key} ends with ${shortened(value)}`)
-      else this.#checkReplaced(write, nowMs)
+      else this.#checkReplaced(write)
     }
   }
 
-  #checkReplaced(write: TrueWrite, nowMs: number): void {
+  #checkReplaced(write: TrueWrite): void {
     const writes = this.#history.of(write.key)
     const isRepeated = this.#repeated.has(write.request)
     // A retried request may come back when more writes followed than a context names.
     if (isRepeated && writes.length - writes.indexOf(write) > seenWritesMax) return
     const replacing = writes.filter(({ state, seen }) => state === 'acknowledged' && seen.has(write.request))
-    // A write that one peer acknowledged alone, or held as a hint, may reappear after an absence beyond the grace period.
-    const isForgotten = replacing.some(later => later.value === undefined && acknowledgedAtMs(later) + this.#graceMs < nowMs)
-    if (isForgotten && (isRepeated || this.#hinted.has(write.request))) return
+    if (this.#forgetsGraves && replacing.some(({ value }) => value === undefined)) return
     const later = replacing.find(each => !this.#mayBeLost(each))
     if (later !== undefined) this.problems.push(`RETURNED: ${write.key} ends with ${nameOf(write)}, which was replaced by ${nameOf(later)}`)
   }

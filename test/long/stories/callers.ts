@@ -19,6 +19,7 @@ const largeValueBytes = 900
 const repeatWithinMs = 20_000
 
 export class Callers {
+  readonly quietKeys: string[] = []
   readonly #cluster: Cluster
   readonly #random: Prng
   readonly #writes: AcknowledgedWrites
@@ -46,6 +47,20 @@ export class Callers {
 
   get isDone(): boolean {
     return this.#isOver && this.#unanswered === 0
+  }
+
+  /** Writes a key that the callers otherwise leave alone, so that a delete of it gets old enough to be reaped. */
+  writeQuietKey(): string {
+    const key = `quiet ${this.quietKeys.length}`
+    this.quietKeys.push(key)
+    const peer = this.#drawPeer()
+    if (peer !== undefined) this.#write(peer, key, nothing, false, new Map())
+    return key
+  }
+
+  /** Deletes what a read through `peer` shows. */
+  delete(peer: PeerId, key: string): void {
+    this.#read(peer, key, shown => this.#write(peer, key, shown, true, new Map()))
   }
 
   #actLater(): void {

@@ -63,6 +63,11 @@ export class Scene {
     return Math.round(graceMs * (0.5 + 2.5 * this.random.fraction()))
   }
 
+  /** Long enough for an eviction, a delete, and the reaping of its tombstone. */
+  drawReapingOutageMs(): number {
+    return Math.round(Math.min(this.setting.tombstoneGraceMs, outlivedGraceMsMax) * (1.5 + this.random.fraction()))
+  }
+
   /** Reconnects absent peers for a few seconds, or too briefly to hand off all their offline writes. */
   async meetBriefly(): Promise<void> {
     await this.runUpTo(this.isOneIn(2) ? 100 : 3000)
@@ -107,6 +112,17 @@ export class Scene {
     this.writes.disturbed()
     this.cluster.network.isolate(peer)
     this.cluster.time.after(forMs, () => this.cluster.network.reconnect(peer))
+  }
+
+  /** These peers reach each other, and nobody else. */
+  cutOffTogether(group: readonly PeerId[], forMs: number): void {
+    this.tell(`${group.join(' and ')} are cut off together for ${seconds(forMs)}`)
+    this.writes.disturbed()
+    this.cluster.partition(
+      group,
+      this.members().filter(peer => !group.includes(peer))
+    )
+    this.cluster.time.after(forMs, () => this.cluster.heal())
   }
 
   /**

@@ -3,9 +3,10 @@
  * step.
  */
 import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { Callers } from './callers.ts'
 import type { Scene } from './scene.ts'
 
-export type Step = (scene: Scene) => Promise<void>
+export type Step = (scene: Scene, callers: Callers) => Promise<void>
 
 const outage: Step = async scene => {
   const forMs = scene.drawOutageMs()
@@ -118,6 +119,40 @@ const eviction: Step = async scene => {
   await scene.runUpTo(40_000)
 }
 
+/**
+ * One peer is away, so others stand in for it. Then a second goes with its hints, or the two stay in touch with each other. Both are
+ * evicted, the writes are deleted, and the tombstones are reaped before the two are back.
+ */
+export const deletesWithoutThem: Step = async (scene, callers) => {
+  const { cluster } = scene
+  const awayMs = scene.drawReapingOutageMs()
+  const first = scene.anyMember()
+  const second = scene.anyoneBut(first) ?? first
+  const others = (): readonly PeerId[] => scene.members().filter(peer => peer !== first && peer !== second)
+  const writeSome = async (): Promise<readonly string[]> => {
+    const keys = Array.from({ length: 4 }, () => callers.writeQuietKey())
+    await scene.runUpTo(5000)
+    return keys
+  }
+  const keys = [...(await writeSome())]
+  const areTogether = scene.isOneIn(3)
+  if (!areTogether) scene.takeAway(first, awayMs)
+  keys.push(...(await writeSome()))
+  if (areTogether) scene.cutOffTogether([first, second], awayMs)
+  else scene.takeAway(second, awayMs)
+  await cluster.run(6000)
+  const deleter = others().find(peer => cluster.peer(peer).ringPeer?.status === 'up' && !cluster.peer(peer).isPaused)
+  if (deleter === undefined) return
+  scene.tell(`${deleter} evicts ${first} and ${second}, and deletes ${keys.length} keys`)
+  for (const peer of [first, second]) cluster.peer(deleter).evict(peer)
+  await cluster.run(5000)
+  for (const key of keys) callers.delete(deleter, key)
+  await cluster.run(awayMs / 2)
+  if (scene.isOneIn(2)) scene.join()
+  if (scene.isOneIn(2)) scene.leave()
+  await cluster.run(awayMs / 2)
+}
+
 const rest: Step = async scene => {
   await scene.rest()
   await scene.runUpTo(20_000)
@@ -137,6 +172,7 @@ export const steps: readonly Step[] = [
   change,
   otherProfile,
   eviction,
+  deletesWithoutThem,
   rest,
   rest
 ]

@@ -37,7 +37,7 @@ export async function runStory({ seed, steps: asked }: StoryOptions): Promise<St
   const random = prng(`story ${seed}`)
   const setting = drawSetting(random.fork('setting'))
   const cluster = await simulateCluster({ ...setting, seed: `story ${seed}` })
-  const writes = new AcknowledgedWrites(setting.tombstoneGraceMs)
+  const writes = new AcknowledgedWrites(setting.forgetsGraves)
   const { problems } = writes
   cluster.observer = {
     threw: (peer, error) => problems.push(`BROKE: ${peer}: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`)
@@ -46,11 +46,11 @@ export async function runStory({ seed, steps: asked }: StoryOptions): Promise<St
   scene.tell(describeSetting(setting))
   const callers = new Callers(cluster, random.fork('callers'), writes, keys)
   callers.start()
-  for (const step of asked ?? drawSteps(random.fork('steps'))) await step(scene)
+  for (const step of asked ?? drawSteps(random.fork('steps'))) await step(scene, callers)
   callers.stop()
   await scene.rest()
   if (!(await cluster.runUntil(() => callers.isDone, answeredWithinMs))) problems.push('UNANSWERED: some calls never end')
-  await checkEnd(cluster, writes)
+  await checkEnd(cluster, writes, [...keys, ...callers.quietKeys])
   return { problems, steps: scene.told }
 }
 
@@ -59,16 +59,16 @@ function drawSteps(random: Prng): readonly Step[] {
 }
 
 /** All copies are equal, and show what they must, one by one and as a list. */
-async function checkEnd(cluster: Cluster, writes: AcknowledgedWrites): Promise<void> {
+async function checkEnd(cluster: Cluster, writes: AcknowledgedWrites, written: readonly string[]): Promise<void> {
   const { problems } = writes
   // Reads of all owners may fail where messages are lost.
   cluster.network.quality = goodNetwork
-  for (const divergence of divergences(cluster, keys)) problems.push(`DIVERGED: ${divergence}`)
+  for (const divergence of divergences(cluster, written)) problems.push(`DIVERGED: ${divergence}`)
   const reader = cluster.running()[0]?.peer
   if (reader === undefined) return
-  for (const key of keys) {
+  for (const key of written) {
     const { status, values } = await cluster.get(reader, key, { quorum: cluster.configuration.replicas })
-    if (status === 'ok') writes.finalState(key, values, cluster.time.nowMs)
+    if (status === 'ok') writes.finalState(key, values)
     else problems.push(`UNREADABLE: ${reader} cannot read ${key}`)
   }
   for (const wrong of await listProblems(cluster, list, listKeys, callMs)) problems.push(`LIST: ${wrong.replaceAll(/\.{4,}/g, '')}`)

@@ -5,7 +5,6 @@ import type { PeerId } from '../../../src/core/identifiers.ts'
 import { epochLeaseKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { contactKey } from '../../../src/protocol/membership/contact-note.ts'
 
-import { discardKey } from '../../../src/protocol/absence/discard.ts'
 import type { PeerProfile } from '../../../src/simulation/cluster/peer-parts.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { valuesOf } from '../../../src/simulation/run/client-call.ts'
@@ -19,9 +18,16 @@ const graceMs = 120_000
 const evictedWithinMs = 80_000
 
 /** Four peers, of which cyd is a tab: it is taken out of the ring when it stays away. */
-function withTab(): Promise<Cluster> {
-  return clusterOf(4, { tombstoneGraceMs: graceMs, evictAfterMs: 20_000, profile: index => ({ durable: index !== 2 }) })
+function withTab(profile: PeerProfile = {}): Promise<Cluster> {
+  return clusterOf(4, { tombstoneGraceMs: graceMs, evictAfterMs: 20_000, profile: index => ({ ...profile, durable: index !== 2 }) })
 }
+
+/** Such peers forget every grave at once, so one that returns has to discard its copies. */
+const withoutGraves: PeerProfile = { gravesBytesMax: 0 }
+const withAndWithoutGraves = [
+  ['with', {}],
+  ['without', withoutGraves]
+] as const
 
 /** A key of which cyd is an owner, written and settled everywhere. */
 async function ownedByTab(cluster: Cluster, name = 'k'): Promise<string> {
@@ -67,8 +73,8 @@ function toldBy(cluster: Cluster, peer: PeerId): Set<string> {
 }
 
 describe('a peer that returns after more than the grace period', () => {
-  test('resurrects nothing, and sends its stale copies to no peer', async () => {
-    const cluster = await withTab()
+  test.each(withAndWithoutGraves)('resurrects nothing, and sends its stale copies to no peer (%s graves)', async (_, profile) => {
+    const cluster = await withTab(profile)
     const key = await ownedByTab(cluster)
     await cluster.run(20_000)
     cluster.crash(cyd)
@@ -84,7 +90,7 @@ describe('a peer that returns after more than the grace period', () => {
   })
 
   test('and stopped right after others had written does not mistake their writes for its own', async () => {
-    const cluster = await withTab()
+    const cluster = await withTab(withoutGraves)
     await cluster.run(20_000)
     const key = await ownedByTab(cluster)
     await cluster.run(1000)
@@ -96,20 +102,23 @@ describe('a peer that returns after more than the grace period', () => {
     expect(holders(cluster, key)).toEqual([])
   })
 
-  test('and is read before it meets anybody, shows no deleted value, and repairs nobody with it', async () => {
-    const cluster = await withTab()
-    const key = await ownedByTab(cluster)
-    await cluster.run(20_000)
-    cluster.crash(cyd)
-    await deleteAndForget(cluster, key)
-    const told = toldBy(cluster, cyd)
-    cluster.start(cyd)
-    await cluster.runUntil(() => cluster.peer(cyd).ringPeer !== undefined)
-    expect((await cluster.get(cyd, key)).values).toEqual([])
-    expect(await cluster.settle()).toBe(true)
-    await cluster.run(30_000)
-    expect([...told]).toEqual([])
-  })
+  test.each(withAndWithoutGraves)(
+    'and is read before it meets anybody, shows no deleted value, and repairs nobody with it (%s graves)',
+    async (_, profile) => {
+      const cluster = await withTab(profile)
+      const key = await ownedByTab(cluster)
+      await cluster.run(20_000)
+      cluster.crash(cyd)
+      await deleteAndForget(cluster, key)
+      const told = toldBy(cluster, cyd)
+      cluster.start(cyd)
+      await cluster.runUntil(() => cluster.peer(cyd).ringPeer !== undefined)
+      expect((await cluster.get(cyd, key)).values).toEqual([])
+      expect(await cluster.settle()).toBe(true)
+      await cluster.run(30_000)
+      expect([...told]).toEqual([])
+    }
+  )
 
   test('with a hint for another key shows no deleted value', async () => {
     const cluster = await withTab()
@@ -181,26 +190,29 @@ describe('a peer that returns after more than the grace period', () => {
     }
   )
 
-  test('stays joining until it has received the copies that it owns', async () => {
-    const cluster = await withTab()
+  test.each([
+    ['drops only what was deleted', {}, 1],
+    ['discards all where graves are forgotten', withoutGraves, 41]
+  ])('%s, and stays joining until it has the copies that it owns', async (_, profile, discarded) => {
+    const cluster = await withTab(profile)
+    const deleted = await ownedByTab(cluster)
     const keys = await inTurn(
       Array.from({ length: 40 }, (_, index) => `many ${index} `),
       name => ownedByTab(cluster, name)
     )
     await cluster.run(20_000)
     cluster.crash(cyd)
-    await cluster.run(graceMs * 2)
+    await deleteAndForget(cluster, deleted)
     const before = cluster.peer(cyd).storage.snapshot()
     const counts = countReports(cluster)
     cluster.start(cyd)
     expect(await cluster.runUntil(() => cluster.peer(cyd).ringPeer?.status === 'joining')).toBe(true)
     expect(await cluster.runUntil(() => cluster.peer(cyd).ringPeer?.status === 'up')).toBe(true)
-    expect(counts.get('key-discarded')).toBe(40)
+    expect(counts.get('key-discarded')).toBe(discarded)
     expect(before.size).toBeGreaterThan(40)
     for (const key of keys) if (cluster.owners(key).includes(cyd)) expect(cluster.copyValues(cyd, key)).toEqual(['old'])
     await cluster.settle()
     await cluster.run(100)
-    expect(cluster.peer(cyd).storage.get(discardKey)).toBeUndefined()
     expect(divergences(cluster, keys)).toEqual([])
   })
 
@@ -218,30 +230,35 @@ describe('a peer that returns after more than the grace period', () => {
     expect(holders(cluster, key)).toEqual([])
   })
 
-  test('keeps the hinted writes that it made alone, and hands them off to the owners', async () => {
-    const cluster = await withTab()
-    const key = await ownedByTab(cluster)
-    await cluster.run(20_000)
-    cluster.partition([cyd], [ada, ben, dee])
-    await cluster.run(20_000)
-    const offline = Array.from({ length: 12 }, (_, index) => `offline ${index}`)
-    for (const name of offline) expect((await cluster.put(cyd, name, name, { quorum: 1 })).acknowledged).toEqual([cyd])
-    await deleteAndForget(cluster, key)
-    cluster.heal()
-    expect(await cluster.settle()).toBe(true)
-    await cluster.run(30_000)
-    for (const name of offline) expect((await cluster.get(ada, name, { quorum: 3 })).values).toEqual([name])
-    expect(holders(cluster, key)).toEqual([])
-    expect(hintsLeft(cluster)).toBe(0)
-    expect(divergences(cluster, [key, ...offline])).toEqual([])
-  })
+  test.each(withAndWithoutGraves)(
+    'keeps the hinted writes that it made alone, and hands them off to the owners (%s graves)',
+    async (_, profile) => {
+      const cluster = await withTab(profile)
+      const key = await ownedByTab(cluster)
+      await cluster.run(20_000)
+      cluster.partition([cyd], [ada, ben, dee])
+      await cluster.run(20_000)
+      const offline = Array.from({ length: 12 }, (_, index) => `offline ${index}`)
+      for (const name of offline) expect((await cluster.put(cyd, name, name, { quorum: 1 })).acknowledged).toEqual([cyd])
+      await deleteAndForget(cluster, key)
+      cluster.heal()
+      expect(await cluster.settle()).toBe(true)
+      await cluster.run(30_000)
+      for (const name of offline) expect((await cluster.get(ada, name, { quorum: 3 })).values).toEqual([name])
+      expect(holders(cluster, key)).toEqual([])
+      expect(hintsLeft(cluster)).toBe(0)
+      expect(divergences(cluster, [key, ...offline])).toEqual([])
+    }
+  )
 
   test.each([0, 1, 3])(
     'keeps a write that it acknowledged alone just before it went down, without a hint, over %i further starts',
     async starts => {
       // Tabs only: servers would coordinate, so a tab would never unknowingly hold the only copy of a write.
-      const cluster = await clusterOf(4, { tombstoneGraceMs: graceMs, evictAfterMs: 20_000, profile: () => ({ durable: false }) })
+      const profile = (): PeerProfile => ({ ...withoutGraves, durable: false })
+      const cluster = await clusterOf(4, { tombstoneGraceMs: graceMs, evictAfterMs: 20_000, profile })
       const key = cluster.keyWhere(([first]) => first === cyd)
+      const deleted = await ownedByTab(cluster, 'deleted ')
       await cluster.put(ada, key, 'old', { quorum: 3 })
       await cluster.run(20_000)
       const { quality } = cluster.network
@@ -257,7 +274,7 @@ describe('a peer that returns after more than the grace period', () => {
       }
       cluster.heal()
       cluster.network.quality = quality
-      await cluster.run(evictedWithinMs + graceMs * 2)
+      await deleteAndForget(cluster, deleted)
       expect((await cluster.get(ada, key)).values).toEqual(['old'])
       cluster.start(cyd)
       expect(await cluster.settle()).toBe(true)
@@ -294,9 +311,9 @@ describe('a peer that returns after more than the grace period', () => {
     expect(await cluster.get(cyd, key, { quorum: 1 })).toMatchObject({ status: 'ok', values: ['old'] })
   })
 
-  test('that crashes at any effect of its return resurrects nothing', async () => {
+  test.each(withAndWithoutGraves)('that crashes at any effect of its return resurrects nothing (%s graves)', async (_, profile) => {
     for (const effect of sweep(60)) {
-      const cluster = await withTab()
+      const cluster = await withTab(profile)
       const key = await ownedByTab(cluster)
       await cluster.run(20_000)
       cluster.crash(cyd)
@@ -475,7 +492,7 @@ test.each([100, 1500, 6000])(
   }
 )
 
-test.each([1000, 3000, 10_000])(
+test.each([300, 1000, 10_000])(
   'a tab that was open for %i ms resurrects nothing that was deleted during its long absence',
   async visitMs => {
     const cluster = await clusterOf(3, { tombstoneGraceMs: graceMs, evictAfterMs: 20_000, trace: false })
@@ -496,29 +513,26 @@ test.each([1000, 3000, 10_000])(
   }
 )
 
-// With seed 1, two servers have a gap whose sources are all gone. They must still vouch for their other partitions.
-test.each(sampleOf([1, 6, 2]))(
-  'a tab resurrects no deleted value if a server can still vouch after many others came and went (seed %i)',
-  async seed => {
-    const profile = (index: number): PeerProfile => ({ durable: index !== 2 && index < 4 })
-    const cluster = await clusterOf(4, { seed, partitions: 64, tombstoneGraceMs: graceMs, evictAfterMs: 20_000, trace: false, profile })
-    const keys = Array.from({ length: 60 }, (_, index) => `key ${index}`)
-    for (const key of keys) await cluster.put(ada, key, 'old', { quorum: 3 })
-    for (let visit = 0; visit < 24; visit++) {
-      const visitor = cluster.add({ durable: false })
-      cluster.time.after(20_000, () => cluster.crash(visitor))
-      await cluster.run(5000)
-    }
-    cluster.crash(cyd)
-    await cluster.run(80_000)
-    for (const key of keys) await cluster.delete(ada, key, (await cluster.get(ada, key)).context)
-    await cluster.run(graceMs * 2)
-    cluster.start(cyd)
-    await cluster.settle()
-    await cluster.run(60_000)
-    for (const key of keys) expect((await cluster.get(ada, key, { quorum: 2 })).values).toEqual([])
+// So many visitors leave the servers with gaps whose sources are all gone.
+test.each(sampleOf([1, 2, 3, 4, 5, 6, 7, 8]))('a tab resurrects no deleted value after many others came and went (seed %i)', async seed => {
+  const profile = (index: number): PeerProfile => ({ durable: index !== 2 && index < 4 })
+  const cluster = await clusterOf(4, { seed, partitions: 64, tombstoneGraceMs: graceMs, evictAfterMs: 20_000, trace: false, profile })
+  const keys = Array.from({ length: 60 }, (_, index) => `key ${index}`)
+  for (const key of keys) await cluster.put(ada, key, 'old', { quorum: 3 })
+  for (let visit = 0; visit < 24; visit++) {
+    const visitor = cluster.add({ durable: false })
+    cluster.time.after(20_000, () => cluster.crash(visitor))
+    await cluster.run(5000)
   }
-)
+  cluster.crash(cyd)
+  await cluster.run(80_000)
+  for (const key of keys) await cluster.delete(ada, key, (await cluster.get(ada, key)).context)
+  await cluster.run(graceMs * 2)
+  cluster.start(cyd)
+  await cluster.settle()
+  await cluster.run(60_000)
+  for (const key of keys) expect((await cluster.get(ada, key, { quorum: 2 })).values).toEqual([])
+})
 
 test.each(['slept', 'stopped'] as const)(
   'writes that a new peer made in isolation survive, even if it %s for a long time right after its first contact',

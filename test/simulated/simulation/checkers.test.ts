@@ -178,8 +178,6 @@ describe('the safety checks of the true history', () => {
     checks.reaped(record([2, 2, 'any']))
     checks.finalState('k', emptyRecord)
     expect(checks.problems).toEqual([])
-    checks.finalState('k', record([1, 1, 'one']), new Set([request(1)]))
-    expect(checks.problems).toEqual([])
     checks.finalState('k', record([1, 1, 'one']))
     expect(checks.problems).toEqual([expect.stringContaining('RESURRECTED: k ends with one')])
   })

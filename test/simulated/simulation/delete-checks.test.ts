@@ -4,7 +4,7 @@ import { encodeUtf8 } from '../../../src/core/codec.ts'
 import type { PeerId, RequestId } from '../../../src/core/identifiers.ts'
 import { withDots } from '../../../src/core/versions/causal-context.ts'
 import { recordHash, type StoredRecord, type WholeRecord } from '../../../src/core/versions/record.ts'
-import { encodeRow, hintKey, rowKey } from '../../../src/protocol/machine/storage-layout.ts'
+import { encodeRow, rowKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { tombstoneKey } from '../../../src/protocol/replica/tombstone-index.ts'
 import { CausalHistory } from '../../../src/simulation/checks/causal-history.ts'
 import { type Cluster, simulateCluster } from '../../../src/simulation/cluster/cluster.ts'
@@ -168,30 +168,6 @@ describe('the checks of deletes', () => {
       { type: 'put', key: rowKey(encodeUtf8(key)), value: encodeRow({ epoch: 2, minted: 1, record: scene.tombstone }) }
     ])
     expect(problems).toEqual([])
-  })
-
-  test('let a value return that a hint still carried, or that was kept because it may be the last copy', async () => {
-    const scene = await setUp()
-    const { cluster, checks, cyd, value } = scene
-    expect([...checks.mayReturn]).toEqual([])
-    replaceCopy(scene, cyd, value)
-    cluster.peer(cyd).storage.tamper({ type: 'put', key: hintKey(scene.ada, encodeUtf8(key)), value: new Uint8Array(1) })
-    reap(scene)
-    expect([...checks.mayReturn]).toEqual(requestsOf(value))
-    const other = await setUp()
-    replaceCopy(other, other.cyd, other.value)
-    other.checks.reported(other.cyd, { type: 'key-kept', key: encodeUtf8(key) })
-    expect([...other.checks.mayReturn]).toEqual(requestsOf(other.value))
-  })
-
-  test('let an older delete return beside a write that was kept because it may be the last copy', async () => {
-    const scene = await setUp()
-    const { cluster, checks, cyd } = scene
-    await cluster.put(cyd, key, 'bread', { quorum: 3 })
-    const both = copyOf(cluster, cyd)
-    expect(requestsOf(both)).toEqual(expect.arrayContaining([...requestsOf(scene.tombstone)]))
-    checks.reported(cyd, { type: 'key-kept', key: encodeUtf8(key) })
-    expect(checks.mayReturn).toEqual(new Set(requestsOf(both)))
   })
 
   test('treat an old tombstone as reaped even if its peer goes down before reporting it', async () => {

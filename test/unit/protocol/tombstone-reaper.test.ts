@@ -48,14 +48,18 @@ describe('an owner that has reaped a tombstone', () => {
 
     const dropped = told()
     effectOf(dropped, 'read').done([encodeRow(row)])
-    effectOf(dropped, 'write').done?.()
+    // The grave is looked for and written. The write that drops the record stays under way.
+    dropped.findLast(effect => effect.kind === 'read')?.done([undefined])
+    for (const effect of dropped.filter(({ kind }) => kind === 'write')) if (effect.kind === 'write') effect.done?.()
     expect(reaped.holds(key, recordHash(row.record))).toBe(true)
 
     for (let other = 0; other < replicaWorkMax; other++) {
       const idle: RowOperation = { from: teller, apply: () => 'wait', fail: () => undefined }
       replica.change(encodeUtf8(`other ${other}`), idle)
     }
-    expect(told()).toContainEqual(
+    const again = told()
+    effectOf(again, 'read').done([encodeRow(row)])
+    expect(again).toContainEqual(
       expect.objectContaining({ message: expect.objectContaining({ type: 'reaped', entries: [], isOrder: true }) })
     )
     expect(reaped.holds(key, recordHash(row.record))).toBe(true)

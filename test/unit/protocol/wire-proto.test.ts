@@ -105,7 +105,16 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     ]
   },
   ping: { type: 'ping', id: 5, timeMs: 90_000_000, missed: [ada] },
-  pong: { type: 'pong', id: 5, timeMs: 1, mayVouch: true, seen: [ada, ben], gaps: new Set([3]) },
+  pong: { type: 'pong', id: 5, timeMs: 1, mayVouch: true, seen: [ada, ben], gaps: new Set([3]), gravesMs: 1 },
+  'compare-graves': { type: 'compare-graves', id: 5, sums: [{ partition: 3, sum: 2 ** 47 }] },
+  'compared-graves': { type: 'compared-graves', id: 5, sums: [{ partition: 3, sum: 1 }], lacking: new Set([3]) },
+  'fetch-graves': { type: 'fetch-graves', id: 5, partition: 3, after: key, until: key, known: new Uint8Array(12).fill(3) },
+  'fetched-graves': {
+    type: 'fetched-graves',
+    id: 5,
+    graves: [{ place: new Uint8Array(16).fill(4), dugMs: 9, record: { context, siblings: record.siblings.slice(1) } }],
+    last: key
+  },
   'view-summary': {
     type: 'view-summary',
     entries: [{ peerId: ada, incarnation: 1, sequence: 2 }],

@@ -1,0 +1,290 @@
+/**
+ * Graves (`replica/graves.ts`) follow their partition. Owners dig the same graves when they reap, so they differ only after the ring has
+ * changed, a disk was lost, or groups of peers were cut apart.
+ *
+ * A peer tells each owner the sums of its graves, until that owner has confirmed them. The owner fetches what it lacks, and drops the
+ * writes that these graves bury. A peer that no longer owns a partition drops its graves once all owners have confirmed them.
+ */
+import { compareBytes, concatBytes, toMapKey } from '../../core/bytes.ts'
+import { ceilingAt } from '../../core/ceiling.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { graveBatchMax, handoffBytesMax, messageEntriesMax, partitionsMax } from '../../core/limits.ts'
+import type { MemberRecord } from '../../core/members/member-record.ts'
+import { RecentMap } from '../../core/recent-map.ts'
+import { highestStamp } from '../../core/versions/causal-context.ts'
+import type { CompletionParts } from '../handoff/completion.ts'
+import type { ScannedRow } from '../machine/effect.ts'
+import { Machine, Timer } from '../machine/io.ts'
+import { prefixes } from '../machine/storage-layout.ts'
+import { all, Semaphore, spawn, type Task } from '../machine/task.ts'
+import type { ClusterTime } from '../membership/cluster-time.ts'
+import { ownersInBoth } from '../membership/rings.ts'
+import { indexedKeys } from '../partition/index-rows.ts'
+import { ownersOwed } from '../partition/routing.ts'
+import { withoutBuried } from '../replica/buried-writes.ts'
+import { graveRange, gravesIn, markBytes, markOf } from '../replica/grave-rows.ts'
+import type { Graves } from '../replica/graves.ts'
+import type { Grave, GraveSum, MessageOf } from '../wire/messages.ts'
+import type { WireVersions } from '../wire/versions.ts'
+
+/** Pauses before sums are told: in the background, and at first while the other peer waits for graves. Then the time for a reply. */
+const exchangeMs = { look: 5000, soon: 50, reply: 2000 } as const
+/** Partitions that are fetched side by side. */
+const fetchesMax = 8
+const catchUpAttemptsMax = 3
+const noBytes: Uint8Array = new Uint8Array(0)
+
+export interface GraveExchangeParts extends CompletionParts {
+  readonly graves: Graves
+  readonly time: ClusterTime
+  readonly wireVersions: WireVersions
+  gravesConfirmed(): void
+}
+
+/** The sums that an owner has confirmed. They are void once it has another record, because it may have lost its disk. */
+interface Confirmed {
+  readonly member: MemberRecord | undefined
+  readonly sums: Map<number, number>
+}
+
+export class GraveExchange extends Machine<GraveExchangeParts> {
+  readonly #timer = new Timer(this.io, () => this.#look())
+  readonly #confirmed = new Map<PeerId, Confirmed>()
+  readonly #telling = new Set<PeerId>()
+  readonly #fetchingFrom = new Set<PeerId>()
+  /** One peer gives at a time. The next then has nothing new, so each grave travels once. */
+  readonly #givers = new Semaphore(1)
+  readonly #fetches = new Semaphore(fetchesMax)
+  /** Partitions and sums of other peers, all of whose graves are here. */
+  #fetched = new RecentMap<string, true>(partitionsMax)
+  #isDropping = false
+
+  /** The graves here have changed. The other owners are about to dig the same, so they are told a little later. */
+  gravesChanged(): void {
+    if (this.parts.graves.sums.size > 0) this.#timer.by(this.nowMs + exchangeMs.look)
+  }
+
+  /** An owner that lost a partition meanwhile has dropped its graves. */
+  ringChanged(): void {
+    this.#confirmed.clear()
+  }
+
+  /** True while an owner may lack graves that are here. It is then told at once. */
+  owes(peer: PeerId): boolean {
+    if (!this.#keepsGraves(peer)) return false
+    if (!this.parts.graves.isCounted) return true
+    const isOwed = this.#owedTo(peer).length > 0
+    if (isOwed) this.#tell(peer)
+    return isOwed
+  }
+
+  /** Fetches the graves of all partitions that have copies here. Owners that do not give them now tell their sums later. */
+  *catchUp(): Task {
+    const { routing, index } = this.parts
+    const asked = new Map<PeerId, number[]>()
+    for (let partition = 0; partition < routing.ring().partitions; partition++)
+      for (const owner of index.isSurelyEmpty(partition) ? [] : ownersInBoth(routing.rings(), partition))
+        if (asked.get(owner)?.push(partition) === undefined) asked.set(owner, [partition])
+    yield* all([...asked], ([owner, partitions]) => this.#catchUpWith(owner, partitions))
+  }
+
+  /** Another peer tells its sums. */
+  compared(from: PeerId, { id, sums }: MessageOf<'compare-graves'>): void {
+    const { routing, graves } = this.parts
+    const isMine = ({ partition }: GraveSum): boolean =>
+      partition < routing.ring().partitions && routing.ring().isOwner(routing.self, partition)
+    const lacking = sums.filter(told => !isMine(told) || !this.#hasAll(told))
+    const different = sums.flatMap(({ partition, sum }) => {
+      const own = graves.sums.get(partition)
+      return own === undefined || own === sum ? [] : [{ partition, sum: own }]
+    })
+    const partitions = new Set(lacking.map(({ partition }) => partition))
+    this.io.send(from, { type: 'compared-graves', id, lacking: partitions, sums: different }, 'bulk')
+    if (this.#fetchingFrom.has(from) || !graves.isCounted) return
+    this.#fetchingFrom.add(from)
+    spawn(this.#fetchAll(from, lacking.filter(isMine)), () => this.#fetchingFrom.delete(from))
+  }
+
+  /** Replies with the graves of one page that the other peer lacks. */
+  *give(to: PeerId, { id, partition, after, until, known }: MessageOf<'fetch-graves'>): Task {
+    if (partition >= this.parts.routing.ring().partitions) return
+    const page = yield* this.#page(partition, after)
+    if (page === undefined) return
+    const asked = page.filter(({ key }) => until.length === 0 || compareBytes(key, until) <= 0)
+    const theirs = new Set(
+      Array.from({ length: known.length / markBytes }, (_, at) => toMapKey(known.subarray(at * markBytes, (at + 1) * markBytes)))
+    )
+    const given: ScannedRow[] = []
+    let [bytes, last] = [0, asked.length === graveBatchMax ? asked.at(-1)?.key : until]
+    for (const row of asked.filter(({ key }) => !theirs.has(toMapKey(markOf(key))))) {
+      given.push(row)
+      bytes += row.value.length
+      if (bytes < handoffBytesMax) continue
+      last = row.key
+      break
+    }
+    this.io.send(to, { type: 'fetched-graves', id, graves: gravesIn(given), last: last ?? noBytes }, 'bulk')
+  }
+
+  /**
+   * Takes graves from another peer or from a backup. False if the storage failed. The buried writes go first: a grave that is stored is
+   * not fetched again.
+   */
+  *take(graves: readonly Grave[]): Task<boolean> {
+    const { time } = this.parts
+    const sound = graves
+      .filter(({ record }) => highestStamp(record.context) <= ceilingAt(this.io.now.wallMs))
+      .map(grave => ({ ...grave, dugMs: Math.min(grave.dugMs, time.at(this.io.now)) }))
+    if (sound.length === 0) return true
+    return (yield* all(sound, grave => this.#dropBuried(grave))).every(Boolean) && (yield* this.parts.graves.add(sound)) === 'stored'
+  }
+
+  *#catchUpWith(owner: PeerId, partitions: readonly number[]): Task {
+    for (let attempt = 0; attempt < catchUpAttemptsMax && this.#keepsGraves(owner); attempt++) {
+      const sums = partitions.map(partition => ({ partition, sum: this.parts.graves.sums.get(partition) ?? 0 }))
+      const reply = yield* this.#compare(owner, sums)
+      if (reply !== undefined && (yield* this.#fetchAll(owner, reply.sums))) return
+    }
+  }
+
+  *#dropBuried({ place, record: tombstone }: Grave): Task<boolean> {
+    const rows = yield* this.io.scan({ prefix: concatBytes(prefixes.index, place), limit: 1 })
+    const [key] = indexedKeys(rows ?? [])
+    if (key === undefined) return rows !== undefined
+    return yield* this.parts.replica.update(key, row => {
+      const record = row && withoutBuried(row.record, [tombstone])
+      if (row === undefined || record === undefined || record === row.record) return { row }
+      if (record.siblings.length > 0) return { row: { ...row, record } }
+      return { row: undefined, then: [{ kind: 'report', event: { type: 'key-discarded', key, record: row.record } }] }
+    })
+  }
+
+  #look(): void {
+    const { routing, graves, detector, wireVersions } = this.parts
+    this.gravesChanged()
+    if (!graves.isCounted) return
+    for (const owner of new Set([...graves.sums.keys()].flatMap(partition => ownersOwed(routing, partition)))) {
+      if (owner === routing.self || !routing.isReachable(owner) || this.#owedTo(owner).length === 0) continue
+      // Only a connection tells which version a distant member speaks.
+      if (!wireVersions.has(owner)) detector.ping(owner)
+      else if (this.#keepsGraves(owner)) this.#tell(owner)
+    }
+    if (!this.#isDropping) spawn(this.#dropHandedOver())
+  }
+
+  #tell(owner: PeerId): void {
+    if (this.#telling.has(owner)) return
+    this.#telling.add(owner)
+    spawn(this.#tellUntilConfirmed(owner), () => {
+      this.#telling.delete(owner)
+      this.parts.gravesConfirmed()
+    })
+  }
+
+  *#tellUntilConfirmed(owner: PeerId): Task {
+    for (let pauseMs: number = exchangeMs.soon; this.#keepsGraves(owner); pauseMs = Math.min(2 * pauseMs, exchangeMs.look)) {
+      const [confirmed, sums] = [this.#confirmedBy(owner), this.#owedTo(owner)]
+      const reply = yield* this.#compare(owner, sums)
+      for (const { partition, sum } of sums) if (reply?.lacking.has(partition) === false) confirmed.set(partition, sum)
+      if (this.#owedTo(owner).length === 0) return
+      yield* this.io.sleep(pauseMs)
+    }
+  }
+
+  /** `undefined` without a reply. */
+  *#compare(owner: PeerId, told: readonly GraveSum[]): Task<Pick<MessageOf<'compared-graves'>, 'lacking' | 'sums'> | undefined> {
+    const [lacking, different] = [new Set<number>(), [] as GraveSum[]]
+    for (let at = 0; at < told.length; at += messageEntriesMax) {
+      const sums = told.slice(at, at + messageEntriesMax)
+      const reply = yield* this.parts.rpc.call(owner, id => ({ type: 'compare-graves', id, sums }), 'compared-graves', exchangeMs.reply)
+      if (typeof reply === 'string') return undefined
+      for (const partition of reply.lacking) lacking.add(partition)
+      different.push(...reply.sums.filter(({ partition }) => partition < this.parts.routing.ring().partitions))
+    }
+    return { lacking, sums: different }
+  }
+
+  /** False unless all graves with these sums are here afterwards. */
+  *#fetchAll(from: PeerId, sums: readonly GraveSum[]): Task<boolean> {
+    if (sums.length === 0) return true
+    const giver = { from, hasFailed: false }
+    yield* this.#givers.run(all(sums, told => this.#fetches.run(this.#fetchIfLacking(giver, told))))
+    return !giver.hasFailed
+  }
+
+  /** After one failure the rest is not tried, so a silent peer holds up the others for one timeout only. */
+  *#fetchIfLacking(giver: { readonly from: PeerId; hasFailed: boolean }, told: GraveSum): Task {
+    if (!giver.hasFailed && !this.#hasAll(told) && !(yield* this.#fetch(giver.from, told))) giver.hasFailed = true
+  }
+
+  /** Walks a partition, and names the graves that are here already. */
+  *#fetch(from: PeerId, { partition, sum }: GraveSum): Task<boolean> {
+    const fetched = this.#fetched
+    for (let after = noBytes; ;) {
+      const page = yield* this.#page(partition, after)
+      if (page === undefined || !this.#keepsGraves(from)) return false
+      const asked = {
+        partition,
+        after,
+        until: page[graveBatchMax - 1]?.key ?? noBytes,
+        known: concatBytes(...page.map(({ key }) => markOf(key)))
+      }
+      const reply = yield* this.parts.rpc.call(from, id => ({ type: 'fetch-graves', id, ...asked }), 'fetched-graves', exchangeMs.reply)
+      if (typeof reply === 'string' || !(yield* this.take(reply.graves))) return false
+      if (reply.last.length === 0) break
+      if (compareBytes(reply.last, after) <= 0) return false
+      after = reply.last.slice()
+    }
+    fetched.set(`${partition}/${sum}`, true)
+    return true
+  }
+
+  #page(partition: number, after: Uint8Array): Task<readonly ScannedRow[] | undefined> {
+    const range = graveRange(partition, this.parts.routing.ring().partitions)
+    return this.io.scan({ ...range, after: compareBytes(after, range.after) > 0 ? after : range.after, limit: graveBatchMax })
+  }
+
+  *#dropHandedOver(): Task {
+    const { routing, graves } = this.parts
+    this.#isDropping = true
+    for (const [partition, sum] of graves.sums) {
+      const owners = ownersInBoth(routing.rings(), partition)
+      if (owners.length === 0 || owners.includes(routing.self) || routing.isClosed()) continue
+      if (!owners.every(owner => this.#confirmedBy(owner).get(partition) === sum)) continue
+      yield* graves.drop(partition, sum)
+      this.#fetched = new RecentMap(partitionsMax)
+    }
+    this.#isDropping = false
+  }
+
+  #hasAll({ partition, sum }: GraveSum): boolean {
+    return sum === 0 || this.parts.graves.sums.get(partition) === sum || this.#fetched.get(`${partition}/${sum}`) === true
+  }
+
+  #owedTo(owner: PeerId): readonly GraveSum[] {
+    const { routing, graves } = this.parts
+    if (graves.sums.size === 0) return []
+    const confirmed = this.#confirmedBy(owner)
+    return routing
+      .ring()
+      .partitionsOf(owner)
+      .flatMap(partition => {
+        const sum = graves.sums.get(partition)
+        return sum === undefined || confirmed.get(partition) === sum ? [] : [{ partition, sum }]
+      })
+  }
+
+  #confirmedBy(owner: PeerId): Map<number, number> {
+    const member = this.parts.membership.view.get(owner)
+    const known = this.#confirmed.get(owner)
+    const confirmed = known !== undefined && known.member === member ? known : { member, sums: new Map<number, number>() }
+    this.#confirmed.set(owner, confirmed)
+    return confirmed.sums
+  }
+
+  /** Peers of wire version 1 have no graves, and clients may not ask for any. */
+  #keepsGraves(peer: PeerId): boolean {
+    const { routing, wireVersions, gate } = this.parts
+    return !gate.isClient && routing.isReachable(peer) && wireVersions.with(peer) >= 2
+  }
+}

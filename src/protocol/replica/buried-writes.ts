@@ -1,0 +1,42 @@
+/**
+ * What graves (`graves.ts`) mean for a record. A write is *buried* if a reaped tombstone had superseded it. Such a write never counts
+ * again, whoever brings it. Every other write of the same record counts, because it may be the only copy.
+ */
+import { covers, joinContexts } from '../../core/versions/causal-context.ts'
+import { mergeRecords, writeOf, type Seen, type Sibling, type StoredRecord } from '../../core/versions/record.ts'
+import type { LocalRow } from '../machine/storage-layout.ts'
+import type { PutCall } from '../wire/messages.ts'
+
+/** The record without its buried values; the record itself if it has none. Its context still covers them, so other copies lose them too. */
+export function withoutBuried(record: StoredRecord, graves: readonly StoredRecord[]): StoredRecord {
+  if (!record.siblings.some(sibling => isBuried(sibling, graves))) return record
+  return { context: record.context, siblings: record.siblings.filter(sibling => !isBuried(sibling, graves)) }
+}
+
+/**
+ * What a replica takes of a record that another peer sends. If all its writes are buried, that is their tombstone. The tombstone then
+ * reaches the sender like any delete, even a sender that knows no graves, and is reaped again.
+ */
+export function takenOf(record: StoredRecord, graves: readonly StoredRecord[]): StoredRecord {
+  const rest = withoutBuried(record, graves)
+  return rest === record || rest.siblings.length > 0 ? rest : graves.reduce(mergeRecords, record)
+}
+
+/**
+ * The copy with the tombstone that buried this put, if the put is a retry of a buried write. The coordinator then finds the first attempt,
+ * and writes nothing new. Otherwise `undefined`.
+ */
+export function recordForRetry(row: LocalRow | undefined, { request }: PutCall, graves: readonly StoredRecord[]): StoredRecord | undefined {
+  const grave = graves.find(tombstone => writeOf(tombstone, request) !== undefined)
+  return grave === undefined || row === undefined ? grave : mergeRecords(row.record, grave)
+}
+
+/** A new dot must not be among these events. Only a forged context can have put a dot that is yet to be minted into a grave. */
+export function takenDots({ context }: Seen, graves: readonly StoredRecord[]): Seen['context'] {
+  return graves.reduce((all, grave) => joinContexts(all, grave.context), context)
+}
+
+/** A retried write may have a second dot, which no context covers. So the request counts too. */
+function isBuried({ dot, request, value }: Sibling, graves: readonly StoredRecord[]): boolean {
+  return value !== undefined && graves.some(grave => covers(grave.context, dot) || writeOf(grave, request) !== undefined)
+}

@@ -1,0 +1,226 @@
+/**
+ * A *grave* is what stays of a reaped tombstone. It is the owners' proof that they had some writes and deleted them, so a copy that turns
+ * up weeks later need not be believed (`buried-writes.ts`). Without such proof no write is dropped.
+ *
+ * A grave is no key. It is in no index, list, feed or count of keys, and is read only when a write of its key arrives. Graves follow their
+ * partition (`absence/grave-exchange.ts`). Once they take too much room, the oldest are forgotten.
+ */
+import { concatBytes, toMapKey } from '../../core/bytes.ts'
+import { graveBatchMax, gravesBytesMaxDefault } from '../../core/limits.ts'
+import { RecentMap } from '../../core/recent-map.ts'
+import type { Position } from '../../core/ring/position.ts'
+import { none } from '../../core/short-list.ts'
+import type { StoredRecord } from '../../core/versions/record.ts'
+import type { AdmissionControl } from '../machine/admission-control.ts'
+import type { BatchOperation, Page, ScannedRow, StorageFailure } from '../machine/effect.ts'
+import { Machine, storageRetryMs, type Io } from '../machine/io.ts'
+import { prefixes } from '../machine/storage-layout.ts'
+import { Semaphore, spawn, wait, type Task } from '../machine/task.ts'
+import type { ClusterTime } from '../membership/cluster-time.ts'
+import { positionOf, type Routing } from '../partition/routing.ts'
+import type { Grave } from '../wire/messages.ts'
+import {
+  graveRange,
+  graveRow,
+  gravesIn,
+  graveTimesKey,
+  graveTimesRow,
+  partitionOfGrave,
+  placeOf,
+  rowOfGrave,
+  sumWith
+} from './grave-rows.ts'
+import type { Replica } from './replica.ts'
+
+/** Keys whose graves stay in memory after they were read. */
+const foundMax = 1024
+
+export interface GravesParts {
+  readonly io: Io
+  readonly routing: Routing
+  readonly replica: Pick<Replica, 'resume'>
+  readonly admission: AdmissionControl
+  readonly time: ClusterTime
+  gravesChanged(): void
+}
+
+export class Graves extends Machine<GravesParts> {
+  /** By partition that has graves: the sum of their marks. Peers with equal sums have the same graves. */
+  readonly sums: Map<number, number> = new Map()
+  /** True once the rows were counted after the start. Until then any key may have a grave. */
+  isCounted = false
+  /** The simulator lowers it. */
+  bytesMax: number
+  #bytes = 0
+  #times = { beganMs: this.parts.time.latestMs, forgottenMs: 0 }
+  /** How many graves have each 30 bits of a position. So a write of a key without graves reads nothing. */
+  readonly #places = new Map<number, number>()
+  readonly #found = new RecentMap<string, readonly StoredRecord[]>(foundMax)
+  /** Reads under way. One whose entry is gone has been overtaken by a new grave. */
+  readonly #reading = new Map<string, object>()
+  /** One change at a time, so that the sums match the rows. */
+  readonly #changing = new Semaphore(1)
+
+  constructor(parts: GravesParts, bytesMax: number = gravesBytesMaxDefault) {
+    super(parts)
+    this.bytesMax = bytesMax
+  }
+
+  /** Tombstones that were reaped since this cluster time have their graves. */
+  get sinceMs(): number {
+    return Math.max(this.#times.beganMs, this.#times.forgottenMs)
+  }
+
+  start(): void {
+    spawn(this.#changing.run(this.#countAll()))
+  }
+
+  timesRow(): BatchOperation {
+    return { type: 'put', key: graveTimesKey, value: graveTimesRow.encode(this.#times) }
+  }
+
+  /** The tombstones in the graves of a key. After `'wait'`, the replica's operations are resumed once they are known. */
+  of(key: Uint8Array): readonly StoredRecord[] | 'wait' {
+    if (this.isCounted && this.#places.size === 0) return none
+    const place = positionOf(key)
+    if (this.isCounted && !this.#places.has(bitsOf(place))) return none
+    const name = toMapKey(place)
+    const found = this.#found.get(name)
+    if (found === undefined && !this.#reading.has(name)) spawn(this.#read(place, name))
+    return found ?? 'wait'
+  }
+
+  /** Stores those graves that are new here, and not older than those that were forgotten. */
+  add(graves: readonly Grave[]): Task<'stored' | StorageFailure> {
+    return this.#changing.run(this.#add(graves))
+  }
+
+  /** Drops the graves of a partition, if they still have this sum. */
+  drop(partition: number, sum: number): Task {
+    return this.#changing.run(this.#drop(partition, sum))
+  }
+
+  *#read(place: Position, name: string): Task {
+    const reading = {}
+    this.#reading.set(name, reading)
+    const prefix = concatBytes(prefixes.grave, place)
+    const rows = yield* this.io.scan({ prefix, limit: graveBatchMax })
+    const all = [...(rows ?? [])]
+    let page = rows
+    while (page?.length === graveBatchMax) {
+      page = yield* this.io.scan({ prefix, after: all.at(-1)?.key, limit: graveBatchMax })
+      all.push(...(page ?? []))
+    }
+    if (this.#reading.get(name) === reading) {
+      this.#reading.delete(name)
+      const records = gravesIn(all).map(({ record }) => record)
+      if (page !== undefined) this.#found.set(name, records)
+    }
+    this.parts.replica.resume(page === undefined ? 'failed' : undefined)
+  }
+
+  *#countAll(): Task {
+    let stored = yield* this.io.read([graveTimesKey])
+    for (; stored === undefined; stored = yield* this.io.read([graveTimesKey])) yield* this.io.sleep(storageRetryMs)
+    const times = graveTimesRow.decode(stored[0])
+    if (times === undefined) this.io.emit({ kind: 'write', batch: [this.timesRow()] })
+    else this.#times = times
+    for (let after: Uint8Array | undefined; !this.isCounted;) {
+      const rows: readonly ScannedRow[] | undefined = yield* this.io.scan({ prefix: prefixes.grave, after, limit: graveBatchMax })
+      for (const row of rows ?? []) this.#count(row, 1)
+      after = rows?.at(-1)?.key ?? after
+      if (rows === undefined) yield* this.io.sleep(storageRetryMs)
+      else if (rows.length < graveBatchMax) this.isCounted = true
+      else yield* this.#giveWay()
+    }
+    this.parts.gravesChanged()
+  }
+
+  *#add(graves: readonly Grave[]): Task<'stored' | StorageFailure> {
+    const young = graves.filter(({ dugMs }) => dugMs >= this.#times.forgottenMs).map(rowOfGrave)
+    const rows = [...new Map(young.map(row => [toMapKey(row.key), row])).values()]
+    const held = rows.length === 0 ? [] : yield* this.io.read(rows.map(({ key }) => key))
+    if (held === undefined) return 'failed'
+    const news = rows.filter((_, index) => held[index] === undefined)
+    if (news.length === 0) return 'stored'
+    const batch = news.map((row): BatchOperation => ({ type: 'put', ...row }))
+    const result = yield* wait<'stored' | StorageFailure>(done =>
+      this.io.emit({ kind: 'write', batch, done: () => done('stored'), fail: done })
+    )
+    if (result !== 'stored') return result
+    for (const row of news) this.#count(row, 1)
+    if (this.#bytes > this.bytesMax) spawn(this.#changing.run(this.#forgetOldest()))
+    this.parts.gravesChanged()
+    return result
+  }
+
+  *#drop(partition: number, sum: number): Task {
+    if (this.sums.get(partition) !== sum) return
+    // What is left of the sum is from rows that were damaged.
+    if (yield* this.#deleteAll(graveRange(partition, this.parts.routing.ring().partitions), () => true)) this.sums.delete(partition)
+  }
+
+  /** Makes room for a quarter of the bound, so that the two walks over all graves are rare. After a failure the next grave tries again. */
+  *#forgetOldest(): Task {
+    if (this.#bytes <= this.bytesMax) return
+    const range = { prefix: prefixes.grave }
+    const bytesByTime = new Map<number, number>()
+    const isRead = yield* this.#deleteAll(range, row => {
+      bytesByTime.set(dugMsOf(row), (bytesByTime.get(dugMsOf(row)) ?? 0) + bytesOf(row))
+      return false
+    })
+    if (!isRead) return
+    let bytes = 0
+    const latestFirst = [...bytesByTime].sort(([one], [other]) => other - one)
+    const [lastMs = -1] = latestFirst.find(([, more]) => (bytes += more) > (this.bytesMax * 3) / 4) ?? []
+    this.#times = { ...this.#times, forgottenMs: Math.max(this.#times.forgottenMs, lastMs + 1) }
+    this.io.count('graves.forgotten')
+    if (yield* this.io.write([this.timesRow()])) yield* this.#deleteAll(range, row => dugMsOf(row) <= lastMs)
+  }
+
+  /** False if the storage failed. */
+  *#deleteAll(range: Omit<Page, 'limit'>, goes: (row: ScannedRow) => boolean): Task<boolean> {
+    for (let { after } = range; ; yield* this.#giveWay()) {
+      const rows = yield* this.io.scan({ ...range, after, limit: graveBatchMax })
+      if (rows === undefined) return false
+      const gone = rows.filter(goes)
+      if (gone.length > 0 && !(yield* this.io.write(gone.map(({ key }) => ({ type: 'delete', key }))))) return false
+      for (const row of gone) this.#count(row, -1)
+      if (rows.length < graveBatchMax) return true
+      after = rows.at(-1)?.key
+    }
+  }
+
+  *#giveWay(): Task {
+    this.parts.admission.spend(graveBatchMax / 16)
+    yield* this.parts.admission.turn()
+  }
+
+  #count(row: ScannedRow, sign: 1 | -1): void {
+    const place = placeOf(row.key)
+    const partition = partitionOfGrave(row.key, this.parts.routing.ring().partitions)
+    setOrDelete(this.sums, partition, sumWith(this.sums.get(partition) ?? 0, row.key, sign))
+    setOrDelete(this.#places, bitsOf(place), (this.#places.get(bitsOf(place)) ?? 0) + sign)
+    this.#bytes += sign * bytesOf(row)
+    this.#found.take(toMapKey(place))
+    this.#reading.delete(toMapKey(place))
+  }
+}
+
+/** The first bytes of a position are the same for all items of a list, so these are the last. */
+function bitsOf(place: Position): number {
+  return ((place[12] ?? 0) << 22) | ((place[13] ?? 0) << 14) | ((place[14] ?? 0) << 6) | ((place[15] ?? 0) >> 2)
+}
+
+function bytesOf({ key, value }: ScannedRow): number {
+  return key.length + value.length
+}
+
+function dugMsOf({ value }: ScannedRow): number {
+  return graveRow.decode(value)?.dugMs ?? 0
+}
+
+function setOrDelete(map: Map<number, number>, key: number, value: number): void {
+  if (value === 0) map.delete(key)
+  else map.set(key, value)
+}
