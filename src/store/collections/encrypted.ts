@@ -94,10 +94,6 @@ function encryptedFormat<Value>(format: Format<Value>, keyring: Keyring, { peer,
     merge: siblings => {
       const merged = format.merge(siblings.map(opened))
       return merged && sealed(merged)
-    },
-    rewrite: (siblings, written) => {
-      const merged = format.rewrite?.(siblings.map(opened), open(keyring, place, written))
-      return merged && sealed(merged)
     }
   }
 }

@@ -1,17 +1,20 @@
 /** The two ways from siblings to one value and back: a data type, or the application's codec and merge. */
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { sha256 } from '../../core/hash.ts'
+import type { Actor } from '../../core/identifiers.ts'
 import type { CodecCollectionOptions, DataTypeCollectionOptions, Encrypted, Item } from '../api/collections.ts'
 import type { SiblingInfo } from '../api/requests.ts'
-import type { DataType } from '../api/data-types.ts'
-import { decodeStore, emptyNode, encodeStore, mergeStores, sortedJson, type DotStore } from './data-types/dot-store.ts'
-import type { DotNode } from '../api/data-types.ts'
+import { decodeStore, encodeStore, sortedJson, type DotStore } from './data-types/dot-store.ts'
+import { edited } from './data-types/edit.ts'
+import { mergeStores } from './data-types/merge.ts'
+import { retired } from './data-types/retirement.ts'
+import { upgraded } from './data-types/upgrades.ts'
+import { isProvisional } from '../outbox/provisional.ts'
 import { validated } from './data-types/schema.ts'
 import type { Writer } from './data-types/actors.ts'
 import { json } from './json-codec.ts'
 import { lastWritten } from './last-write-wins.ts'
-import { textOf, utf8 } from '../runtime/text.ts'
+import { textOf } from '../runtime/text.ts'
 import type { Peer } from '../api/peer.ts'
 import type { Random } from '../../ports/random.ts'
 
@@ -24,8 +27,6 @@ export interface Format<Value> {
   write(siblings: readonly SiblingInfo[], value: Value, writer: Writer): Uint8Array
   /** The bytes that replace the siblings with their merge. Throws if one cannot be read. */
   merge(siblings: readonly SiblingInfo[]): Uint8Array | undefined
-  /** The same with an earlier result of `write` merged in, if the format can do that. */
-  rewrite?(siblings: readonly SiblingInfo[], written: Uint8Array): Uint8Array | undefined
   /** Only in an encrypted format. The same salt and bytes give the same result. */
   readonly sealed?: (bytes: Uint8Array, salt: Uint8Array) => Uint8Array
 }
@@ -54,7 +55,7 @@ export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
 
 export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }: DataTypeCollectionOptions<Value>): Format<Value> {
   const of = plain(type)
-  const merged = (stores: readonly DotStore[]): DotStore | undefined => (stores.length === 0 ? undefined : stores.reduce(mergeStores))
+  const merged = (stores: readonly DotStore[]): DotStore | undefined => (stores.length === 0 ? undefined : mergeStores(stores))
   const storesOf = (siblings: readonly SiblingInfo[]): readonly DotStore[] =>
     siblings.flatMap(({ value }) => (value === undefined ? [] : [decodeStore(value)]))
   const valueOf = (store: DotStore): Value =>
@@ -62,42 +63,28 @@ export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }
   return {
     read: siblings =>
       readEach(siblings, decodeStore, stores => {
-        const value = validated(schema, valueOf(stores.reduce(mergeStores)), 'ERR_VALUE_MALFORMED')
-        return { value, values: stores.length === 1 ? [value] : stores.map(valueOf) }
+        const value = validated(schema, valueOf(mergeStores(stores)), 'ERR_VALUE_MALFORMED')
+        return { value, values: stores.length === 1 ? [value] : stores.map(store => valueOf(mergeStores([store]))) }
       }),
-    write: (siblings, given, { wallMs, nextDot }) => {
+    write: (siblings, given, writer) => {
       const value = jsonCopy(validated(schema, given, 'ERR_VALUE_TYPE'))
-      const held = merged(storesOf(siblings))
+      let held = merged(storesOf(siblings))
       if (held !== undefined && held.version > version) validated(schema, valueOf(held), 'ERR_VALUE_MALFORMED')
-      const seen = new Map(held?.seen)
-      const dot = of.needsDots ? nextDot(seen) : { actor: '', counter: 0 }
-      if (of.needsDots) seen.set(dot.actor, dot.counter)
-      const edit = { ...dot, wallMs, isNew: held === undefined, isInMap: false }
-      const base = held !== undefined && held.version < version ? upgraded(of, held, valueOf(held), seen) : held?.root
-      return encodeStore({ version: Math.max(version, held?.version ?? 0), seen, root: of.write(base ?? emptyNode, value, edit) })
+      if (held !== undefined && held.version < version)
+        held = upgrade === undefined ? { ...held, version } : upgraded(of, held, valueOf(held), version)
+      const store = edited(of, held, version, value, writer)
+      return encodeStore(siblings.every(isAtOwners) ? retired(store, writer.device, writer.wallMs) : store)
     },
     merge: siblings => {
       const store = merged(storesOf(siblings))
       return store && encodeStore(store)
-    },
-    rewrite: (siblings, written) => encodeStore(storesOf(siblings).reduce(mergeStores, decodeStore(written)))
+    }
   }
 }
 
-/**
- * Writes the result of an upgrade, and adds its dot to `seen`. The actor is a hash of what the upgrade adds, so the same upgrade on two
- * devices is one edit. It is dated as early as possible, so that it loses to any concurrent edit by a person.
- */
-function upgraded<Value>(of: DataType<Value>, held: DotStore, value: Value, seen: Map<string, number>): DotNode {
-  const writtenBy = (actor: string): DotNode =>
-    of.write(held.root, value, { actor, counter: 1, wallMs: 0, isNew: false, isInMap: false, isUpgrade: true })
-  const added = ({ values, children }: DotNode): unknown[] => [
-    ...values.filter(([actor]) => actor === 'upgrade'),
-    ...[...children].flatMap(([name, child]) => added(child).map(each => [name, each]))
-  ]
-  const actor = toHex(sha256(utf8(JSON.stringify([held.version, added(writtenBy('upgrade'))]))).slice(0, 8))
-  if (of.needsDots) seen.set(actor, 1)
-  return writtenBy(actor)
+/** False for a write that is still in the outbox, or only in this tab. The text of a dot begins with its actor. */
+function isAtOwners({ dot, requestId }: SiblingInfo): boolean {
+  return requestId !== '' && !isProvisional({ actor: dot as Actor })
 }
 
 /** A copy that the caller cannot change afterwards. Throws for what JSON would change. */

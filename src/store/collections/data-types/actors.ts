@@ -11,6 +11,7 @@ import { sha256 } from '../../../core/hash.ts'
 import { deviceActorsMax, editedEntriesMax } from '../../../core/limits.ts'
 import { RecentMap } from '../../../core/recent-map.ts'
 import type { Random } from '../../../ports/random.ts'
+import type { Dotted } from '../../api/data-types.ts'
 import { utf8 } from '../../runtime/text.ts'
 
 export interface EditDot {
@@ -20,6 +21,8 @@ export interface EditDot {
 
 /** The circumstances of one write. */
 export interface Writer {
+  /** How the names of this device's actors begin. */
+  readonly device: string
   readonly wallMs: number
   /** A put states the whole value. An update states only what it changes. */
   readonly isPut: boolean
@@ -53,18 +56,20 @@ export class Actors {
   /** The writer for one edit of the entry with this key. */
   writer(key: string | readonly string[], wallMs: number, isPut: boolean): Writer {
     const [entry, nowMs] = [JSON.stringify(key), Math.floor(wallMs)]
+    const device = toBase64Url(sha256(utf8(this.#peer.peerId))).slice(0, 6)
     const nextDot = (seen: ReadonlyMap<string, number>): EditDot => {
       const last = this.#lastDots.get(entry)
       const dot =
-        last !== undefined && mayGoOn(last, seen, nowMs) ? { actor: last.actor, counter: last.counter + 1 } : this.#begin(seen, nowMs)
+        last !== undefined && mayGoOn(last, seen, nowMs)
+          ? { actor: last.actor, counter: last.counter + 1 }
+          : this.#begin(device, seen, nowMs)
       this.#lastDots.set(entry, dot)
       return dot
     }
-    return { wallMs: nowMs, isPut, nextDot }
+    return { device, wallMs: nowMs, isPut, nextDot }
   }
 
-  #begin(seen: ReadonlyMap<string, number>, nowMs: number): EditDot {
-    const device = toBase64Url(sha256(utf8(this.#peer.peerId))).slice(0, 6)
+  #begin(device: string, seen: ReadonlyMap<string, number>, nowMs: number): EditDot {
     const beganMs = Math.max(nowMs, (beginningsOf(device, seen)[0] ?? 0) + 1, (seen.get(device) ?? 0) + 1)
     return { actor: `${device}.${beganMs.toString(36)}${toBase64Url(this.#random.bytes(3))}`, counter: 1 }
   }
@@ -90,4 +95,14 @@ export function beginningsOf(device: string, seen: ReadonlyMap<string, number>):
     .flatMap(actor => (actor.startsWith(device) ? (originOf(actor)?.beganMs ?? []) : []))
     .filter(beganMs => beganMs > retiredMs)
     .sort((a, b) => b - a)
+}
+
+/** True if `seen` has the actor's device, with a time at which the actor had begun. */
+export function isRetired(actor: string, seen: ReadonlyMap<string, number>): boolean {
+  const origin = originOf(actor)
+  return origin !== undefined && origin.beganMs <= (seen.get(origin.device) ?? 0)
+}
+
+export function hasSeen(seen: ReadonlyMap<string, number>, [actor, counter]: Dotted): boolean {
+  return counter <= (seen.get(actor) ?? 0) || isRetired(actor, seen)
 }

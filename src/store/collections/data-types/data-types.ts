@@ -8,7 +8,8 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../../core/errors.ts'
 import type { OnlyJson } from '../../api/json.ts'
 import { kindOf } from '../../runtime/text.ts'
-import { childOf, compare, emptyNode, latest, parsed, sortedJson, withChildren } from './dot-store.ts'
+import { childOf, compare, emptyNode, latest, leafOf, parsed, sortedJson, withChildren } from './dot-store.ts'
+import { editOfEntry } from './removals.ts'
 import type { DotNode, Edit, DataType, ValueOf } from '../../api/data-types.ts'
 import { issuesOf } from './schema.ts'
 
@@ -60,11 +61,13 @@ function registerOf<Value>(fallback: Value, expected: string, fits: (value: unkn
     read,
     write: (node, value, edit) => {
       need(fits(value), expected, value, edit)
-      const [held, json] = [latest(childOf(node, '=').values), JSON.stringify(value)]
-      const dot = edit.isInMap ? edit : { actor: '', counter: 0 }
-      const timeMs = Math.min(Math.max(edit.wallMs, (held?.[2] ?? 0) + 1), Number.MAX_SAFE_INTEGER)
-      if (edit.isNew || sortedJson(value) !== sortedJson(read(node))) return withChildren(node, [['=', leaf(dot, json, timeMs)]])
-      return node
+      const isChanged = sortedJson(value) !== sortedJson(read(node))
+      if (!isChanged && !edit.isNew && edit.kind !== 'put') return node
+      const dot = edit.registerActor === undefined ? edit : { actor: edit.registerActor, counter: Number(edit.kind === 'upgrade') }
+      const afterMs = Math.min((latest(childOf(node, '=').values)?.[2] ?? 0) + 1, Number.MAX_SAFE_INTEGER)
+      // A default that an update only fills in loses to whatever anybody has stated.
+      const timeMs = isChanged || edit.kind !== 'update' ? Math.max(edit.wallMs, afterMs) : 0
+      return withChildren(node, [['=', leaf(dot, JSON.stringify(value), timeMs)]])
     }
   }
 }
@@ -83,8 +86,11 @@ export function counter(): DataType<number> {
       need(Number.isSafeInteger(value), 'an integer', value, edit)
       const { values } = childOf(node, '#')
       if (value === sum(values)) return node
-      const others = values.filter(([actor]) => actor !== edit.actor)
-      return withChildren(node, [['#', { ...emptyNode, values: [...others, ...leaf(edit, JSON.stringify(value - sum(others))).values] }]])
+      const own = latest(values.filter(([actor]) => actor === edit.actor))
+      const others = values.filter(each => each !== own)
+      // In a map, an earlier count of this actor may have been removed, and may come back. The edit at which each began tells them apart.
+      const since = own?.[2] ?? (edit.registerActor === undefined ? edit.counter - 1 : 0)
+      return withChildren(node, [['#', leafOf(...others, [edit.actor, edit.counter, since, JSON.stringify(value - sum(others))])]])
     }
   }
 }
@@ -107,7 +113,7 @@ export function set<Element extends string | number = string>(): DataType<readon
     write: (node, elements, edit) => {
       need(Array.isArray(elements) && elements.every(isElement), 'an array of strings or numbers', elements, edit)
       const removed = new Set(namesIn(node, '+'))
-      const added = elements.map(element => JSON.stringify(element)).filter(name => !removed.delete(name))
+      const added = elements.map(element => JSON.stringify(element)).filter(name => !removed.delete(name) || edit.kind === 'put')
       return withChildren(node, [
         ...[...removed].map(name => [`+${name}`, emptyNode] as const),
         ...added.map(name => [`+${name}`, leaf(edit)] as const)
@@ -146,9 +152,8 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
 }
 
 /**
- * Any keys, with values of one type. An edit wins over a concurrent removal of its key. The entry then has its registers, the set
- * elements and inner map entries that were written concurrently,
- * and the whole counts of the devices that counted concurrently.
+ * Any keys, with values of one type. An edit wins over a concurrent removal of its key. The key then has the whole value that the writer of
+ * the edit saw, with any concurrent changes.
  *
  * @example await peer.collection('polls', { of: map(counter()) }).update('lunch', votes => ({ ...votes, soup: (votes?.soup ?? 0) + 1 }))
  */
@@ -166,9 +171,10 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
       const written = Object.entries(entries).map(([name, value]): [string, DotNode] => {
         const held = entryOf(node, name)
         const isNew = held === emptyNode
-        if (!isNew && sortedJson(type.read(held)) === sortedJson(value)) return [`/${name}`, held]
-        if (!isNew && edit.isUpgrade === true) return [`/${name}`, type.write(held, value, { ...edit, isNew, isInMap: true })]
-        return [`/${name}`, { ...type.write(renewed(held, edit), value, { ...edit, isNew, isInMap: true }), values: leaf(edit).values }]
+        const inner = { ...edit, isNew, registerActor: undefined }
+        if (!isNew && edit.kind !== 'put' && sortedJson(type.read(held)) === sortedJson(value)) return [`/${name}`, held]
+        if (!isNew && edit.kind === 'upgrade') return [`/${name}`, type.write(held, value, inner)]
+        return [`/${name}`, { ...type.write(renewed(held, edit), value, inner), values: [editOfEntry(held, edit)] }]
       })
       return withChildren(node, [...namesIn(node, '/').map(name => [`/${name}`, emptyNode] as const), ...written])
     }
@@ -176,13 +182,16 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
 }
 
 /**
- * Gives the registers of a map entry a new dot with their old time, also those that only a newer client knows. They then survive a
- * concurrent removal of the entry, and still lose to a concurrent edit.
+ * Gives the registers of a map entry a new dot with their old time, also those that only a newer client knows. A page of commit 817c4ac
+ * needs that to keep them through a concurrent removal of the entry. An upgrade's value stays too, so that the copy is known for its own.
  */
 function renewed(node: DotNode, edit: Edit): DotNode {
   const fields = namesIn(node, '.').map(name => [`.${name}`, renewed(childOf(node, `.${name}`), edit)] as const)
-  const held = latest(childOf(node, '=').values)
-  return withChildren(node, held === undefined ? fields : [...fields, ['=', leaf(edit, held[3], held[2])]])
+  const { values } = childOf(node, '=')
+  const held = latest(values)
+  if (held === undefined) return withChildren(node, fields)
+  const upgraded = values.filter(([actor, , timeMs]) => edit.upgraders.has(actor) && timeMs === held[2])
+  return withChildren(node, [...fields, ['=', leafOf(...upgraded, [edit.actor, edit.counter, held[2], held[3]])]])
 }
 
 /** An entry exists while it has a dot of its own. What an upgrade added to a removed one does not count. */
@@ -192,7 +201,7 @@ function entryOf(map: DotNode, name: string): DotNode {
 }
 
 function leaf(dot: Pick<Edit, 'actor' | 'counter'>, json = '0', timeMs = 0): DotNode {
-  return { ...emptyNode, values: [[dot.actor, dot.counter, timeMs, json]] }
+  return leafOf([dot.actor, dot.counter, timeMs, json])
 }
 
 function namesIn(node: DotNode, kind: string): readonly string[] {

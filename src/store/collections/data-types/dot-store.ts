@@ -1,8 +1,21 @@
 /**
  * The state of every data type: a tree of dotted values under one version vector (a causal CRDT: Almeida, Shoker and Baquero 2018).
  *
- * A merge keeps a dot that both sides have, or that the other side has not seen. So a removal needs no tombstone. The merge knows no
- * types, so a client also merges and keeps the fields that only a newer client understands.
+ * The first character of a node's name says what the node is. So the merge needs no types, and a client also merges and keeps the fields
+ * that only a newer client understands.
+ *
+ * | name    | the node is                                | its values are                                         |
+ * | ------- | ------------------------------------------ | ------------------------------------------------------ |
+ * | `.name` | a field of a record                        |                                                        |
+ * | `=`     | a register                                 | concurrent values, of which the latest wins            |
+ * | `#`     | a counter                                  | the count of each actor                                |
+ * | `+json` | an element of a set                        | the edits that added it                                |
+ * | `/key`  | an entry of a map                          | its last edits                                         |
+ * | `-`     | a note in an entry of a map                | what was removed inside the entry (`removals.ts`)      |
+ * | `!name` | a note beside an element or entry          | that it was removed after an upgrade (`removals.ts`)   |
+ * | `^`     | a note at the root                         | the upgrades that were made (`upgrades.ts`)            |
+ *
+ * Commit 817c4ac knows no notes. It keeps them all the same, because it takes their values for edits that it has not seen.
  */
 import { StoreError } from '../../../core/errors.ts'
 import { jsonDepthMax } from '../../../core/limits.ts'
@@ -12,7 +25,7 @@ import type { Dotted, DotNode } from '../../api/data-types.ts'
 export interface DotStore {
   /** The highest schema version among its writers. */
   readonly version: number
-  /** The last counter of each actor. */
+  /** The last counter of each actor. For a device, it is the time up to which its actors are retired. */
   readonly seen: ReadonlyMap<string, number>
   readonly root: DotNode
 }
@@ -34,29 +47,38 @@ export function latest(values: readonly Dotted[]): Dotted | undefined {
   return values.toSorted(byTime).at(-1)
 }
 
-/** Commutative, associative and idempotent. */
-export function mergeStores(a: DotStore, b: DotStore): DotStore {
-  const merge = (left: DotNode, right: DotNode): DotNode => {
-    const all = [...survivors(left, right, b), ...survivors(right, left, a)].sort(byTime)
-    const values = [...new Map(all.map(value => [value[0], value])).values()].sort(byTime)
-    const names = [...new Set([...left.children.keys(), ...right.children.keys()])]
-    return withChildren(
-      { ...emptyNode, values },
-      names.map(name => [name, merge(childOf(left, name), childOf(right, name))])
-    )
-  }
-  const seen = new Map(a.seen)
-  for (const [actor, counter] of b.seen) seen.set(actor, Math.max(counter, seen.get(actor) ?? 0))
-  return { version: Math.max(a.version, b.version), seen, root: merge(a.root, b.root) }
+/** Replaces each child with what `change` makes of it. */
+export function withEachChild(node: DotNode, change: (child: DotNode, name: string) => DotNode): DotNode {
+  const changed = [...node.children].map(([name, child]) => [name, change(child, name)] as const)
+  return changed.every(([name, child]) => child === node.children.get(name)) ? node : withChildren(node, changed)
 }
 
-function survivors(mine: DotNode, theirs: DotNode, { seen }: DotStore): readonly Dotted[] {
-  const held = new Map(theirs.values.map(([actor, counter]) => [actor, counter]))
-  return mine.values.filter(([actor, counter]) => actor === '' || held.get(actor) === counter || counter > (seen.get(actor) ?? 0))
+export function leafOf(...values: readonly Dotted[]): DotNode {
+  return { ...emptyNode, values }
 }
 
-function byTime(a: Dotted, b: Dotted): number {
-  return a[2] - b[2] || compare(a[3], b[3]) || compare(a[0], b[0])
+/** The actors that have a value in the node, or below it. */
+export function actorsIn(node: DotNode, actors: Set<string> = new Set()): ReadonlySet<string> {
+  for (const [actor] of node.values) actors.add(actor)
+  for (const child of node.children.values()) actorsIn(child, actors)
+  return actors
+}
+
+export function holds({ values }: DotNode, [actor, counter]: Dotted): boolean {
+  return values.some(value => value[0] === actor && value[1] === counter)
+}
+
+/** True for the name of a set's element or a map's entry. Only these can be removed. */
+export function isMember(name: string): boolean {
+  return name.startsWith('+') || isEntry(name)
+}
+
+export function isEntry(name: string): boolean {
+  return name.startsWith('/')
+}
+
+export function byTime(a: Dotted, b: Dotted): number {
+  return a[2] - b[2] || compare(a[3], b[3]) || compare(a[0], b[0]) || a[1] - b[1]
 }
 
 export function compare<Value extends string | number>(a: Value, b: Value): number {
@@ -113,15 +135,15 @@ export function parsed(json: string): unknown {
   }
 }
 
-function list(plain: unknown, length?: number): readonly unknown[] {
+export function list(plain: unknown, length?: number): readonly unknown[] {
   return Array.isArray(plain) && plain.length === (length ?? plain.length) ? plain : malformed()
 }
 
-function count(plain: unknown): number {
+export function count(plain: unknown): number {
   return typeof plain === 'number' && Number.isSafeInteger(plain) && plain >= 0 ? plain : malformed()
 }
 
-function string(plain: unknown): string {
+export function string(plain: unknown): string {
   return typeof plain === 'string' ? plain : malformed()
 }
 

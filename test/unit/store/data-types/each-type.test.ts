@@ -1,11 +1,13 @@
-/** Each data type against a model that keeps every edit with its whole causal history, under every order of merging four replicas. */
+/** Counters, sets and records against a model that keeps every edit with its whole causal history, under every order of merging four replicas. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { dataTypeFormat } from '../../../src/store/collections/formats.ts'
-import { counter, map, number, record, set } from '../../../src/store/collections/data-types/data-types.ts'
-import type { DataType } from '../../../src/store/api/data-types.ts'
-import { decodeStore, encodeStore, mergeStores } from '../../../src/store/collections/data-types/dot-store.ts'
-import type { SiblingInfo } from '../../../src/store/api/requests.ts'
+import { dataTypeFormat } from '../../../../src/store/collections/formats.ts'
+import { counter, number, record, set } from '../../../../src/store/collections/data-types/data-types.ts'
+import type { DataType } from '../../../../src/store/api/data-types.ts'
+import { decodeStore, encodeStore } from '../../../../src/store/collections/data-types/dot-store.ts'
+import { mergeStores } from '../../../../src/store/collections/data-types/merge.ts'
+import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
+import { sample } from '../../../setup/sample.ts'
 
 interface Step {
   readonly at: number
@@ -38,10 +40,8 @@ const steps = fc.array(
 
 const orders = <Each>(all: readonly Each[]): Each[][] =>
   all.length === 0 ? [[]] : all.flatMap((first, index) => orders(all.toSpliced(index, 1)).map(rest => [first, ...rest]))
-const siblingsOf = (...values: (Uint8Array | undefined)[]) => values.map(value => ({ value }) as SiblingInfo)
+const siblingsOf = (...values: (Uint8Array | undefined)[]) => values.map(value => ({ value, dot: 'ab' }) as SiblingInfo)
 const sum = (edits: readonly Edit[]): number => edits.reduce((total, { amount }) => total + amount, 0)
-const without = <Value>(all: Readonly<Record<string, Value>>, name: string) =>
-  Object.fromEntries(Object.entries(all).filter(([each]) => each !== name))
 /** Edits of a name that no removal of it has seen. */
 const standing = (edits: readonly Edit[], name: string) =>
   edits.filter(
@@ -58,7 +58,12 @@ function holds<Value>(
 ) {
   const format = dataTypeFormat({ of })
   const write = (siblings: SiblingInfo[], value: Value, actor: string, wallMs: number) =>
-    format.write(siblings, value, { wallMs, isPut: false, nextDot: seen => ({ actor, counter: (seen.get(actor) ?? 0) + 1 }) })
+    format.write(siblings, value, {
+      device: 'none',
+      wallMs,
+      isPut: false,
+      nextDot: seen => ({ actor, counter: (seen.get(actor) ?? 0) + 1 })
+    })
   const run = async (all: readonly Step[]): Promise<void> => {
     const start = { bytes: await write([], first, 'first', 0), edits: [] as readonly Edit[] }
     const replicas = [start, start, start, start]
@@ -72,12 +77,12 @@ function holds<Value>(
     }
     const stores = replicas.map(({ bytes }) => decodeStore(bytes))
     const merges = orders(stores)
-      .flatMap(order => [order.reduce(mergeStores), mergeStores(order.slice(0, 3).reduce(mergeStores), order.slice(2).reduce(mergeStores))])
+      .flatMap(order => [mergeStores(order), mergeStores([mergeStores(order.slice(0, 3)), mergeStores(order.slice(2))])])
       .map(encodeStore)
     expect(new Set(merges.map(bytes => Buffer.from(bytes).toString())).size).toBe(1)
     expect(format.read(siblingsOf(merges[0])).value).toEqual(model([...new Set(replicas.flatMap(({ edits }) => edits))]))
   }
-  return fc.assert(fc.asyncProperty(steps, run), { numRuns: 100 })
+  return fc.assert(fc.asyncProperty(steps, run), { numRuns: sample(100) })
 }
 
 test('a counter is the sum of all changes', () => holds(counter(), 0, (value, { amount }) => value + amount, sum))
@@ -102,46 +107,6 @@ test('a field of a record has an edit that no other has seen, whatever the clock
     edits => ({ a: last(edits, 'a'), b: last(edits, 'b') })
   )
 })
-
-test('a map of sets keeps what was added beside a removal, and only that', () =>
-  holds(
-    map(set<number>()),
-    {},
-    (value, { name, id, removes }) => (removes ? without(value, name) : { ...value, [name]: [...(value[name] ?? []), id] }),
-    edits =>
-      Object.fromEntries(
-        present(edits).map(name => [
-          name,
-          standing(edits, name)
-            .map(({ id }) => id)
-            .sort()
-        ])
-      )
-  ))
-
-test('a map of counters keeps the whole count of each replica that counted beside a removal', () => {
-  const countOf = (edits: readonly Edit[], name: string, at: number): number => {
-    const [last] = maximal(standing(edits, name).filter(edit => edit.at === at))
-    return last === undefined ? 0 : last.amount + countOf(last.past, name, at)
-  }
-  return holds(
-    map(counter()),
-    {},
-    (value, { name, amount, removes }) => (removes ? without(value, name) : { ...value, [name]: (value[name] ?? 0) + amount }),
-    edits => Object.fromEntries(present(edits).map(name => [name, [0, 1, 2, 3].reduce((total, at) => total + countOf(edits, name, at), 0)]))
-  )
-})
-
-test('a map of records keeps all fields of a record that was edited beside its removal', () =>
-  holds(
-    map(record({ fixed: number(), last: number() })),
-    {},
-    (value, { name, id, removes }) => (removes ? without(value, name) : { ...value, [name]: { fixed: 7, last: id } }),
-    edits =>
-      Object.fromEntries(
-        present(edits).map(name => [name, { fixed: 7, last: expect.toBeOneOf(maximal(standing(edits, name)).map(({ id }) => id)) }])
-      )
-  ))
 
 test.each([
   '',

@@ -1,0 +1,27 @@
+/** One put or update of a stored value: it gets a dot, its type writes it, and what it removed is noted. */
+import type { DataType } from '../../api/data-types.ts'
+import type { Writer } from './actors.ts'
+import { emptyNode, type DotStore } from './dot-store.ts'
+import { withRemovalsNoted } from './removals.ts'
+import { upgradersOf } from './upgrades.ts'
+
+/** The store after the write. A new one has this `version`. */
+export function edited<Value>(type: DataType<Value>, held: DotStore | undefined, version: number, value: Value, writer: Writer): DotStore {
+  const before = held ?? { version, seen: new Map<string, number>(), root: emptyNode }
+  const dot = type.needsDots ? writer.nextDot(before.seen) : { actor: '', counter: 0 }
+  const upgraders = upgradersOf(before)
+  const kind = writer.isPut ? 'put' : 'update'
+  const root = type.write(before.root, value, {
+    ...dot,
+    kind,
+    wallMs: writer.wallMs,
+    isNew: held === undefined,
+    registerActor: '',
+    upgraders
+  })
+  return {
+    version: before.version,
+    seen: type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen,
+    root: withRemovalsNoted(before, root, upgraders)
+  }
+}

@@ -1,0 +1,184 @@
+/**
+ * An upgrade is no edit. Several devices may upgrade an entry, each from the value that it has, and only one of these upgrades counts.
+ *
+ * So an upgrade writes under actors of its own, and leaves a note at the root. The upgrade to the highest version wins, and among those
+ * the one from the latest value. A merge drops all that the others wrote. What people edited afterwards has their dots, and stays.
+ */
+import { toHex } from '../../../core/bytes.ts'
+import { sha256 } from '../../../core/hash.ts'
+import type { DataType, DotNode, Dotted } from '../../api/data-types.ts'
+import { utf8 } from '../../runtime/text.ts'
+import { originOf } from './actors.ts'
+import {
+  actorsIn,
+  childOf,
+  compare,
+  count,
+  emptyNode,
+  isEntry,
+  leafOf,
+  list,
+  parsed,
+  sortedJson,
+  string,
+  withChildren,
+  withEachChild,
+  type DotStore
+} from './dot-store.ts'
+import { withRemovalsNoted } from './removals.ts'
+
+interface Upgrade {
+  /** Also the actor of the registers that it wrote outside maps. */
+  readonly name: string
+  readonly from: number
+  readonly to: number
+  /** Higher for an upgrade of a later value. */
+  readonly recency: number
+  /** Its actors, and those of the upgrades that it was built on. */
+  readonly actors: readonly string[]
+}
+
+/** How many versions back an upgrade by commit 817c4ac is looked for. */
+const recognisedVersionsMax = 16
+
+/** The store with `value`, the result of the application's `upgrade`, written into it. */
+export function upgraded<Value>(type: DataType<Value>, held: DotStore, value: Value, version: number): DotStore {
+  const [earlier] = upgradesIn(held)
+  const upgraders = upgradersOf(held)
+  // What a losing upgrade has left in an edited entry is written again, so that it belongs to this upgrade from now on.
+  const isLeftOver = (actor: string): boolean => upgraders.has(actor) && earlier?.actors.includes(actor) !== true
+  const cleared = (node: DotNode): DotNode =>
+    withEachChild(node, (child, name) => (name === '^' ? child : without(isLeftOver, cleared(child))))
+  const base = cleared(held.root)
+  const writtenBy = (actor: string, registerActor: string): DotNode =>
+    type.write(base, value, { kind: 'upgrade', actor, counter: 1, wallMs: 0, isNew: false, registerActor, upgraders })
+  const additions = additionsIn(writtenBy('upgrade', '')).get('upgrade')
+  const actor = actorOf(held.version, additions ?? [])
+  const name = `^${hashOf(sortedJson([version, actor, earlier?.name, value])).slice(0, 10)}`
+  const actors = [...(earlier?.actors ?? []), ...(additions === undefined ? [] : [actor]), name]
+  const root = withRemovalsNoted({ ...held, root: base }, writtenBy(actor, name), upgraders)
+  const seen = additions === undefined ? held.seen : new Map(held.seen).set(actor, 1)
+  return withNote({ version, seen, root }, { name, from: held.version, to: version, recency: recencyOf(held), actors })
+}
+
+/** For the actor of each upgrade in these stores, the version from which it began. */
+export function upgradersOf(...stores: readonly DotStore[]): ReadonlyMap<string, number> {
+  const all = stores.flatMap(upgradesIn).sort((a, b) => b.from - a.from)
+  return new Map(all.flatMap(({ actors, from }) => actors.map(actor => [actor, from])))
+}
+
+/**
+ * Drops what the losing upgrades wrote. A map's entry in which the winner wrote nothing keeps the best upgrade that it has, so that an edit
+ * of it leaves the value that its writer saw.
+ */
+export function withOneUpgrade(store: DotStore): DotStore {
+  const upgrades = upgradesIn(store)
+  if (upgrades.length < 2) return store
+  const upgraders = upgradersOf(store)
+  const losesTo = (winner: Upgrade | undefined) => (actor: string) => upgraders.has(actor) && winner?.actors.includes(actor) !== true
+  const kept = (node: DotNode, hasLost: (actor: string) => boolean): DotNode =>
+    withEachChild(node, (child, name) => {
+      if (name === '^') return child
+      if (name === '=') return registerWithout(hasLost, child)
+      const rest = without(hasLost, child)
+      if (!isEntry(name)) return kept(rest, hasLost)
+      if (rest.values.length === 0) return emptyNode
+      const authors = actorsIn(rest)
+      return kept(rest, losesTo(upgrades.find(({ actors }) => actors.some(actor => authors.has(actor)))))
+    })
+  const hasLost = losesTo(upgrades[0])
+  // A loser is not "seen": it counts again if a later upgrade was built on it.
+  return { version: store.version, seen: new Map([...store.seen].filter(([actor]) => !hasLost(actor))), root: kept(store.root, hasLost) }
+}
+
+function without(isDropped: (actor: string) => boolean, node: DotNode): DotNode {
+  return { ...node, values: node.values.filter(([actor]) => !isDropped(actor)) }
+}
+
+/** An edit of a map's entry copies its registers, and the copies go too. A value that has replaced an earlier one leaves no gap. */
+function registerWithout(hasLost: (actor: string) => boolean, register: DotNode): DotNode {
+  const lost = register.values.filter(([actor]) => hasLost(actor))
+  const isCopy = ([actor, , timeMs, json]: Dotted): boolean =>
+    originOf(actor) !== undefined && lost.some(value => value[2] === timeMs && value[3] === json)
+  const rest = register.values.filter(value => !lost.includes(value) && !isCopy(value))
+  return rest.length === 0 && lost.some(([, , timeMs]) => timeMs > 1) ? register : leafOf(...rest)
+}
+
+/**
+ * Adds the note that commit 817c4ac did not write. Its upgrades are known by their actors, which are hashes of what they added. They win over
+ * others to the same version, because their registers cannot be told from those that people wrote.
+ */
+export function withUpgradesRecognised(store: DotStore): DotStore {
+  if (store.version < 2) return store
+  const known = upgradersOf(store)
+  const unknown = [...store.seen].filter(([actor, counter]) => counter === 1 && !known.has(actor) && originOf(actor) === undefined)
+  if (unknown.length === 0) return store
+  const additions = additionsIn(store.root)
+  const versions = Array.from({ length: Math.min(store.version - 1, recognisedVersionsMax) }, (_, back) => store.version - 1 - back)
+  const found = unknown.flatMap(([actor]) => {
+    const from = versions.find(version => actorOf(version, additions.get(actor) ?? []) === actor)
+    return from === undefined ? [] : [{ actor, from }]
+  })
+  if (found.length === 0) return store
+  const own = found.map(({ actor }) => actor).sort()
+  const name = `^${hashOf(JSON.stringify([store.version, own])).slice(0, 10)}`
+  const actors = [...(upgradesIn(store)[0]?.actors ?? []), ...own, name]
+  return withNote(store, {
+    name,
+    from: Math.min(...found.map(({ from }) => from)),
+    to: store.version,
+    recency: Number.MAX_SAFE_INTEGER,
+    actors
+  })
+}
+
+/** The same upgrade on two devices has the same actor. It must be made exactly as by commit 817c4ac, whose pages may upgrade too. */
+function actorOf(from: number, additions: readonly unknown[]): string {
+  return hashOf(JSON.stringify([from, additions])).slice(0, 16)
+}
+
+/** The values of each actor, each inside pairs that spell its path. */
+function additionsIn(root: DotNode): ReadonlyMap<string, readonly unknown[]> {
+  const additions = new Map<string, unknown[]>()
+  const collect = ({ values, children }: DotNode, path: readonly string[]): void => {
+    for (const [actor, ...rest] of values) {
+      const own = additions.get(actor) ?? []
+      own.push(path.reduceRight<unknown>((inner, name) => [name, inner], ['upgrade', ...rest]))
+      additions.set(actor, own)
+    }
+    for (const [name, child] of children) collect(child, [...path, name])
+  }
+  collect(root, [])
+  return additions
+}
+
+/** The time of the latest register, plus one for each edit that has a dot. */
+function recencyOf({ root, seen }: DotStore): number {
+  const latestMs = (node: DotNode): number =>
+    [...node.children].reduce(
+      (most, [name, child]) => Math.max(most, name === '=' ? Math.max(...child.values.map(value => value[2])) : latestMs(child)),
+      0
+    )
+  const devices = new Set([...seen.keys()].map(actor => originOf(actor)?.device))
+  const edits = [...seen].reduce((sum, [actor, counter]) => (devices.has(actor) ? sum : sum + counter), 0)
+  return Math.min(latestMs(root) + edits, Number.MAX_SAFE_INTEGER - 1)
+}
+
+function hashOf(text: string): string {
+  return toHex(sha256(utf8(text)))
+}
+
+function withNote(store: DotStore, { name, from, to, recency, actors }: Upgrade): DotStore {
+  const note: Dotted = [name, from, recency, JSON.stringify([to, ...actors.filter(actor => actor !== name)])]
+  return { ...store, root: withChildren(store.root, [['^', leafOf(...childOf(store.root, '^').values, note)]]) }
+}
+
+/** The winner comes first. */
+function upgradesIn({ root }: DotStore): Upgrade[] {
+  return childOf(root, '^')
+    .values.map(([name, from, recency, json]): Upgrade => {
+      const [to, ...actors] = list(parsed(json))
+      return { name, from, to: count(to), recency, actors: [...actors.map(string), name] }
+    })
+    .sort((a, b) => b.to - a.to || b.recency - a.recency || compare(b.name, a.name))
+}

@@ -1,0 +1,181 @@
+/** Random histories of four devices that edit, put, merge, reload and are restored, against what their users meant. */
+import { describe, expect, test } from 'vitest'
+import { deviceActorsMax } from '../../../../src/core/limits.ts'
+import { prng } from '../../../../src/core/prng.ts'
+import { counter, map, record, set, text } from '../../../../src/store/collections/data-types/data-types.ts'
+import { decodeStore } from '../../../../src/store/collections/data-types/dot-store.ts'
+import { dataTypeFormat, type Format } from '../../../../src/store/collections/formats.ts'
+import { sample } from '../../../setup/sample.ts'
+import { dayMs, seeds, shown, siblingsOf, World } from './pages.ts'
+import { changed, emptyValue, joined, nothingSaid, stated, typeOf, valueOf, type Meaning, type Shape } from './reference.ts'
+
+const shapes = {
+  'a record': { record: { title: 'text', seen: 'counter', places: 'set' } },
+  'a map of counters': { map: 'counter' },
+  'a map of sets': { map: 'set' },
+  'a map of records': { map: { record: { title: 'text', seen: 'counter', places: 'set' } } },
+  'maps in maps': { record: { rooms: { map: { record: { name: 'text', stock: { map: 'counter' }, tags: { map: 'set' } } } } } }
+} as const satisfies Record<string, Shape>
+
+type Cart = Readonly<Record<string, number>>
+
+interface Copy {
+  readonly bytes: Uint8Array
+  readonly meaning: Meaning
+}
+
+interface Story {
+  readonly steps: number
+  readonly removesKeys: boolean
+  /** Where days pass, a device is reloaded at most steps, and no backup is restored. */
+  readonly daysPass?: boolean
+}
+
+/** Plays one history, and compares every value that a device shows. Returns all copies that there were. */
+function play(shape: Shape, format: Format<unknown>, seed: number, { steps, removesKeys, daysPass = false }: Story): readonly Copy[] {
+  const world = new World(prng(seed))
+  const { random } = world
+  const empty = emptyValue(shape)
+  const first: Copy = { bytes: world.open('first').put(format, [], empty), meaning: stated(shape, nothingSaid, empty, true) }
+  const devices = ['a', 'b', 'c', 'd'].map(name => ({ name, page: world.open(name), copy: first, backup: first, removals: 0 }))
+  const copies = [first]
+  let removals = 0
+  for (let step = 0; step < steps; step++) {
+    const device = world.pick(devices)
+    const kind = world.pick(['update', 'update', 'update', 'update', 'put', 'merge', 'reload', 'backup', 'restore'])
+    if (daysPass) world.wallMs += dayMs / 4
+    if (kind === 'backup') device.backup = device.copy
+    if (kind === 'restore' && !daysPass) device.copy = device.backup
+    // An actor that goes on after a removal is a little less exact: see the test of a key that is added again.
+    if (kind === 'reload' || kind === 'restore' || device.removals < removals) device.page = world.open(device.name)
+    device.removals = removals
+    // Whatever was written may turn up late, also from before a restore.
+    const met = [
+      device.copy,
+      ...Array.from({ length: random.below(3) }, () => world.pick(random.below(2) === 0 ? copies : copies.slice(-4)))
+    ]
+    const siblings = siblingsOf(...met.map(({ bytes }) => bytes))
+    const meaning = joined(
+      shape,
+      met.map(copy => copy.meaning)
+    )
+    const value = shown(format, siblings)
+    expect(value, `seed ${seed}, step ${step}`).toEqual(valueOf(shape, meaning))
+    const next = changed(shape, value, random, removesKeys)
+    if (kind === 'put') device.copy = { bytes: device.page.put(format, siblings, next), meaning: stated(shape, meaning, next, true) }
+    else if (kind === 'update')
+      device.copy = { bytes: device.page.update(format, siblings, () => next), meaning: stated(shape, meaning, next, false) }
+    else device.copy = { bytes: format.merge(siblings) as Uint8Array, meaning }
+    if (keysIn(next) < keysIn(value)) removals++
+    copies.push(device.copy)
+  }
+  return copies
+}
+
+function keysIn(value: unknown): number {
+  return JSON.stringify(value).split(':').length
+}
+
+describe.each(Object.entries(shapes))('%s', (_name, shape) => {
+  const format = dataTypeFormat({ of: typeOf(shape) })
+  const merge = (...values: Uint8Array[]): Uint8Array => format.merge(siblingsOf(...values)) as Uint8Array
+  const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
+
+  test('shows what its users meant, through puts, removals and restores', () => {
+    for (const seed of seeds(sample(100))) play(shape, format, seed, { steps: 40, removesKeys: true })
+  })
+
+  test('shows what its users meant while old actors are retired', () => {
+    for (const seed of seeds(sample(4))) play(shape, format, seed, { steps: 300, removesKeys: false, daysPass: true })
+  })
+
+  test.each([false, true])('merges in any order, and twice, to the same bytes (keys are removed: %s)', removesKeys => {
+    for (const seed of seeds(sample(40))) {
+      const copies = play(shape, format, seed, { steps: 20, removesKeys })
+      const world = new World(prng(seed))
+      for (let round = 0; round < 5; round++) {
+        const [a, b, c] = [0, 1, 2].map(() => world.pick(copies).bytes) as [Uint8Array, Uint8Array, Uint8Array]
+        const all = merge(a, b, c)
+        const others = [merge(c, a, b), merge(b, a, c, a), merge(all, all), merge(all, b)]
+        // A change that a removal has seen is kept if it was merged with the winning edit first. So only then does grouping matter.
+        if (!removesKeys) others.push(merge(merge(a, b), c), merge(a, merge(b, c)))
+        for (const other of others) expect(textOf(other), `seed ${seed}`).toBe(textOf(all))
+      }
+    }
+  })
+})
+
+test.each(Object.entries(shapes))('an edit that wins over the removal of its key leaves %s as its writer saw it', (_name, inner) => {
+  const format = dataTypeFormat({ of: typeOf({ map: inner }) })
+  for (const seed of seeds(sample(100))) {
+    const world = new World(prng(seed))
+    const pages = ['a', 'b', 'c'].map(name => world.open(name))
+    const edit = (bytes: Uint8Array): Uint8Array =>
+      world.pick(pages).update(format, siblingsOf(bytes), value => ({ key: changed(inner, Object(value).key, world.random, true) }))
+    let common = world.open('first').put(format, [], { key: emptyValue(inner) })
+    for (let step = 0; step < 8; step++) common = edit(common)
+    const removed = world.open('remover').update(format, siblingsOf(common), (): Record<string, unknown> => ({}))
+    const edited = edit(common)
+    expect(shown(format, siblingsOf(removed, edited)), `seed ${seed}`).toEqual(shown(format, siblingsOf(edited)))
+  }
+})
+
+test('a key that is removed and added again adds up with the count that a concurrent editor saw', () => {
+  const format = dataTypeFormat({ of: map(counter()) })
+  const world = new World(prng(1))
+  const [laptop, phone] = [world.open('laptop'), world.open('phone')]
+  const six = laptop.put(format, [], { eggs: 6 })
+  const three = phone.update(format, siblingsOf(six), () => ({ eggs: 3 }))
+  const two = laptop.update(format, siblingsOf(laptop.update<Cart>(format, siblingsOf(six), () => ({}))), () => ({ eggs: 2 }))
+  expect(shown(format, siblingsOf(three, two))).toEqual({ eggs: 5 })
+  const more = laptop.update(format, siblingsOf(three, two), () => ({ eggs: 6 }))
+  expect(shown(format, siblingsOf(three, two, more))).toEqual({ eggs: 6 })
+})
+
+test('an update that creates an entry says nothing of the fields that it leaves at their defaults', () => {
+  const format = dataTypeFormat({ of: record({ title: text(), note: text() }) })
+  const world = new World(prng(1))
+  const titled = world.open('a').update(format, [], () => ({ title: 'Tea', note: '' }))
+  const noted = world.open('b').update(format, [], () => ({ title: '', note: 'green' }))
+  expect(shown(format, siblingsOf(titled, noted))).toEqual({ title: 'Tea', note: 'green' })
+})
+
+describe('a device that is started again and again', () => {
+  const format = dataTypeFormat({ of: map(record({ seen: counter(), places: set() })) })
+  const visit = (world: World, siblings: ReturnType<typeof siblingsOf>, place: string): Uint8Array =>
+    world
+      .open('phone')
+      .update(format, siblings, birds => ({ heron: { seen: (siblings.length && Number(birds['heron']?.seen)) + 1, places: [place] } }))
+
+  test.each([
+    ['every day', dayMs, 9],
+    ['every second', 0, deviceActorsMax + 1]
+  ])('%s leaves a value that stops growing', (_when, pauseMs, actors) => {
+    const world = new World(prng(1))
+    const values = [visit(world, [], 'place 1000')]
+    for (let start = 1; start < 200; start++) {
+      world.wallMs += pauseMs
+      values.push(visit(world, siblingsOf(values.at(-1)), `place ${1000 + start}`))
+    }
+    const [early, last] = [values[50], values[199]] as [Uint8Array, Uint8Array]
+    expect(decodeStore(last).seen.size).toBe(actors)
+    expect(last.length).toBeLessThan(early.length + 10)
+    expect(shown(format, siblingsOf(...values))).toEqual({ heron: { seen: 200, places: ['place 1199'] } })
+  })
+
+  test('loses no count when it is restored from a backup of long ago, however often it then starts offline', () => {
+    const world = new World(prng(1))
+    const days = (count: number, from: Uint8Array | undefined, isOffline: boolean): Uint8Array => {
+      let bytes = from
+      for (let day = 0; day < count; day++) {
+        world.wallMs += dayMs
+        const unsent = siblingsOf(bytes).map(sibling => ({ ...sibling, dot: '0'.repeat(24) }))
+        bytes = visit(world, isOffline && day > 0 ? unsent : siblingsOf(bytes), 'pond')
+      }
+      return bytes as Uint8Array
+    }
+    const backup = days(30, undefined, false)
+    const atServer = days(40, backup, false)
+    expect(shown(format, siblingsOf(atServer, days(50, backup, true)))['heron']?.seen).toBe(120)
+  })
+})

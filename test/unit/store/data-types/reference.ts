@@ -1,0 +1,109 @@
+/**
+ * What users mean by their edits, written without regard to size. Every statement has an id of its own and is kept for ever, and so is every
+ * id that was taken back. The reference knows nothing of actors, counters or bytes.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import type { Prng } from '../../../../src/core/prng.ts'
+import type { DataType } from '../../../../src/store/api/data-types.ts'
+import { counter, map, record, set, text } from '../../../../src/store/collections/data-types/data-types.ts'
+
+export type Shape = 'text' | 'counter' | 'set' | { readonly record: Readonly<Record<string, Shape>> } | { readonly map: Shape }
+
+type Fields = Readonly<Record<string, unknown>>
+
+/** What has been said of one value. */
+export interface Meaning {
+  /** Texts, changes of a count, added elements or edits of map keys, by their ids. A later statement has a higher id. */
+  readonly said: ReadonlyMap<number, string | number>
+  readonly takenBack: ReadonlySet<number>
+  readonly parts: ReadonlyMap<string, Meaning>
+}
+
+export const nothingSaid: Meaning = { said: new Map(), takenBack: new Set(), parts: new Map() }
+
+let lastId = 0
+
+const partOf = ({ parts }: Meaning, name: string): Meaning => parts.get(name) ?? nothingSaid
+const standing = ({ said, takenBack }: Meaning) => [...said].filter(([id]) => !takenBack.has(id))
+const namesIn = (meaning: Meaning): string[] => [...new Set(standing(meaning).map(([, name]) => String(name)))].sort()
+const fieldsOf = <From, To>(fields: Readonly<Record<string, From>>, each: (value: From, name: string) => To) =>
+  Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, each(value, name)]))
+
+export function typeOf(shape: Shape): DataType<unknown> {
+  if (typeof shape === 'string') return { text, counter, set }[shape]()
+  return 'map' in shape ? map(typeOf(shape.map)) : record(fieldsOf(shape.record, typeOf))
+}
+
+export function valueOf(shape: Shape, meaning: Meaning): unknown {
+  if (shape === 'text') return meaning.said.get(Math.max(...meaning.said.keys())) ?? ''
+  if (shape === 'counter') return [...meaning.said.values()].reduce((sum: number, change) => sum + Number(change), 0)
+  if (shape === 'set') return namesIn(meaning)
+  if ('record' in shape) return fieldsOf(shape.record, (field, name) => valueOf(field, partOf(meaning, name)))
+  return Object.fromEntries(namesIn(meaning).map(name => [name, valueOf(shape.map, partOf(meaning, name))]))
+}
+
+/** A put says everything again. An update says only what differs. */
+export function stated(shape: Shape, meaning: Meaning, value: unknown, isPut: boolean): Meaning {
+  const [said, takenBack, parts] = [new Map(meaning.said), new Set(meaning.takenBack), new Map(meaning.parts)]
+  const before = valueOf(shape, meaning)
+  const isSaid = (old: unknown, next: unknown): boolean => isPut || !isDeepStrictEqual(old, next)
+  const takeBack = (name: string): void => standing(meaning).forEach(([id, each]) => each === name && takenBack.add(id))
+  if (shape === 'text') {
+    if (isSaid(before, value)) said.set(++lastId, value as string)
+  } else if (shape === 'counter') said.set(++lastId, Number(value) - Number(before))
+  else if (shape !== 'set' && 'record' in shape) {
+    for (const [name, field] of Object.entries(shape.record))
+      parts.set(name, stated(field, partOf(meaning, name), (value as Fields)[name], isPut))
+  } else {
+    const [old, next] = [before, value].map((each): Fields =>
+      shape === 'set' ? Object.fromEntries((each as string[]).map(name => [name, true])) : (each as Fields)
+    ) as [Fields, Fields]
+    for (const name of Object.keys(old)) if (!(name in next)) takeBack(name)
+    for (const name of Object.keys(next).filter(each => isSaid(old[each], next[each]))) {
+      takeBack(name)
+      said.set(++lastId, name)
+      if (shape !== 'set') parts.set(name, stated(shape.map, name in old ? partOf(meaning, name) : nothingSaid, next[name], isPut))
+    }
+  }
+  return { said, takenBack, parts }
+}
+
+/** Everything that either side has said. Of a map's key, a side counts with all that it knows, or not at all if its edits were taken back. */
+export function joined(shape: Shape, sides: readonly Meaning[]): Meaning {
+  const said = new Map(sides.flatMap(side => [...side.said]))
+  const takenBack = new Set(sides.flatMap(side => [...side.takenBack]))
+  const parts = new Map<string, Meaning>()
+  if (typeof shape !== 'string')
+    for (const name of new Set(sides.flatMap(side => [...side.parts.keys()]))) {
+      const counted = sides.filter(side => 'record' in shape || standing(side).some(([id, key]) => key === name && !takenBack.has(id)))
+      const inner = 'map' in shape ? shape.map : (shape.record[name] as Shape)
+      parts.set(
+        name,
+        joined(
+          inner,
+          counted.map(side => partOf(side, name))
+        )
+      )
+    }
+  return { said, takenBack, parts }
+}
+
+export function emptyValue(shape: Shape): unknown {
+  return valueOf(shape, nothingSaid)
+}
+
+/** The value with one random change somewhere in it. */
+export function changed(shape: Shape, value: unknown, random: Prng, removesKeys: boolean): unknown {
+  const pick = <Each>(all: readonly Each[]): Each => all[random.below(all.length)] as Each
+  if (shape === 'text') return `text ${++lastId}`
+  if (shape === 'counter') return Number(value) + pick([-7, -1, 1, 3, 20])
+  if (shape === 'set') {
+    const [elements, element] = [value as string[], pick(['x', 'y', 'z'])]
+    return elements.includes(element) ? elements.filter(each => each !== element) : [...elements, element].sort()
+  }
+  const fields = value as Fields
+  const [name, inner] = 'map' in shape ? [pick(['a', 'b']), shape.map] : pick(Object.entries(shape.record))
+  if ('map' in shape && removesKeys && name in fields && random.below(4) === 0)
+    return Object.fromEntries(Object.entries(fields).filter(([each]) => each !== name))
+  return { ...fields, [name]: changed(inner, fields[name] ?? emptyValue(inner), random, removesKeys) }
+}

@@ -1,0 +1,138 @@
+/** Random histories of devices that run three versions of an app: upgrades are no edits. */
+import { expect, test } from 'vitest'
+import { prng } from '../../../../src/core/prng.ts'
+import { counter, map, number, record, set, text } from '../../../../src/store/collections/data-types/data-types.ts'
+import { dataTypeFormat, type Format } from '../../../../src/store/collections/formats.ts'
+import { sample } from '../../../setup/sample.ts'
+import { seeds, shown, siblingsOf, World } from './pages.ts'
+
+const first = { title: text(), amount: number() }
+const second = {
+  ...first,
+  count: counter(),
+  up: text(),
+  down: text(),
+  tags: set(),
+  bins: map(counter()),
+  box: map(record({ n: counter(), label: text() }))
+}
+const third = { ...second, copy: counter(), labels: set() }
+
+/** Each amount is a multiple of a million, so a count shows which amount it began with, and what was counted since. */
+const million = 1_000_000
+
+/** All that version 2 makes of an amount. */
+const filled = (amount: number) => ({
+  count: amount,
+  up: `up ${amount}`,
+  down: `down ${100 * million - amount}`,
+  tags: ['all', `tag ${amount}`],
+  bins: { all: amount, [`bin ${amount}`]: 1 } as Record<string, number>,
+  box: { lid: { n: amount, label: `label ${100 * million - amount}` } }
+})
+
+const versions = [
+  dataTypeFormat({ of: record(first) }),
+  dataTypeFormat({ of: record(second), version: 2, upgrade: item => ({ ...item, ...filled(item.amount) }) }),
+  dataTypeFormat({
+    of: record(third),
+    version: 3,
+    upgrade: (old, version) => {
+      const item = version < 2 ? { ...old, ...filled(old.amount) } : old
+      return { ...item, copy: item.count - (item.count % million), labels: [item.up] }
+    }
+  })
+] as const
+
+type Item = ReturnType<typeof filled> & { title: string; amount: number; copy: number; labels: string[] }
+
+test('an entry is the upgrade of one value that somebody wrote, and every later edit counts once', () => {
+  for (const seed of seeds(sample(160))) {
+    const world = new World(prng(seed))
+    const copies = [world.open('first').put(versions[0], [], { title: '', amount: million })]
+    const devices = ['a', 'b', 'c', 'd'].map(name => ({ page: world.open(name), version: 0, bytes: copies[0] }))
+    const real = { amounts: [million], count: 0, copy: 0, added: [] as string[], hasAll: true }
+    for (let step = 0; step < 20; step++) {
+      const device = world.pick(devices)
+      if (world.random.below(3) === 0) device.version = Math.min(device.version + world.pick([1, 1, 2]), 2)
+      const edits: ((item: Item) => Partial<Item>)[] = [
+        () => ({ amount: real.amounts[real.amounts.push((step + 2) * million) - 1] as number }),
+        () => ({ title: `title ${step}` }),
+        item => ((real.count += 1), { count: item.count + 1 }),
+        item => (real.added.push(`own ${step}`), { tags: [...item.tags, `own ${step}`] }),
+        item => ((real.hasAll = false), { tags: item.tags.filter(tag => tag !== 'all') }),
+        item => ((real.copy += 1), { copy: item.copy + 1 })
+      ]
+      const edit = world.pick(edits.slice(0, [1, 5, 6][device.version]))
+      const siblings = siblingsOf(device.bytes, world.random.below(2) === 0 ? world.pick(copies) : undefined)
+      const format = versions[device.version] as unknown as Format<Item>
+      device.bytes = device.page.update(format, siblings, item => ({ ...item, ...edit(item) }))
+      copies.push(device.bytes)
+    }
+    const last = devices.map(({ bytes }) => bytes)
+    const oneByOne = copies.toReversed().reduce((a, b) => versions[0].merge(siblingsOf(a, b)) as Uint8Array)
+    const values = [siblingsOf(...last), siblingsOf(...copies), siblingsOf(oneByOne)].map(siblings => shown(versions[2], siblings))
+    for (const value of values) {
+      const amount = value.count - real.count
+      const tags = [...filled(amount).tags.filter(tag => real.hasAll || tag !== 'all'), ...real.added].sort()
+      expect(real.amounts, `seed ${seed}`).toContain(amount)
+      expect(value, `seed ${seed}`).toEqual({
+        ...filled(amount),
+        title: values[0]?.title,
+        amount: real.amounts.at(-1),
+        count: values[0]?.count,
+        tags,
+        copy: amount + real.copy,
+        labels: [`up ${amount}`]
+      })
+    }
+  }
+})
+
+/** Two devices upgrade, one from the amount 10 and one from its correction to 12. */
+function upgradedApart(stale: (item: Item) => Partial<Item>, current: (item: Item) => Partial<Item>): Item {
+  const world = new World(prng(1))
+  const format = versions[1] as unknown as Format<Item>
+  const ten = world.open('old').put(versions[0], [], { title: '', amount: 10 })
+  const twelve = world.open('old').put(versions[0], siblingsOf(ten), { title: '', amount: 12 })
+  const edited = (bytes: Uint8Array, edit: typeof stale) =>
+    world.open('new').update(format, siblingsOf(bytes), item => ({ ...item, ...edit(item) }))
+  return shown(format, siblingsOf(edited(twelve, current), edited(ten, stale)))
+}
+
+const nothing = () => ({})
+
+test('of two upgrades, that of the later value counts', () => {
+  expect(upgradedApart(nothing, nothing)).toMatchObject(filled(12))
+})
+
+test('a key that one upgrade made and its user removed is not brought back by another upgrade', () => {
+  expect(upgradedApart(() => ({ bins: {} }), nothing).bins).toEqual({ 'bin 12': 1 })
+  expect(upgradedApart(nothing, () => ({ bins: {} })).bins).toEqual({})
+})
+
+test('an edit of a key that the other upgrade lacks, or that its user removed, leaves what the writer saw', () => {
+  const edit = () => ({ bins: { all: 9, 'bin 10': 2 } })
+  expect(upgradedApart(edit, () => ({ bins: {} })).bins).toEqual({ all: 9, 'bin 10': 2 })
+  expect(upgradedApart(edit, ({ bins }) => ({ bins: { ...bins, all: 14 } })).bins).toEqual({ all: 13, 'bin 10': 2, 'bin 12': 1 })
+})
+
+test('two edits of one key leave the fields of one upgrade', () => {
+  const edit = ({ box }: Item) => ({ box: { lid: { ...box.lid, n: box.lid.n + 1 } } })
+  expect(upgradedApart(edit, edit).box).toEqual({ lid: { ...filled(12).box.lid, n: 14 } })
+})
+
+test('an upgrade that changes fields in place is applied once', () => {
+  const of = record({ price: number(), stock: counter(), tags: set() })
+  const old = dataTypeFormat({ of })
+  const next = dataTypeFormat({
+    of,
+    version: 2,
+    upgrade: ({ price, stock, tags }) => ({ price: price * 100, stock: stock * 12, tags: tags.map(tag => tag.toLowerCase()) })
+  })
+  const world = new World(prng(1))
+  const before = world.open('old').put(old, [], { price: 1, stock: 2, tags: ['A', 'B'] })
+  const after = world.open('old').put(old, siblingsOf(before), { price: 3, stock: 4, tags: ['A', 'C'] })
+  const upgrades = [before, after].map(bytes => world.open('new').update(next, siblingsOf(bytes), item => item))
+  expect(shown(next, siblingsOf(before, after, ...upgrades))).toEqual({ price: 300, stock: 48, tags: ['a', 'c'] })
+})
