@@ -296,7 +296,9 @@ test('a map entry that an old client edits outlasts its removal with all fields;
   const noted = { ...milk, note: 'cold' }
   await cluster.ask(tab, peer => newer(peer).put('a', { edited: noted, reordered: noted }))
   await cutOff(cluster, tab)
-  await cluster.ask(tab, peer => older(peer).put('a', { edited: { ...milk, done: true }, reordered: { done: false, title: 'milk' } }))
+  await cluster.ask(tab, peer =>
+    older(peer).update('a', () => ({ edited: { ...milk, done: true }, reordered: { done: false, title: 'milk' } }))
+  )
   await cluster.ask(ada, peer => newer(peer).put('a', {}))
   await heal(cluster)
   expect((await cluster.ask(ben, peer => newer(peer).get('a'))).value).toEqual({ edited: { ...noted, done: true } })
