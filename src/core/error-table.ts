@@ -117,8 +117,9 @@ export interface ErrorTable {
    */
   ERR_NOT_KNOWN_YET: 'QuorumError'
   /**
-   * On the command line, the key has several concurrent values, so nothing was written.
-   * @remedy Look at them with `dynamesh get`, and then repeat the command with `--resolve`.
+   * On the command line, the key has several concurrent values, so nothing was written. In a program, an update was made on top of
+   * an earlier edit that failed at the same moment.
+   * @remedy Look at the values with `dynamesh get`, and then repeat the command with `--resolve`. Repeat the update.
    */
   ERR_CONFLICT: 'QuorumError'
   /**
@@ -144,8 +145,8 @@ export interface ErrorTable {
    */
   ERR_QUOTA: 'QuotaError'
   /**
-   * The reachable peers hold as many writes as they may for owners that are away.
-   * @remedy Bring those owners back, or evict them.
+   * The reachable peers hold as many writes as they may for owners that are away, or the outbox of this device is full.
+   * @remedy Bring those owners back, or evict them. On a device, let it go online, and retry or discard what `refused()` lists.
    */
   ERR_HINTS_FULL: 'LimitError'
   /**
@@ -201,7 +202,7 @@ export interface ErrorTable {
   ERR_BACKUP_STALE: 'InvalidArgumentError'
   /**
    * `forget` found writes that may exist only on this device. Nothing was deleted.
-   * @remedy Try again when a server can be reached, or pass `force: true` to give these writes up.
+   * @remedy Try again when a server can be reached, and retry or discard what `refused()` lists. Or pass `force: true` to give these writes up.
    */
   ERR_UNSENT_WRITES: 'QuorumError'
   /**

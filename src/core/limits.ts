@@ -124,7 +124,21 @@ export const keptBytesMaxDefault: number = 64 * 1024 * 1024
 export const keptRowBytesMin = 1024
 /** Large copies that were handed off and wait to be read back as kept copies; further ones are not kept. */
 export const keptReadsMax = 64
-/** Recent local writes that are merged into later reads; past it the oldest is forgotten. */
+/** Writes in a device's outbox that no server has, refused ones included; past it a write fails with `ERR_HINTS_FULL`. */
+export const outboxWritesMax = 100_000
+/** Bytes of the keys and values of those writes; past it a write fails with `ERR_HINTS_FULL`. */
+export const outboxBytesMax: number = 64 * 1024 * 1024
+/** Writes of the outbox that are being sent at the same time; further ones wait. */
+export const outboxInFlightMax = 256
+/** Bytes of the writes that are being sent, from which further ones wait. */
+export const outboxBytesInFlightMax: number = 8 * 1024 * 1024
+/** Acknowledged writes that a device keeps, to send them again if the owners lose them; past it the oldest is forgotten. */
+export const keptWritesMax = 4096
+/** Bytes of the keys and values of those kept writes; past it the oldest is forgotten. */
+export const keptWriteBytesMax: number = 8 * 1024 * 1024
+/** Keys and lists whose sync state tells of a failed call; past it the oldest is forgotten. */
+export const failedKeysMax = 4096
+/** Recent writes of a peer that is no device, which are merged into its later reads; past it the oldest is forgotten. */
 export const recentWritesMax = 1024
 /** Bytes of the keys and values of those recent writes; past it the oldest is forgotten. */
 export const recentWriteBytesMax: number = 4 * 1024 * 1024
@@ -434,7 +448,7 @@ export const keyFilterChangesMax = 262_144
 
 /** Items that one `range` or `watchRange` returns; `next` says that there are more. */
 export const rangeLimitMax = 10_000
-/** Edits of data types with an unknown outcome that are remembered for a retry. The oldest are forgotten. */
+/** Updates with an unknown outcome that are not in an outbox, and are remembered for a retry. The oldest are forgotten. */
 export const indeterminateEditsMax = 256
 /** Entries for which a page or process remembers its last edit. Its next edit of another entry begins a new actor. */
 export const editedEntriesMax = 10_000

@@ -108,6 +108,7 @@ step('the first write', () => {
     w: 2,
     sloppy: true,
     isUpdate: false,
+    madeAtMs: 0,
     expiresAtMs: 0
   }
   peer.put(2, { ...put, timeoutMs: 5000 })

@@ -142,6 +142,7 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     w: fc.integer({ min: 1, max: 16 }),
     sloppy: fc.boolean(),
     isUpdate: fc.boolean(),
+    madeAtMs: fc.nat(),
     expiresAtMs: fc.nat(),
     timeoutMs: fc.integer({ min: 1, max: 600_000 })
   }),

@@ -28,6 +28,8 @@ import type { Reserves, Source } from '../replica/reserves.ts'
 const storingMs = 2000
 /** Pauses after a delivery. The one after a refusal doubles: views differ for a moment, but a full disk stays full. */
 const pauseMs = { silent: 2000, failed: 2000, unsent: 200, refused: 25, refusedMax: 15_000 } as const
+/** Refusals in a row after which they are reported. That takes about six seconds. */
+const toldRefusals = 8
 
 export interface HintedHandoffParts {
   readonly io: Io
@@ -63,6 +65,14 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
     })
   }
 
+  /** Deletes all hints of a key, and the copy with them. Whoever calls this has taken over the delivery. */
+  giveUp(key: Uint8Array): Task<boolean> {
+    return this.parts.replica.update(key, () => {
+      const targets = [...this.targets.keys()].filter(target => this.find(target, key) !== undefined)
+      return { row: undefined, operations: targets.map(target => this.remove(target, key)) }
+    })
+  }
+
   /** At the bound a fallback refuses further writes. It never drops a hint. A stray also needs room at the owners that it will go to. */
   takes(source: Source, targets: readonly PeerId[], key: Uint8Array, record: StoredRecord): boolean {
     if (targets.length === 0) return true
@@ -88,7 +98,11 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
         const { owed, strays } = this.#nextBatch(target, refusals > 0)
         if (owed.length + strays.length === 0) return
         const isReaddressed = (yield* all(strays, ({ key }) => this.#readdress(target, key))).every(Boolean)
+        const isRetry = owed.every(hint => this.#refused.has(hint))
         const result = yield* this.#deliver(target, owed)
+        // The pause grows only once every hint has been offered. Otherwise a thousand refused ones would hold back one that is welcome.
+        if (result === 'refused' && !isRetry) refusals = 1
+        if (result === 'refused' && refusals === toldRefusals) this.io.report({ type: 'hints-refused', target, count: this.count(target) })
         if (result === 'refused') yield* this.io.sleep(Math.min(pauseMs.refused * 2 ** refusals++, pauseMs.refusedMax))
         else if (result === 'ok' && isReaddressed) refusals = 0
         // A target that comes back is served at once.

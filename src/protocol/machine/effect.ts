@@ -85,6 +85,8 @@ export type ProtocolEvent =
   /** Views were exchanged with another member for the first time since the start. */
   | { readonly type: 'members-known' }
   | { readonly type: 'ring-changed' }
+  /** A reachable owner goes on refusing the copies that it is owed. */
+  | { readonly type: 'hints-refused'; readonly target: PeerId; readonly count: number }
   | { readonly type: 'revoked'; readonly peer: PeerId }
   | { readonly type: 'reachability'; readonly peer: PeerId; readonly reachable: boolean }
   /** The failure detector now checks the peer. */

@@ -4,7 +4,7 @@ import { StoreError } from '../../core/errors.ts'
 import { covers, mayFollow, stampOf, withDot, withDots, type CausalContext, withStampsUpTo } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
-import { actorOf, withoutValue, type PeerId, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
+import { actorOf, withoutValue, writerOf, type PeerId, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
 import { keysMaxDefault, recordBytesMax, rememberedRequestsMax, siblingsMax, tombstoneSiblingsMax } from '../../core/limits.ts'
 import {
   deltaOf,
@@ -172,16 +172,15 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     if (mint === undefined) return 'wait'
     const dot: Dot = { actor: actorOf(this.mintingId, mint.epoch), counter: mint.minted }
     const beside = filtered(record.siblings, other => !covers(write.seen.context, other.dot))
-    const wallTime = hybridTime(
-      this.io.now.wallMs,
-      mapped(beside, other => other.wallTime)
-    )
+    const wallTime = timeOf(write, beside, this.io.now.wallMs)
     const clusterMs = this.parts.time.ofWrite(this.io.now)
     const { request, value } = write
     const seen = value === undefined ? withTombstones(write.seen, record) : write.seen
     const delta = deltaOf(record, seen, { dot, request, wallTime, clusterMs, value, ...expiring(write.expiresAtMs) })
     const merged = mergeRecords(record, delta)
-    if (crowded(merged, record)) return 'too-many-siblings'
+    // A member's write that was accepted offline has as much room as the copies that it hands off.
+    const wasAccepted = write.madeAtMs > 0 && this.parts.gate.isMember(from)
+    if (!wasAccepted && crowded(merged, record)) return 'too-many-siblings'
     const limit = this.#limitOf({ peer: from, as: 'own' }, write.key, row, merged, listener)
     if (limit !== undefined) return limit
     this.#noteSuperseded(write.key, record, merged)
@@ -320,6 +319,15 @@ function repeat(row: LocalRow, { dot, current }: EarlierWrite, listener: MintLis
   const told = valueBytes(record) <= partBytesMax ? record : current && siblingsAlone([current])
   if (told === undefined || !isWhole(told)) return undefined
   return storing(record === row.record ? row : { ...row, record }, dot, withEvent(told, dot), 0, listener)
+}
+
+/** A write that was made offline keeps its date, so it does not win over what others wrote later. It still follows its writer's own. */
+function timeOf({ madeAtMs, request }: PutCall, beside: StoredRecord['siblings'], nowMs: number): number {
+  const earlier = madeAtMs === 0 ? beside : filtered(beside, held => writerOf(held.request) === writerOf(request))
+  return hybridTime(
+    madeAtMs === 0 ? nowMs : Math.min(madeAtMs, nowMs),
+    mapped(earlier, held => held.wallTime)
+  )
 }
 
 /** Callers may use one request id for several keys: each of these writes counts. */

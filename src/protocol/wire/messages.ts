@@ -234,7 +234,9 @@ export const messages = {
     timeoutMs: uint(8, timeoutMsMax),
     /** An update with the caller's request id. It counts once, even if a retry has another value. */
     isUpdate: bool(9),
-    expiresAtMs: uint(10)
+    expiresAtMs: uint(10),
+    /** Wall time of a write that its device accepted earlier, without an owner. It keeps that date, and may exceed `siblingsMax`. */
+    madeAtMs: { ...uint(11), since: 2 }
   }),
   'put-result': message(2, 'asked', {
     id: id(),

@@ -43,7 +43,17 @@ async function forgedEpochs(scene: LieScene): Promise<void> {
   )
   const { value, request } = liar.sibling('lie')
   const put = { key: encodeUtf8(key), seen: { context: claiming(actors, 1), writes: [] }, value, request }
-  liar.send(first, { type: 'forward-put', id: liar.nextId(), ...put, w: 2, sloppy: true, timeoutMs: 1000, isUpdate: false, expiresAtMs: 0 })
+  liar.send(first, {
+    type: 'forward-put',
+    id: liar.nextId(),
+    ...put,
+    w: 2,
+    sloppy: true,
+    timeoutMs: 1000,
+    isUpdate: false,
+    expiresAtMs: 0,
+    madeAtMs: 0
+  })
   await cluster.run(1000)
   scene.expect(ringPeer.lease.next - before < epochLeaseSize, 'BLOCKED: one forged context uses up a lease of epochs')
 }

@@ -106,10 +106,15 @@ export class TicketHolder {
     this.#cancel()
   }
 
-  /** Refuses what the owners would refuse, also offline. `list` stands for reading the list with this prefix. */
-  mustGrant(right: Right | 'list', key: Uint8Array): void {
+  /** False for what the owners would refuse. `list` stands for reading the list with this prefix. */
+  grants(right: Right | 'list', key: Uint8Array): boolean {
     const terms = this.held?.terms
-    if (terms?.role !== 'client' || (right === 'list' ? grantsList(terms.grants, key) : grantsKey(terms.grants, right, key))) return
+    return terms?.role !== 'client' || (right === 'list' ? grantsList(terms.grants, key) : grantsKey(terms.grants, right, key))
+  }
+
+  /** Refuses what the owners would refuse, also offline. */
+  mustGrant(right: Right | 'list', key: Uint8Array): void {
+    if (this.grants(right, key)) return
     const what = right === 'list' ? 'read this list' : `${right} this key`
     throw new StoreError(
       'ERR_FORBIDDEN',

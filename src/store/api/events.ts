@@ -66,6 +66,14 @@ export interface PeerEvents {
   'peer:refused': { readonly peer: string | undefined; readonly code: string; readonly message: string }
   /** A member lied or flooded this peer. Emitted for the 1st, 10th, 100th case and so on; `status().misconduct` has the counts. */
   'peer:misconduct': MisconductReport
+  /** The owners have refused a write whose call had resolved. It has left the view, and `refused()` lists it under this `id`. */
+  'write:refused': {
+    readonly id: string
+    readonly key: Uint8Array
+    readonly code: ErrorCode
+    readonly message: string
+    readonly outcome: WriteOutcome
+  }
   /** The storage has refused a write for lack of room. Delete something, or raise `storageBytesMax`. */
   'storage:full': { readonly message: string }
   /** A stored row was found damaged. It counts as lost, and the other owners refill it. */

@@ -34,6 +34,8 @@ interface Audience {
   readonly describe: Describer
 }
 
+const hintsRefused =
+  'An owner refuses copies that this peer holds for it. They are kept and offered again. Its disk may be full, or it may have reached keysMax.'
 const unheard = 'No member confirmed that this peer left: members that wait for it are blocked until it is evicted (dynamesh evict).'
 
 export function reporter(
@@ -106,6 +108,9 @@ export function reporter(
       case 'hint-delivered':
         metrics.count('hint.delivered')
         return events.emit('hint:delivered', { target: event.target, key: event.key.slice() })
+      case 'hints-refused':
+        options.logger.warn(hintsRefused, { owner: event.target, copies: event.count })
+        return events.emit('error', { code: 'ERR_WRITE_QUORUM', message: hintsRefused, outcome: 'indeterminate' })
       case 'repair-sent':
         metrics.count('repair.sent')
         return events.emit('repair:sent', { target: event.target, key: event.key.slice() })

@@ -66,7 +66,7 @@ export class Writes {
       counted = mustBeMet(options, 'w') ? options.w : protocol.writeQuorum(key, options.w)
       const w = this.#mayStandAlone(options) && connectivity.isOnItsOwn ? 1 : counted
       const request = storedRequest(options.requestId ?? firstId ?? this.nextRequest(), value)
-      put = { key, seen, value, request, w, sloppy, timeoutMs: leftMs, isUpdate, expiresAtMs: options.expiresAtMs ?? 0 }
+      put = { key, seen, value, request, w, sloppy, timeoutMs: leftMs, isUpdate, expiresAtMs: options.expiresAtMs ?? 0, madeAtMs: 0 }
       protocol.put(call, put, failed)
     }
     metrics.count('put.started')

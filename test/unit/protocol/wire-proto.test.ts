@@ -62,6 +62,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     w: 2,
     sloppy: true,
     isUpdate: true,
+    madeAtMs: 1_800_000_000_000,
     expiresAtMs: 7,
     timeoutMs: 5000
   },
