@@ -69,6 +69,7 @@ import { WatchServer } from './requests/watch-server.ts'
 import { isReply, type Message, type PutCall, type Reply } from './wire/messages.ts'
 import { refusalOf } from './wire/refusals.ts'
 import { WireVersions } from './wire/versions.ts'
+import { ServerClocks } from './membership/server-clocks.ts'
 import { Witness } from './machine/witness.ts'
 import { Reserves } from './replica/reserves.ts'
 import { Equivocations } from './replica/equivocations.ts'
@@ -120,6 +121,7 @@ export class RingPeer implements Routing {
   readonly gate: Gate
   readonly revocations: Revocations
   readonly time: ClusterTime
+  readonly clocks: ServerClocks
   readonly detector: FailureDetector
   readonly rpc: Rpc
   readonly neighbourhood: Neighbourhood
@@ -178,6 +180,7 @@ export class RingPeer implements Routing {
     this.gate = new Gate(this, options)
     this.revocations = new Revocations(this, options)
     this.time = new ClusterTime(contactRow, options.tombstoneGraceMs)
+    this.clocks = new ServerClocks(this)
     this.detector = new FailureDetector(this)
     this.rpc = new Rpc(this)
     this.neighbourhood = new Neighbourhood(this, options)
@@ -222,6 +225,7 @@ export class RingPeer implements Routing {
   }
 
   start(): void {
+    spawn(this.clocks.load())
     this.detector.start()
     this.lease.renew()
     spawn(this.absence.run())
@@ -251,6 +255,7 @@ export class RingPeer implements Routing {
       if (forgery !== undefined) return this.witness.accuse(forgery.kind, from, forgery.evidence, forgery.key)
       this.absence.met(from)
       this.detector.heard(from)
+      this.clocks.heard(from)
     }
     try {
       const allowed = isMember ? message : this.gate.fromClient(from, message)
@@ -278,6 +283,8 @@ export class RingPeer implements Routing {
       case 'tickets':
         this.revocations.receive(from, message)
         return this.gate.renewed(from, message.ticket)
+      case 'clock':
+        return this.clocks.told(from, message)
       case 'visit':
         return this.rooms.visit(from, message)
       case 'transfer-done':
@@ -319,6 +326,7 @@ export class RingPeer implements Routing {
   connected(peer: PeerId, greeting: Greeting | undefined): void {
     if (greeting?.version !== undefined) this.wireVersions.set(peer, greeting.version)
     const isMember = this.gate.connected(peer, greeting)
+    this.clocks.connected(peer)
     this.revocations.connected(peer)
     if (!isMember) return
     this.absence.met(peer, greeting?.timeMs)
@@ -331,6 +339,7 @@ export class RingPeer implements Routing {
   disconnected(peer: PeerId): void {
     this.wireVersions.delete(peer)
     this.gate.disconnected(peer)
+    this.clocks.disconnected(peer)
     this.detector.disconnected(peer)
     if (this.view.get(peer) === undefined) this.detector.forget(peer)
     this.livePages.disconnected(peer)

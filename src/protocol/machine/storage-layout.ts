@@ -5,7 +5,7 @@
  * hashes by partition · `h` hints by target and key · `x` large values by key and dot · `d` tombstones by time and key · `v` member records
  * by peer id · `e` expiring values by time and key · `l` the logs of followed lists · `g` graves by position and hash ·
  * of the store: `k` kept copies by key,
- * `a` the dots of its last edits by key, `o` the entries of the outbox by number, `n` the new rows during a migration.
+ * `a` the dots of its last edits in format 2, `o` the entries of the outbox by number, `n` the new rows during a migration.
  *
  * A change of any row is a new format: see `core/stored-format.ts`.
  */

@@ -525,6 +525,8 @@ export const messages = {
     /** Hints that still wait for the co-owner. */
     hints: uint(7)
   }),
+  /** Since version 2. A durable peer tells its wall time when a connection opens: see `membership/server-clocks.ts`. */
+  clock: message(127, 'member', { wallMs: uint(1) }),
   /** Since version 2. Keeps the sender's copy of a room current, and its visitors in the room. */
   visit: message(110, 'anyone', {
     /** The same in all visits about one copy. */

@@ -7,6 +7,7 @@
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { hybridTime, wallTimeMs } from '../../core/versions/hybrid-clock.ts'
+import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { keyBytes } from '../input/key-input.ts'
 import { checkRequestOptions, type CheckedRequestOptions, type requestOptions } from '../input/options.ts'
@@ -57,10 +58,10 @@ export class Editor {
   async write<Value>(key: Key, format: Format<Value>, change: Change<Value>, options: unknown): Promise<PutResult> {
     const edit = new Edit(keyBytes(key))
     const request = this.#request('update', options)
-    const bytesAfter = (siblings: Siblings): Uint8Array =>
-      format.write(siblings, change.valueAfter(siblings), this.#actors.writer(key, this.#link.clock.wallMs(), change.isPut))
+    const bytesAfter = (siblings: Siblings, actors = this.#actors): Uint8Array =>
+      format.write(siblings, change.valueAfter(siblings), actors.writer(key, this.#link.clock.wallMs(), change.isPut))
     const make = (base: Siblings): Made => {
-      const own = this.#sibling(bytesAfter(base), base)
+      const own = { ...this.#sibling(bytesAfter(base), base), expiresAt: (request.expiresAtMs ?? keptExpiryMs(base)) || undefined }
       edit.leadsTo([own], true)
       return { base, own }
     }
@@ -81,7 +82,9 @@ export class Editor {
       const value = this.#withUnseen(format, made ?? make(siblings), siblings)
       edit.isWrittenAs(plan.requestId)
       if (made === undefined) this.#edits.show(edit)
-      return { ...plan, value }
+      // The value may have been deleted since the change saw it. The edit keeps that value, and so it keeps its expiry.
+      const isGone = made !== undefined && siblings.every(sibling => sibling.value === undefined)
+      return { ...plan, value, expiresAtMs: isGone ? (made?.own.expiresAt ?? 0) : plan.expiresAtMs }
     }
     const mayBeBlind = change.isPut || made !== undefined
     return this.#edits.during(edit, () => this.#link.call('update', { signal: request.signal, back }, edit.key, mayBeBlind, request))
@@ -110,17 +113,20 @@ export class Editor {
    * Whether an edit is made to what is shown. A run of edits that began on a fit view goes on through a reconnect or a change of the leading
    * tab, because a text field that waits loses the letters that are typed meanwhile.
    */
-  #isFit({ key }: Edit, { isKnown, isEditable }: Shown): boolean {
+  #isFit({ key }: Edit, { isKnown, isEditable, siblings }: Shown): boolean {
     const [entry, nowMs] = [toMapKey(key), this.#link.clock.wallMs()]
+    // A tab that has just woken up may still show an overdue value. The running peer decides that.
+    if ((keptExpiryMs(siblings) || Infinity) <= nowMs) return false
     const isFit = isKnown && (isEditable || Math.abs(nowMs - (this.#runs.get(entry) ?? -Infinity)) < runPauseMs)
     if (isFit) this.#runs.set(entry, nowMs)
     return isFit
   }
 
   /** Shows the value of a put whose bytes will be made again, of the state that the running peer reads. */
-  #foresee(edit: Edit, { siblings }: Shown, bytesAfter: (siblings: Siblings) => Uint8Array): void {
+  #foresee(edit: Edit, { siblings }: Shown, bytesAfter: (siblings: Siblings, actors: Actors) => Uint8Array): void {
     try {
-      edit.leadsTo([this.#sibling(bytesAfter(siblings), siblings)], false)
+      // These bytes are thrown away, so they must not use up a dot of this tab's actor.
+      edit.leadsTo([this.#sibling(bytesAfter(siblings, new Actors(this.#link, this.#link.random)), siblings)], false)
     } catch {
       // What is shown may be stale. If the fault is real, the second attempt reports it.
     }

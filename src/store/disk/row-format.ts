@@ -14,6 +14,7 @@ import {
   prefixes,
   spareKey
 } from '../../protocol/machine/storage-layout.ts'
+import { dropEditRows } from './edit-rows.ts'
 import { intactRows } from './intact-rows.ts'
 import type { MigrationOptions } from './migration/migration.ts'
 import { rowMigration } from './row-migration.ts'
@@ -51,10 +52,12 @@ export async function migrateFrom(format: number, storage: Storage, options: Mig
   await migrate(storage, format, options)
 }
 
-/** Stores the current number. A storage that is full must still open, so a failure leaves that to the next start. */
+/** Drops the rows that are no longer used, and stores the current number. A storage that is full must still open, so a failure leaves that to the next start. */
 export async function markFormat(format: number, storage: Storage): Promise<void> {
-  if (format < storedFormat)
-    await storage.write([{ type: 'put', key: formatKey, value: encodeNumber(storedFormat) }]).catch(() => undefined)
+  if (format >= storedFormat) return
+  await dropEditRows(storage)
+    .then(() => storage.write([{ type: 'put', key: formatKey, value: encodeNumber(storedFormat) }]))
+    .catch(() => undefined)
 }
 
 /** In the first format a replica row has its record in field 2, right after the epoch. Later that field is a number. */

@@ -75,6 +75,11 @@ export class Protocol {
     return this.#peer.time.graceMs
   }
 
+  /** How far this peer's wall clock is ahead of the servers'. The time less this lead decides whether a value is overdue. */
+  get clockLeadMs(): number {
+    return this.#peer.clocks.leadMs
+  }
+
   get clusterMs(): number {
     return this.#peer.time.latestMs
   }

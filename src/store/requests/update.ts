@@ -9,6 +9,7 @@ import type { RequestId } from '../../core/identifiers.ts'
 import { retryIdOf } from '../../core/request-names.ts'
 import { seenWritesMax } from '../../core/limits.ts'
 import { compareDots } from '../../core/versions/dot.ts'
+import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import { nothingSeen, seenOf, type Seen } from '../../core/versions/record.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
@@ -100,7 +101,7 @@ export class Updates {
     const plan: WritePlan = {
       seen: seenOf(reading.record),
       requestId: request.requestId ?? this.#writes.nextRequest(),
-      expiresAtMs: request.expiresAtMs ?? lastExpiryMs(siblings)
+      expiresAtMs: request.expiresAtMs ?? keptExpiryMs(siblings)
     }
     const { seen, value, requestId, expiresAtMs } = await decide({ siblings, plan })
     // Another id than the plan's is that of an earlier attempt, which makes this write a retry.
@@ -109,10 +110,4 @@ export class Updates {
     const written = await this.#writes.put(key, seen, value, options, request.requestId !== undefined, requestId)
     return writeResult(this.#run, key, isRepetition(request, written) ? nothingSeen : seen, written)
   }
-}
-
-/** A merged value lives as long as the longest-lived of its parts. 0 for ever. */
-function lastExpiryMs(siblings: readonly SiblingInfo[]): number {
-  const times = siblings.flatMap(({ value, expiresAt = 0 }) => (value === undefined ? [] : [expiresAt]))
-  return times.includes(0) ? 0 : Math.max(0, ...times)
 }

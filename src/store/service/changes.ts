@@ -31,7 +31,7 @@ export function listChanges(
 
 function entryOf(run: Run, { key, record }: FeedItem): RangeEntry {
   const item = partsOf(key)?.[1] ?? key
-  const shown = withoutOverdue(record, run.clock.wallMs())
+  const shown = withoutOverdue(record, run.clock.wallMs() - run.protocol.clockLeadMs)
   const result = resultOf(run, key, { kind: 'get', status: 'ok', record: shown, from: 'owners', replied: [], r: 1, n: 1 })
   const { values, texts, siblings } = result
   return {
