@@ -31,6 +31,11 @@ export class WatchRequests extends Machine<RequestParts> {
     return this.leases.get(watchName(watched))?.isLive === true
   }
 
+  /** The owner whose changes are reported. */
+  ownerOf(watched: Watched): PeerId | undefined {
+    return this.leases.get(watchName(watched))?.owner
+  }
+
   /** The copy here changed, or a write of it failed. Either way the owners have news. */
   changed(key: Uint8Array): void {
     if (this.leases.size > 0)
@@ -60,6 +65,10 @@ class Lease extends Machine<RequestParts> {
 
   get isLive(): boolean {
     return (this.#version !== 0 && !this.#isRefused) || this.#isOwner
+  }
+
+  get owner(): PeerId | undefined {
+    return this.#isOwner ? this.parts.routing.self : this.#owner
   }
 
   replied(from: PeerId, { status, version, hasGaps }: MessageOf<'fetched'>): void {

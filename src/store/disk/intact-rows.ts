@@ -4,7 +4,7 @@ import type { ScanRange, Storage, StorageRow } from '../../ports/storage.ts'
 
 /** The undamaged rows of a range, in order. Skipped rows are reported to `damaged` and do not count towards the limit. */
 export async function* intactRows(
-  storage: Storage,
+  storage: Pick<Storage, 'scan'>,
   range: ScanRange,
   damaged: (key: Uint8Array) => void
 ): AsyncGenerator<StorageRow, void, undefined> {
@@ -31,7 +31,7 @@ export async function* intactRows(
 
 /** Values of `keys`, in order. A damaged row is reported to `damaged` and treated as absent. */
 export function intactValues(
-  storage: Storage,
+  storage: Pick<Storage, 'read'>,
   keys: readonly Uint8Array[],
   damaged: (key: Uint8Array) => void
 ): Promise<readonly (Uint8Array | undefined)[]> {
@@ -41,7 +41,7 @@ export function intactValues(
 /** The same after their read failed. A failure other than damage is thrown. */
 export async function valuesAfter(
   failure: unknown,
-  storage: Storage,
+  storage: Pick<Storage, 'read'>,
   keys: readonly Uint8Array[],
   damaged: (key: Uint8Array) => void
 ): Promise<readonly (Uint8Array | undefined)[]> {
@@ -56,7 +56,7 @@ export async function valuesAfter(
 
 /** The value of a row, or `'damaged'` after reporting it to `damaged`. */
 export async function readOrDamaged(
-  storage: Storage,
+  storage: Pick<Storage, 'read'>,
   key: Uint8Array,
   damaged: (key: Uint8Array) => void = () => undefined
 ): Promise<Uint8Array | 'damaged' | undefined> {

@@ -186,6 +186,11 @@ export class Protocol {
     return this.#peer.rooms.stateOf(room)
   }
 
+  /** The owner that sends them, which may be this peer. */
+  leaseOwner(watched: Watched): PeerId | undefined {
+    return this.#peer.watches.ownerOf(watched)
+  }
+
   /** Reports a row that was found damaged outside the protocol, so that other owners refill it. */
   damaged(row: Uint8Array): void {
     this.#driver.step(() => this.#peer.damaged.found([row]))

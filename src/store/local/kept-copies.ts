@@ -4,6 +4,9 @@
  *
  * A kept copy is not a replica. It serves only local callers and takes no part in anti-entropy or handoff, so it cannot resurrect deleted
  * values. The absence of a key is cached too. The least recently used copies are evicted at the byte limit and when the storage is full.
+ *
+ * Two kinds of rows make a *claim* about the others. A mark says that no item of a stretch of a list is missing, and a cursor says which
+ * state of the whole list they have reached. A claim is stored with its rows or after them, and deleted with the first of them or before.
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -15,10 +18,18 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { keptKey, keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from '../disk/intact-rows.ts'
-import { decodeKept, encodeKept, MARKS, marksOf } from './kept-rows.ts'
+import { breather } from '../runtime/breather.ts'
+import { cursorKey, decodeKept, encodeKept, markedSpans, markOf, MARKS, marksOf, type KeptRow } from './kept-rows.ts'
+import { boundsOf, withSpan, type Span } from './spans.ts'
 
 /** A use rewrites the row only if it is older than this: the LRU order on disk need not be exact. */
 const usedEveryMs = 24 * 3_600_000
+/** Separate stretches of one list that are marked; past it the oldest is forgotten. */
+const marksMax = 32
+/** Lists whose latest loss is remembered; past it all count as having just lost an item. */
+const lossesMax = 1024
+/** A browser takes the rows of a commit in one step of the main thread. */
+const commitRowsMax = 1024
 
 interface Entry {
   readonly key: Uint8Array
@@ -26,12 +37,6 @@ interface Entry {
   readonly usedMs: number
   /** Hash of the record, to detect changes. */
   readonly hash: string
-}
-
-/** A pending row write; a deletion if it has no value. */
-interface Unwritten {
-  readonly key: Uint8Array
-  readonly value: Uint8Array | undefined
 }
 
 export class KeptCopies {
@@ -45,14 +50,20 @@ export class KeptCopies {
   /** For each list, the keys of its items (except those cached as absent) and of its marks. */
   readonly #lists = new Map<string, Map<string, Uint8Array>>()
   #bytes = 0
-  readonly #unwritten = new Map<string, Unwritten>()
+  /** The cursors of the lists that are kept whole. Each has the mark of its whole list beside it. */
+  readonly #cursors = new Map<string, Uint8Array>()
+  readonly #unwritten = new Map<string, KeptRow>()
+  /** By the name of their row. */
+  readonly #unwrittenClaims = new Map<string, StorageOperation>()
   /** The latest change of each row among the batches that may be retried once there is room. */
   readonly #latest = new InFlightMap<string, StorageOperation>()
   #writing: Promise<void> | undefined
   #loading: Promise<void> | undefined
   #isLoaded = false
-  /** Items of lists that were evicted or could not be kept. */
-  itemsLost = 0
+  #losses = 0
+  /** For each list, the count of losses after its latest one. */
+  readonly #lastLosses = new Map<string, { readonly list: Uint8Array; readonly losses: number }>()
+  #forgottenLosses = 0
 
   /** `bytesMax` 0 keeps nothing. */
   constructor(storage: Storage, clock: Clock, bytesMax: number) {
@@ -63,6 +74,11 @@ export class KeptCopies {
 
   get size(): number {
     return this.#entries.size
+  }
+
+  /** Changes of copies that are on their way to the disk, by the name of their key. */
+  get unwritten(): ReadonlyMap<string, KeptRow> {
+    return this.#unwritten
   }
 
   /** Indexes the copies kept by the last run. Copies can be read and kept meanwhile. */
@@ -82,9 +98,64 @@ export class KeptCopies {
     }
   }
 
-  /** Keys of the items of a list that are kept here. Complete once {@link load} has ended. */
-  items(list: Uint8Array): Iterable<Uint8Array> {
-    return this.#lists.get(toMapKey(list))?.values() ?? []
+  /** Keys of the items of a list that are kept here, by name. Complete once {@link load} has ended. */
+  items(list: Uint8Array): ReadonlyMap<string, Uint8Array> {
+    return this.#lists.get(toMapKey(list)) ?? noItems
+  }
+
+  /** The stretches of a list of which no item is missing. */
+  spans(list: Uint8Array): readonly Span[] {
+    return markedSpans(list, this.items(marksOf(list)).values())
+  }
+
+  /** Where the feed of a list that is kept whole goes on. */
+  cursor(list: Uint8Array): Uint8Array | undefined {
+    return this.#cursors.get(toMapKey(list))
+  }
+
+  /** Returns a check that is true for as long as the list loses no item, from now on. Only then may its reader make a claim. */
+  guard(list: Uint8Array): () => boolean {
+    const [name, before] = [toMapKey(list), this.#losses]
+    return () => (this.#lastLosses.get(name)?.losses ?? this.#forgottenLosses) <= before
+  }
+
+  /** Records that no item of a stretch is missing. */
+  mark(list: Uint8Array, span: Span): void {
+    const marks = withSpan(this.spans(list), span)
+      .slice(-marksMax)
+      .map(each => markOf(boundsOf(list, each)))
+    for (const mark of [...this.items(marksOf(list)).values()]) if (!marks.some(other => equalBytes(other, mark))) this.forget(mark)
+    const isIntact = this.guard(list)
+    for (const mark of marks) if (isIntact()) this.keep(mark, emptyRecord)
+  }
+
+  /** Stores the cursor of a list that is marked as whole, in one commit with the copies kept just before. `undefined` deletes it. */
+  keepCursor(list: Uint8Array, cursor: Uint8Array | undefined): void {
+    const [name, key] = [toMapKey(list), cursorKey(list)]
+    if (cursor === undefined || !this.has(markOf({ list }))) {
+      if (this.#cursors.delete(name)) this.#claim({ type: 'delete', key })
+    } else if (!equalBytes(cursor, this.#cursors.get(name) ?? new Uint8Array(0))) {
+      this.#cursors.set(name, cursor)
+      this.#claim({ type: 'put', key, value: cursor })
+    }
+  }
+
+  /** Removes a copy that is damaged. Its list is then no longer whole, so the next reader fetches it again. */
+  lose(key: Uint8Array): void {
+    this.distrust(key)
+    this.forget(key)
+  }
+
+  /** The list of this key may lack an item, so its claims are removed. */
+  distrust(key: Uint8Array): void {
+    const list = partsOf(key)?.[0]
+    if (list === undefined || isMark(key)) return
+    if (this.#lastLosses.size >= lossesMax) {
+      this.#lastLosses.clear()
+      this.#forgottenLosses = this.#losses
+    }
+    this.#lastLosses.set(toMapKey(list), { list, losses: ++this.#losses })
+    this.#dropClaims(list)
   }
 
   /** Replaces the key's kept copy with `record`. */
@@ -131,6 +202,7 @@ export class KeptCopies {
   dropped(key: Uint8Array, record: WholeRecord): void {
     const isNews = !isDeleted(record) && this.hasRoom(keptRowBytesMin)
     if (isNews || this.has(key)) void this.add(key, record)
+    else if (!isDeleted(record)) this.distrust(key)
   }
 
   /** True if `bytes` fit without evicting a copy. */
@@ -199,14 +271,18 @@ export class KeptCopies {
 
   async #load(): Promise<void> {
     const found: (readonly [mapKey: string, entry: Entry])[] = []
-    const damaged = (storageKey: Uint8Array): void =>
-      this.#write(toMapKey(keyOfRow(storageKey)), { key: keyOfRow(storageKey), value: undefined })
-    for await (const row of intactRows(this.#storage, { prefix: prefixes.kept }, damaged)) {
+    const damaged: Uint8Array[] = []
+    const breathe = breather(this.#clock)
+    for await (const row of intactRows(this.#storage, { prefix: prefixes.kept }, row => damaged.push(keyOfRow(row)))) {
       const key = keyOfRow(row.key).slice()
       const kept = decodeKept(row.value)
-      if (kept === undefined) damaged(row.key.slice())
+      if (kept === undefined) damaged.push(key)
       else found.push([toMapKey(key), { key, bytes: accounted(key, row.value), usedMs: kept.usedMs, hash: recordHash(kept.record) }])
+      await breathe()
     }
+    const cursors: (readonly [list: Uint8Array, cursor: Uint8Array])[] = []
+    for await (const { key, value } of intactRows(this.#storage, { prefix: prefixes.cursor }, key => this.#claim({ type: 'delete', key })))
+      cursors.push([keyOfRow(key).slice(), value.slice()])
     const newer = this.#entries
     this.#entries = new Map()
     this.#bytes = 0
@@ -214,6 +290,13 @@ export class KeptCopies {
     const older = found.filter(([mapKey]) => !newer.has(mapKey) && !this.#unwritten.has(mapKey))
     for (const [mapKey, entry] of older.sort(([, a], [, b]) => a.usedMs - b.usedMs)) this.#add(mapKey, entry)
     for (const [mapKey, entry] of newer) this.#add(mapKey, entry)
+    for (const [list, cursor] of cursors) {
+      this.#cursors.set(toMapKey(list), cursor)
+      // A release without cursors may have evicted items, and the mark with them.
+      if (!this.has(markOf({ list }))) this.keepCursor(list, undefined)
+    }
+    for (const key of damaged) if (!this.has(key)) this.lose(key)
+    for (const { list } of this.#lastLosses.values()) this.#dropClaims(list)
     this.#isLoaded = true
     this.#evict(this.#bytes - this.#bytesMax)
   }
@@ -241,81 +324,121 @@ export class KeptCopies {
     if (items?.size === 0) this.#lists.delete(list)
   }
 
-  /** A list that has lost an item may wrongly look empty, so remove its marks. */
-  #lost(entry: Pick<Entry, 'key' | 'hash'> | undefined): void {
-    const list = entry && listOfItem(entry)
-    if (list === undefined) return
-    this.itemsLost += 1
-    for (const mark of this.items(marksOf(list))) this.forget(mark)
+  /** A list that has lost an item may wrongly look complete. The loss of a key that was absent does no harm. */
+  #lost(entry: Pick<Entry, 'key' | 'hash'>): void {
+    if (listOfItem(entry) !== undefined) this.distrust(entry.key)
   }
 
-  /** Evicts at least `bytes` bytes, or everything if there is less. */
+  #dropClaims(list: Uint8Array): void {
+    this.keepCursor(list, undefined)
+    for (const mark of this.items(marksOf(list)).values()) this.forget(mark)
+  }
+
+  /**
+   * Evicts at least `bytes` bytes, or everything if there is less. A list with a cursor goes as a whole, when its mark is the oldest: its
+   * reader uses the mark with every page, and an unchanged item never.
+   */
   #evict(bytes: number): void {
-    let left = bytes
+    const bytesLeft = this.#bytes - bytes
     for (const [mapKey, entry] of this.#entries) {
-      if (left <= 0) return
-      left -= entry.bytes
-      this.#lost(entry)
-      this.#remove(mapKey)
-      this.#write(mapKey, { key: entry.key, value: undefined })
+      if (this.#bytes <= bytesLeft) return
+      const list = listOfItem(entry)
+      if (list !== undefined && this.cursor(list) !== undefined) {
+        this.#entries.delete(mapKey)
+        this.#entries.set(mapKey, entry)
+      } else this.#evictOne(entry)
     }
   }
 
-  #write(mapKey: string, unwritten: Unwritten): void {
-    this.#unwritten.set(mapKey, unwritten)
-    this.#writing ??= this.#writeAll().finally(() => {
-      this.#writing = undefined
-    })
+  #evictOne(entry: Entry): void {
+    const list = isMark(entry.key) ? partsOf(entry.key)?.[0].subarray(MARKS.length) : undefined
+    const items = list === undefined || this.cursor(list) === undefined ? noItems : this.items(list)
+    for (const key of items.values()) this.lose(key)
+    if (list !== undefined) this.keepCursor(list, undefined)
+    this.#lost(entry)
+    this.#remove(toMapKey(entry.key))
+    this.#write(toMapKey(entry.key), { key: entry.key, value: undefined })
+  }
+
+  #write(mapKey: string, row: KeptRow): void {
+    if (isMark(row.key)) return this.#claim(operationOf(row))
+    this.#unwritten.set(mapKey, row)
+    this.#flush()
+  }
+
+  #claim(operation: StorageOperation): void {
+    this.#unwrittenClaims.set(toMapKey(operation.key), operation)
+    this.#flush()
+  }
+
+  #flush(): void {
+    this.#writing ??= this.#writeAll()
   }
 
   /** Flushes pending rows one batch at a time, coalescing repeated changes of a key. */
   async #writeAll(): Promise<void> {
     // Collect all changes of one step into one batch.
     await Promise.resolve()
-    while (this.#unwritten.size > 0) {
-      const batch = this.#nextBatch()
-      const isCurrent = ([mapKey, unwritten]: readonly [string, Unwritten]): boolean => this.#unwritten.get(mapKey) === unwritten
+    while (this.#unwritten.size + this.#unwrittenClaims.size > 0) {
+      const rows = this.#nextRows()
+      const isLast = rows.length === this.#unwritten.size
+      const claims = [...this.#unwrittenClaims].filter(([, { type }]) => isLast || type === 'delete')
+      for (const [name] of claims) this.#unwrittenClaims.delete(name)
+      const batch = [...rows.map(([, row]) => operationOf(row)), ...claims.map(([, operation]) => operation)]
+      const isCurrent = ([mapKey, row]: readonly [string, KeptRow]): boolean => this.#unwritten.get(mapKey) === row
       try {
-        await this.#storage.write(batch.map(([, unwritten]) => operationOf(unwritten)))
+        await this.#storage.write(batch)
       } catch (error) {
         this.onFailure?.(error)
         // Forget the copies that were not written. If the storage is full, evict older ones to make room for the next write.
-        for (const [mapKey] of batch.filter(isCurrent)) {
-          this.#lost(this.#entries.get(mapKey))
+        for (const [mapKey, { key, value }] of rows.filter(isCurrent)) {
+          if (value !== undefined) this.distrust(key)
           this.#remove(mapKey)
         }
-        if (isFull(error)) this.#evict(bytesOf(batch.map(([, unwritten]) => operationOf(unwritten))))
+        // A claim must not outlive its rows. Its deletion may have failed only because the others found no room.
+        if (batch.some(({ type }) => type === 'put'))
+          for (const [name, claim] of claims) if (claim.type === 'delete' && !this.#unwrittenClaims.has(name)) this.#claim(claim)
+        if (isFull(error)) this.#evict(bytesOf(batch))
       }
-      for (const row of batch) if (isCurrent(row)) this.#unwritten.delete(row[0])
+      for (const row of rows) if (isCurrent(row)) this.#unwritten.delete(row[0])
     }
+    this.#writing = undefined
   }
 
-  #nextBatch(): readonly (readonly [mapKey: string, unwritten: Unwritten])[] {
-    const batch: [string, Unwritten][] = []
+  #nextRows(): readonly (readonly [mapKey: string, row: KeptRow])[] {
+    const rows: [string, KeptRow][] = []
     let bytes = 0
     for (const row of this.#unwritten) {
       bytes += rowBytes(row[1])
-      if (batch.length > 0 && bytes > commitBytesMax) break
-      batch.push(row)
+      if (rows.length === commitRowsMax || (rows.length > 0 && bytes > commitBytesMax)) break
+      rows.push(row)
     }
-    return batch
+    return rows
   }
+}
+
+const absentHash = recordHash(emptyRecord)
+const noItems: ReadonlyMap<string, Uint8Array> = new Map()
+
+function isMark(key: Uint8Array): boolean {
+  const list = partsOf(key)?.[0]
+  return list !== undefined && equalBytes(list.subarray(0, MARKS.length), MARKS)
 }
 
 /** The list of an item that exists or was recently deleted. */
 function listOfItem({ key, hash }: Pick<Entry, 'key' | 'hash'>): Uint8Array | undefined {
   const list = partsOf(key)?.[0]
-  return list !== undefined && hash !== recordHash(emptyRecord) ? list : undefined
+  return list !== undefined && hash !== absentHash ? list : undefined
 }
 
 /** Name of the list that an item or a mark is found under. */
 function listOf(entry: Entry): string | undefined {
   const list = partsOf(entry.key)?.[0]
   if (list === undefined) return undefined
-  return listOfItem(entry) !== undefined || equalBytes(list.subarray(0, MARKS.length), MARKS) ? toMapKey(list) : undefined
+  return listOfItem(entry) !== undefined || isMark(entry.key) ? toMapKey(list) : undefined
 }
 
-function operationOf({ key, value }: Unwritten): StorageOperation {
+function operationOf({ key, value }: KeptRow): StorageOperation {
   return value === undefined ? { type: 'delete', key: keptKey(key) } : { type: 'put', key: keptKey(key), value }
 }
 
@@ -327,7 +450,7 @@ function bytesOf(batch: readonly StorageOperation[]): number {
   return batch.reduce((bytes, operation) => bytes + operation.key.length + (operation.type === 'put' ? operation.value.length : 0), 0)
 }
 
-function rowBytes({ key, value }: Unwritten): number {
+function rowBytes({ key, value }: KeptRow): number {
   return key.length + (value?.length ?? 0)
 }
 

@@ -5,11 +5,38 @@ import { isStoreError } from '../../core/errors.ts'
 import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import { readWholeRecord, writeRecord } from '../../core/versions/record-codec.ts'
-import type { CheckedRange } from '../input/options.ts'
+import { prefixes } from '../../protocol/machine/storage-layout.ts'
+import { spanOf, withSpan, type Bounds, type Span } from './spans.ts'
 
-/** Key of a mark: an empty copy that records that a range of a list was read to its end. */
-export function markOf({ list, from, to }: Pick<CheckedRange, 'list'> & Partial<CheckedRange>): Uint8Array {
+/** A change of the kept copy of a key; a deletion if it has no value. */
+export interface KeptRow {
+  readonly key: Uint8Array
+  readonly value: Uint8Array | undefined
+}
+
+/** Key of a mark: an empty copy that records that no item of a stretch of a list is missing. */
+export function markOf({ list, from, to }: Bounds): Uint8Array {
   return itemKey(marksOf(list), concatBytes(...[from, to].map(bound => listPrefix(bound ?? new Uint8Array(0)))))
+}
+
+/** The stretch that a mark of `list` stands for. Each of its two bounds follows three bytes, of which the last two are its length. */
+export function spanOfMark(list: Uint8Array, mark: Uint8Array): Span {
+  const bounds = mark.subarray(listPrefix(marksOf(list)).length)
+  const fromEnd = 3 + ((bounds[1] ?? 0) << 8) + (bounds[2] ?? 0)
+  const to = bounds.subarray(fromEnd + 3)
+  return spanOf({ list, from: bounds.subarray(3, fromEnd), to: to.length === 0 ? undefined : to })
+}
+
+/** The stretches that these marks of a list cover together. */
+export function markedSpans(list: Uint8Array, marks: Iterable<Uint8Array>): readonly Span[] {
+  let spans: readonly Span[] = []
+  for (const mark of marks) spans = withSpan(spans, spanOfMark(list, mark))
+  return spans
+}
+
+/** The row with the cursor of a list that is kept whole. */
+export function cursorKey(list: Uint8Array): Uint8Array {
+  return concatBytes(prefixes.cursor, list)
 }
 
 /** The marks of a list are a list of their own. No text begins with 0xff. */

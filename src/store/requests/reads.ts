@@ -5,46 +5,38 @@
  * result: an application must not show an empty list because the network is slow.
  */
 import { toMapKey } from '../../core/bytes.ts'
-import { keptReadsMax, readBytesMax } from '../../core/limits.ts'
-import { listPrefix } from '../../core/ring/two-part-key.ts'
+import { keptReadsMax } from '../../core/limits.ts'
 import { emptyRecord, mergeRecords, valueBytes, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
-import { isWhole, siblingsAlone, siblingsFrom } from '../../core/versions/record-values.ts'
+import { isWhole } from '../../core/versions/record-values.ts'
 import type { GetOutcome } from '../../protocol/machine/effect.ts'
-import { valueRowsOf, withStoredValues } from '../../protocol/replica/value-rows.ts'
-import { decodeRow, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { aborted } from '../engine/calls.ts'
-import type { KeptCopies } from '../local/kept-copies.ts'
 import { checkRequestOptions, mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
-import { RecentWrites, type OwnWrite } from '../local/recent-writes.ts'
+import type { Answer, LocalView } from '../local/local-view.ts'
+import type { RecentOverlay } from '../local/recent-overlay.ts'
+import type { OwnWrite } from '../local/recent-writes.ts'
 import type { Run } from '../engine/run.ts'
 
-type ReadParts = Pick<Run, 'protocol' | 'calls' | 'metrics' | 'clock' | 'storage' | 'connectivity' | 'tickets' | 'options'>
+type ReadParts = Pick<Run, 'protocol' | 'calls' | 'metrics' | 'connectivity' | 'tickets' | 'options'>
 
 /** The result of a read, with its source. Any status but `ok` means that the key's state is unknown. */
 export interface Reading extends GetOutcome {
   readonly from: 'owners' | 'kept'
-}
-
-export interface OwnItem {
-  readonly key: Uint8Array
-  readonly owed: WholeRecord | undefined
+  /** What the owners said, or what is kept of that. `record` is what callers see, with own writes on top. */
+  readonly confirmed: WholeRecord
 }
 
 export class Reads {
   readonly #parts: ReadParts
-  readonly #kept: KeptCopies
-  #recent = new RecentWrites()
+  readonly #view: LocalView
   /** Keys of large copies that the replica gave up, by {@link toMapKey}. */
   readonly #toReadAgain = new Map<string, Uint8Array>()
-  /** This peer's absence count when the first of the recent writes was recorded. */
-  #absences = 0
 
-  constructor(parts: ReadParts, kept: KeptCopies) {
-    this.#kept = kept
+  constructor(parts: ReadParts, view: LocalView) {
+    this.#view = view
     this.#parts = parts
   }
 
-  /** `known` holds values that the caller has already read; they are not transferred again. */
+  /** `known` holds confirmed values that the caller has already; they are not transferred again. */
   async read(key: Uint8Array, asked: CheckedRequestOptions, known?: WholeRecord): Promise<Reading> {
     this.#parts.tickets?.mustGrant('read', key)
     const isFirm = mustBeMet(asked, 'r')
@@ -53,49 +45,32 @@ export class Reads {
     if (request.signal?.aborted === true) throw aborted(undefined, request.signal)
     if (!(await this.canAsk(key, request.r, isFirm))) {
       const unasked = this.#unasked(key, request.r)
-      const kept = isFirm ? undefined : await this.kept(key, unasked)
-      if (kept !== undefined || this.#parts.protocol.hasMetNobody) return kept ?? { ...unasked, from: 'kept' }
+      const kept = isFirm ? undefined : await this.#kept(key, unasked)
+      if (kept !== undefined || this.#parts.protocol.hasMetNobody) return kept ?? { ...unasked, from: 'kept', confirmed: emptyRecord }
     }
     // Read the hinted copy first: it may be handed off and dropped here during the read, after the owner has replied without it.
-    const owed = this.#parts.protocol.hasHint(key) ? await this.#ownCopy(key) : undefined
+    const owed = this.#parts.protocol.hasHint(key) ? await this.owed(key) : undefined
     const outcome = await this.#ask(key, request, known)
-    const record = this.withOwn(key, outcome.record, owed)
-    const from = this.sourceOf(key)
-    if (outcome.status === 'ok' && from === 'owners') this.#keep(key, record, outcome.isHere)
-    const reading: Reading = { from, ...outcome, record }
+    const reading = this.answered(key, outcome, { record: outcome.record, owed, isHere: outcome.isHere }, isFirm)
     if (outcome.status === 'ok' || outcome.status === 'too-large' || isFirm) return reading
     // If some values of a large key did not arrive, ignore the partial remote result.
-    return (await this.kept(key, outcome.status === 'unfinished' ? this.#unasked(key, request.r) : reading)) ?? reading
+    return (await this.#kept(key, outcome.status === 'unfinished' ? this.#unasked(key, request.r) : outcome)) ?? reading
   }
 
-  /** The local copy merged with `outcome`; `undefined` if the key is unknown. */
-  async kept(key: Uint8Array, outcome: GetOutcome = this.#unasked(key, 0)): Promise<Reading | undefined> {
-    const found = await Promise.all([this.#kept.find(key), this.#ownCopy(key)])
-    const records = found.filter(record => record !== undefined)
-    if (outcome.record.siblings.length > 0) records.push(outcome.record)
-    if (records.length === 0) return undefined
-    this.#parts.metrics.count('get.kept')
-    const record = this.withOwn(key, ...records)
-    return { ...outcome, status: 'ok', record, from: 'kept' }
+  /** The copy that this peer still owes to an owner, if any. To be read before the owners are asked. */
+  async owed(key: Uint8Array): Promise<WholeRecord | undefined> {
+    return this.#parts.protocol.hasHint(key) ? this.#view.stored.replica(key) : undefined
   }
 
-  /** Keys of the items of a list that this device has shown or written, by {@link toMapKey}. */
-  async ownItems(list: Uint8Array): Promise<ReadonlyMap<string, Uint8Array>> {
-    const kept = this.#kept
-    await kept.load()
-    return new Map([...kept.items(list), ...this.#ownWrites().keys(listPrefix(list))].map(key => [toMapKey(key), key]))
-  }
-
-  /** A key with the copy that is still owed to an owner, if any. To be read before the owners are asked. */
-  async withOwed(key: Uint8Array): Promise<OwnItem> {
-    return { key, owed: this.#parts.protocol.hasHint(key) ? await this.#ownCopy(key) : undefined }
-  }
-
-  /** Merges the owners' record of a list item with this device's own writes, then keeps and returns the result. */
-  met(key: Uint8Array, told: WholeRecord, owed: WholeRecord | undefined, isHere: boolean | undefined): WholeRecord {
-    const record = this.withOwn(key, told, owed)
-    if (this.sourceOf(key) === 'owners') this.#keep(key, record, isHere)
-    return record
+  /**
+   * Gives the owners' answer to the local view, and returns what the caller sees. That is no older than what a watch shows, unless the
+   * read `isFirm`: then the caller wants the word of exactly that quorum.
+   */
+  answered(key: Uint8Array, outcome: GetOutcome, answer: Answer, isFirm: boolean): Reading {
+    const from = this.sourceOf(key)
+    const confirmed = answer.owed === undefined ? answer.record : mergeRecords(answer.record, answer.owed)
+    const held = outcome.status === 'ok' && from === 'owners' ? this.#view.told(key, answer) : confirmed
+    return { from, ...outcome, confirmed, record: this.#view.stored.shown(key, isFirm ? confirmed : held) }
   }
 
   /** False if no owner can be queried: this peer has met nobody, or has no connection and none is about to open. */
@@ -118,25 +93,22 @@ export class Reads {
   }
 
   wrote(written: OwnWrite): void {
-    const { clock } = this.#parts
-    const kept = this.#kept
-    const { key } = written
-    this.#ownWrites().note(clock.monotonicMs(), written)
-    if (this.#parts.protocol.holds(key)) kept.forget(key)
-    else void kept.add(key, this.withOwn(key, written.record))
+    const overlay = this.#view.overlay as RecentOverlay
+    overlay.note(written)
+    void this.#view.confirm(written.key, written.record)
+    this.#view.changed(written.key)
   }
 
   /** Called when the local replica stores a change of the key. */
   stored(key: Uint8Array): void {
-    const kept = this.#kept
-    if (kept.mayHave(key) && this.#parts.protocol.holds(key)) kept.forget(key)
+    this.#view.replicaStored(key)
   }
 
   /** Turns a copy that the replica dropped into a kept copy. A large copy loses its values when dropped, so they are read again. */
   dropped(key: Uint8Array, record: StoredRecord): void {
-    const kept = this.#kept
+    const { kept } = this.#view
     if (isWhole(record)) return kept.dropped(key, record)
-    if (this.#toReadAgain.size >= keptReadsMax || !kept.hasRoom(valueBytes(record))) return
+    if (this.#toReadAgain.size >= keptReadsMax || !kept.hasRoom(valueBytes(record))) return kept.distrust(key)
     this.#toReadAgain.set(toMapKey(key), key)
     if (this.#toReadAgain.size === 1) void this.#readAgain()
   }
@@ -159,43 +131,13 @@ export class Reads {
     return outcome as Promise<GetOutcome>
   }
 
-  /** Merges the records with this peer's recent writes. */
-  withOwn(key: Uint8Array, ...records: readonly (WholeRecord | undefined)[]): WholeRecord {
-    let merged = emptyRecord
-    for (const record of records) if (record !== undefined) merged = mergeRecords(merged, record)
-    return this.#ownWrites().merged(this.#parts.clock.monotonicMs(), key, merged)
-  }
-
-  /**
-   * This peer's recent writes. They do not age while a device sleeps, so a long absence discards them: they may have been deleted since.
-   */
-  #ownWrites(): RecentWrites {
-    const absences = this.#parts.protocol.absences
-    if (absences !== this.#absences) this.#recent = new RecentWrites()
-    this.#absences = absences
-    return this.#recent
-  }
-
-  /** Keeps the owners' answer unless the local replica holds it. The replica has no row for an absent key. */
-  #keep(key: Uint8Array, record: WholeRecord, isHere = false): void {
-    if (isHere && record.siblings.length > 0 && this.#parts.protocol.holds(key)) this.#kept.forget(key)
-    else this.#kept.keep(key, record)
-  }
-
-  /** The local replica's copy; `undefined` if the storage fails. */
-  async #ownCopy(key: Uint8Array): Promise<WholeRecord | undefined> {
-    try {
-      const { storage } = this.#parts
-      const [row] = await storage.read([rowKey(key)])
-      if (row === undefined) return undefined
-      const copy = decodeRow(row).record
-      const siblings = siblingsFrom(copy, undefined, readBytesMax)
-      const record = siblings.length === copy.siblings.length ? copy : siblingsAlone(siblings)
-      const keys = valueRowsOf(key, record)
-      return withStoredValues(record, keys.length === 0 ? [] : await storage.read(keys))
-    } catch {
-      return undefined
-    }
+  /** The local view, with what too few owners have said in `outcome`; `undefined` if the key is unknown. */
+  async #kept(key: Uint8Array, outcome: GetOutcome): Promise<Reading | undefined> {
+    const found = await this.#view.find(key)
+    if (found === undefined && outcome.record.siblings.length === 0) return undefined
+    this.#parts.metrics.count('get.kept')
+    const confirmed = mergeRecords(found?.confirmed ?? emptyRecord, outcome.record)
+    return { ...outcome, status: 'ok', from: 'kept', confirmed, record: this.#view.stored.shown(key, confirmed) }
   }
 
   /** True when this peer alone meets the read quorum. */

@@ -1,16 +1,15 @@
 /** Lets callers' requests in, keeps those of one key in order, and counts them until they end. Their input has been checked. */
 import { openContext } from '../../core/versions/context-token.ts'
-import type { WholeRecord } from '../../core/versions/record.ts'
-import type { DeleteResult, GetOptions, GetResult, PutResult, RangeResult } from '../api/requests.ts'
-import { checkRequestOptions, mustBeMet, type CheckedRange, type CheckedRequestOptions } from '../input/options.ts'
-import { Ranges, type RangeReading } from './ranges.ts'
-import type { Reading, Reads } from './reads.ts'
+import type { DeleteResult, GetResult, PutResult, RangeResult } from '../api/requests.ts'
+import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from '../input/options.ts'
+import { Ranges } from './ranges.ts'
+import type { Reads } from './reads.ts'
 import { rangeError } from './results.ts'
 import type { SyncStates } from '../local/sync-state.ts'
 import { withRetryId } from './retries.ts'
 import { Turns } from './turns.ts'
 import type { Run } from '../engine/run.ts'
-import type { KeptCopies } from '../local/kept-copies.ts'
+import type { LocalView } from '../local/local-view.ts'
 import { rangeChange, readResult, writeResult } from './sealed-results.ts'
 import { Updates, type Change } from './update.ts'
 import { Writes } from './write.ts'
@@ -18,7 +17,7 @@ import { waitOf, type ContextToken } from '../input/call-input.ts'
 
 export interface RequestParts {
   readonly run: Run
-  readonly kept: KeptCopies
+  readonly view: LocalView
   readonly reads: Reads
   readonly sync: SyncStates
   /** A write was acknowledged. */
@@ -38,13 +37,13 @@ export class Requests {
   readonly #updates: Updates
   #hasWarnedOfGap = false
 
-  constructor({ run, kept, reads, sync, wrote, mustRun }: RequestParts) {
+  constructor({ run, view, reads, sync, wrote, mustRun }: RequestParts) {
     this.#run = run
     this.#sync = sync
     this.#mustRun = mustRun
     this.#turns = new Turns(run.clock)
     this.#reads = reads
-    this.#ranges = new Ranges(run, kept, reads)
+    this.#ranges = new Ranges(run, view, reads)
     this.#writes = new Writes(run, reads, sync, wrote)
     this.#updates = new Updates(run, reads, this.#writes)
     this.#warnOfGap(run.options)
@@ -110,34 +109,6 @@ export class Requests {
     } finally {
       this.#run.calls.ended()
     }
-  }
-
-  /** Reads a key for a watch; `undefined` if its state is unknown. Values in `shown` are not transferred again. */
-  async peek(key: Uint8Array, shown: WholeRecord | undefined, options: GetOptions): Promise<Reading | undefined> {
-    const request = checkRequestOptions(this.#run.options, 'get', options)
-    this.#admit(request)
-    const reading = await this.#reads.read(key, request, shown)
-    return reading.status === 'ok' || reading.status === 'too-large' ? reading : undefined
-  }
-
-  /** What this peer keeps of a key. */
-  kept(key: Uint8Array): Promise<Reading | undefined> {
-    return this.#reads.kept(key)
-  }
-
-  /** Reads a range for a watch and merges what was `shown` into it; `undefined` if it is unknown, or was read only in part. */
-  async peekRange(range: CheckedRange, shown: RangeReading | undefined, options: GetOptions): Promise<RangeReading | undefined> {
-    const { protocol } = this.#run
-    const { absences } = protocol
-    const request = checkRequestOptions(this.#run.options, 'range', options)
-    this.#admit(request)
-    const reading = await this.#ranges.read(range, request, shown)
-    const isCutShort = reading.next !== undefined && reading.items.length < range.limit
-    return reading.status === 'ok' && !isCutShort && absences === protocol.absences ? reading : undefined
-  }
-
-  keptRange(range: CheckedRange): Promise<RangeReading | undefined> {
-    return this.#ranges.kept(range)
   }
 
   #inTurn<Result>(key: Uint8Array, request: CheckedRequestOptions, action: () => Promise<Result>): Promise<Result> {

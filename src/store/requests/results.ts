@@ -8,7 +8,7 @@ import { writerOf, type ReplicaId } from '../../core/identifiers.ts'
 import { maximalSiblings, type Sibling, type WholeRecord } from '../../core/versions/record.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
 import type { Context } from '../api/keys.ts'
-import type { GetResult, PutResult, SiblingInfo, WatchChange } from '../api/requests.ts'
+import type { GetResult, PutResult, RangeEntry, SiblingInfo, WatchChange } from '../api/requests.ts'
 import type { Reading } from './reads.ts'
 import { textOf } from '../runtime/text.ts'
 
@@ -57,16 +57,29 @@ function withContext<Result>(result: Result, context: SealedContext): Result & {
   return Object.defineProperty(result, 'context', contextProperty) as Result & { readonly context: Context }
 }
 
-export function getResult(outcome: Reading, view: Writers, context: SealedContext): GetResult {
+/** What callers see of a key. */
+export type Shown = Pick<Reading, 'record' | 'from'>
+
+export function getResult(outcome: Shown & Pick<Reading, 'replied' | 'r' | 'n'>, view: Writers, context: SealedContext): GetResult {
   const { values, texts, siblings, from } = contents(outcome, view)
   return withContext({ values, texts, siblings, from, replied: outcome.replied, r: outcome.r, n: outcome.n }, context)
 }
 
-export function watchChange(key: Uint8Array, reading: Reading, view: Writers, context: SealedContext): WatchChange {
+export function watchChange(key: Uint8Array, reading: Shown, view: Writers, context: SealedContext): WatchChange {
   return withContext({ key: key.slice(), ...contents(reading, view) }, context)
 }
 
-function contents({ record, from }: Reading, view: Writers): Pick<GetResult, 'values' | 'texts' | 'siblings' | 'from'> {
+/** An item of a list, without what a tab can make of its siblings by itself. */
+export function itemResult(
+  item: Uint8Array,
+  record: WholeRecord,
+  view: Writers,
+  context: SealedContext
+): Pick<RangeEntry, 'item' | 'siblings' | 'context'> {
+  return withContext({ item, siblings: siblingInfos(record, view) }, context)
+}
+
+function contents({ record, from }: Shown, view: Writers): Pick<GetResult, 'values' | 'texts' | 'siblings' | 'from'> {
   const siblings = siblingInfos(record, view)
   const live = siblings.filter(({ value }) => value !== undefined)
   return { values: live.map(({ value }) => value as Uint8Array), texts: live.map(({ text }) => text), siblings, from }

@@ -1,14 +1,15 @@
 /** The results of a running peer. Each has a context that is sealed for its key, so that a caller cannot forge one or use it for another. */
 import { sealContext } from '../../core/versions/context-token.ts'
-import { seenAfterPut, seenOf, type Seen } from '../../core/versions/record.ts'
+import { seenAfterPut, seenOf, type Seen, type WholeRecord } from '../../core/versions/record.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import type { GetResult, PutResult, RangeChange, RangeEntry, WatchChange } from '../api/requests.ts'
 import type { Run } from '../engine/run.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
+import { itemOf } from '../local/stored-view.ts'
 import { textOf } from '../runtime/text.ts'
 import type { RangeReading } from './ranges.ts'
 import type { Reading } from './reads.ts'
-import { getError, getResult, putError, putResult, watchChange } from './results.ts'
+import { getError, getResult, itemResult, putError, putResult, watchChange, type Shown } from './results.ts'
 
 type Sealer = Pick<Run, 'protocol' | 'seal'>
 
@@ -31,14 +32,19 @@ export function writeResult({ seal }: Sealer, key: Uint8Array, seen: Seen, outco
   return putResult(outcome, () => sealContext(seal, key, seenAfterPut(seen, { request, dot }, stamp)))
 }
 
-export function keyChange({ protocol, seal }: Sealer, key: Uint8Array, reading: Reading): WatchChange {
-  return watchChange(key, reading, protocol.members, () => sealContext(seal, key, seenOf(reading.record)))
+export function keyChange({ protocol, seal }: Sealer, key: Uint8Array, shown: Shown): WatchChange {
+  return watchChange(key, shown, protocol.members, () => sealContext(seal, key, seenOf(shown.record)))
 }
 
-export function rangeChange(run: Sealer, { items, next, from }: RangeReading): RangeChange {
-  const entries = items.map(({ key, item, reading }): RangeEntry => {
-    const { values, texts, siblings, context } = resultOf(run, key, reading)
-    return { key: key.slice(), item: item.slice(), itemText: textOf(item), values, texts, siblings, context }
+export function viewItem({ protocol, seal }: Sealer, key: Uint8Array, record: WholeRecord): ReturnType<typeof itemResult> {
+  return itemResult(itemOf(key).slice(), record, protocol.members, () => sealContext(seal, key, seenOf(record)))
+}
+
+export function rangeChange(run: Sealer, { items, next, from, isWhole }: RangeReading): RangeChange {
+  const entries = items.map(({ key, record }): RangeEntry => {
+    const { values, texts, siblings, context } = keyChange(run, key, { record, from })
+    const item = itemOf(key).slice()
+    return { key: key.slice(), item, itemText: textOf(item), values, texts, siblings, context }
   })
-  return { entries, next, from, isWhole: from === 'owners' }
+  return { entries, next, from, isWhole }
 }

@@ -135,8 +135,8 @@ export class Writes {
     const r = Math.max(options.r, n - acknowledged.length + 1)
     const found = await this.#reads.read(key, { ...options, r, timeoutMs }).catch(() => undefined)
     if (found?.status !== 'ok' || found.from !== 'owners') return
-    this.#reads.wrote(new OwnWrite(key, valueBytesOf(found.record), found.record))
-    if (!durable) await this.#sync.owe(key, found.record)
+    this.#reads.wrote(new OwnWrite(key, valueBytesOf(found.confirmed), found.confirmed))
+    if (!durable) await this.#sync.owe(key, found.confirmed)
   }
 
   /** Reads the values to merge for a key with too many siblings. Writes that are refused together share one read. */

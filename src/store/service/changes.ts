@@ -8,7 +8,7 @@ import type { Run } from '../engine/run.ts'
 import type { FeedItem } from '../feed/feed-page.ts'
 import { followList, type FollowingPeer } from '../feed/list-feed.ts'
 import type { CheckedChanges } from '../input/changes-input.ts'
-import { resultOf } from '../requests/sealed-results.ts'
+import { keyChange } from '../requests/sealed-results.ts'
 import { mapped } from '../runtime/mapped.ts'
 import { textOf } from '../runtime/text.ts'
 
@@ -31,8 +31,13 @@ export function listChanges(
 
 function entryOf(run: Run, { key, record }: FeedItem): RangeEntry {
   const item = partsOf(key)?.[1] ?? key
+<<<<<<< Updated upstream
   const shown = withoutOverdue(record, run.clock.wallMs() - run.protocol.clockLeadMs)
   const result = resultOf(run, key, { kind: 'get', status: 'ok', record: shown, from: 'owners', replied: [], r: 1, n: 1 })
+=======
+  const shown = withoutOverdue(record, run.clock.wallMs())
+  const result = keyChange(run, key, { record: shown, from: 'owners' })
+>>>>>>> Stashed changes
   const { values, texts, siblings } = result
   return {
     key: key.slice(),

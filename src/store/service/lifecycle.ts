@@ -12,6 +12,7 @@ import type { RememberedPeer } from '../disk/storage-state.ts'
 import { reasonOf } from '../runtime/text.ts'
 import type { Run } from '../engine/run.ts'
 import type { KeptCopies } from '../local/kept-copies.ts'
+import type { LocalView } from '../local/local-view.ts'
 import type { Watchers } from '../engine/reporter.ts'
 import { atMost, within } from '../runtime/wait.ts'
 import { statusOf } from '../cluster/status.ts'
@@ -25,7 +26,7 @@ const [reopenMsMin, reopenMsMax] = [250, 10_000]
 /** A run that has just started, with what only its owner needs. */
 export interface Started {
   readonly run: Run
-  readonly kept: KeptCopies
+  readonly view: LocalView
   readonly reads: Reads
   readonly watchers: Watchers
   /** Releases listeners and timers outside the driver. */
@@ -80,7 +81,15 @@ export class Lifecycle {
   }
 
   get kept(): KeptCopies {
-    return this.#started.kept
+    return this.view.kept
+  }
+
+  get view(): LocalView {
+    return this.#started.view
+  }
+
+  get reads(): Reads {
+    return this.#started.reads
   }
 
   get watchers(): Watchers {
@@ -167,11 +176,11 @@ export class Lifecycle {
     return this.#stopping
   }
 
-  #begin({ run, kept, reads, storageGone }: Started): Requests {
+  #begin({ run, view, reads, storageGone }: Started): Requests {
     void storageGone.then(error => {
       if (this.#phase === 'running') this.#returning = this.#return(error)
     })
-    return new Requests({ run, kept, reads, sync: this.sync, wrote: this.persistence.wrote, mustRun: () => this.mustRun() })
+    return new Requests({ run, view, reads, sync: this.sync, wrote: this.persistence.wrote, mustRun: () => this.mustRun() })
   }
 
   /**
@@ -229,7 +238,7 @@ export class Lifecycle {
   async #end(reason: StoreError, lastWrite = (): Promise<void> => this.#leaveMintingId()): Promise<void> {
     this.#departure?.close()
     this.#departure = undefined
-    const { run, kept, release } = this.#started
+    const { run, view, release } = this.#started
     const { calls, clock, network, protocol, storage } = run
     await atMost(clock, drainTimeoutMs, calls.idle())
     calls.close(reason)
@@ -237,7 +246,7 @@ export class Lifecycle {
     protocol.releaseSpares()
     await network.stop()
     await protocol.stop()
-    await kept.written()
+    await view.kept.written()
     try {
       await lastWrite()
     } finally {

@@ -18,7 +18,7 @@ import { checkJoin, sortAddresses, type CheckedRange, type CheckedRequestOptions
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
 import { untilAborted } from '../runtime/wait.ts'
 import type { RangePatch } from '../watch/patches.ts'
-import { markWatch, resizeWatch, watchKey, watchList } from '../watch/subjects.ts'
+import { Watches } from '../watch/watches.ts'
 import { listChanges } from './changes.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import { serveVisit, type VisitAnswer, type VisitQuestion } from './visit.ts'
@@ -37,6 +37,7 @@ export interface AskedCaller<Question = unknown, Answer = unknown> extends Calle
 export type Service = ReturnType<typeof serviceOf>
 
 export function serviceOf(peer: Lifecycle) {
+  const watches = new Watches(peer)
   const running = (): Run => {
     peer.mustRun()
     return peer.run
@@ -57,14 +58,14 @@ export function serviceOf(peer: Lifecycle) {
       peer.requests.update(key, { decide: caller.back, mayBeBlind }, served(request, caller)),
     watch: ({ signal }: Caller, key: Uint8Array, id: string) => {
       peer.mustRun()
-      return watchKey(peer, key, id, signal)
+      return watches.key(key, id, signal)
     },
     watchList: ({ signal }: Caller, range: CheckedRange, id: string): AsyncIterable<RangePatch> => {
       peer.mustRun()
-      return watchList(peer, range, id, signal)
+      return watches.range(range, id, signal)
     },
-    resizeWatch: (_caller: Caller, id: string, limit: number) => resizeWatch(id, limit),
-    markWatch: (_caller: Caller, id: string, mark: number) => markWatch(id, mark),
+    resizeWatch: (_caller: Caller, id: string, limit: number) => watches.resize(id, limit),
+    markWatch: (_caller: Caller, id: string, mark: number) => watches.mark(id, mark),
     changes: ({ signal }: Caller, asked: CheckedChanges) => {
       peer.mustRun()
       return listChanges(peer, asked, signal)

@@ -15,6 +15,8 @@ import { notAdmitted } from '../engine/refusals.ts'
 import { helloSeal } from '../engine/hello-seal.ts'
 import { handlers } from '../engine/network-handlers.ts'
 import { KeptCopies } from '../local/kept-copies.ts'
+import { LocalView } from '../local/local-view.ts'
+import { RecentOverlay } from '../local/recent-overlay.ts'
 import { Lifecycle, type Started } from './lifecycle.ts'
 import { checkPeerOptions, sortAddresses, type CheckedPeerOptions } from '../input/options.ts'
 import { PeerEventEmitter } from '../engine/peer-events.ts'
@@ -204,7 +206,8 @@ async function startOn(
     connectivity,
     tickets
   }
-  const reads = new Reads(parts, kept)
+  const view = new LocalView(parts, kept, new RecentOverlay(parts))
+  const reads = new Reads(parts, view)
   const expiry = new Expiry(parts)
   const tell = reporter(parts, { watchers, reclaimer, expiry, copies: reads, describe: describer(parts) })
   kept.onFailure = error => driver.checkGone(error)
@@ -236,7 +239,7 @@ async function startOn(
   protocol.announce(network.addresses())
   return {
     run: { ...parts, seal: hasAuthority ? contextSeal(cluster, tickets?.held?.contextKey) : sealOf(cluster, issuers) },
-    kept,
+    view,
     reads,
     watchers,
     seed: state.seed,

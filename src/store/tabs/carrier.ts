@@ -12,6 +12,7 @@ import type { KeyInfo } from '../api/status.ts'
 import { waitOf } from '../input/call-input.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
+import { untilAborted } from '../runtime/wait.ts'
 import { callTable, type AnswerOf, type CallerOf, type CallName, type InputOf } from '../service/call-table.ts'
 import type { Link } from '../service/link.ts'
 import type { AskedCaller } from '../service/service.ts'
@@ -73,7 +74,7 @@ function reads(tab: Tab): Careful {
   }
   const watching = <Item>(
     signal: AbortSignal | undefined,
-    read: EarlyRead<Item>,
+    read: EarlyRead<Iterable<Item>>,
     id: string,
     follow: (options: { signal: AbortSignal; attempt: () => Push<Item> }) => Promise<void>,
     window?: { limit: number }
@@ -87,8 +88,12 @@ function reads(tab: Tab): Careful {
         return push
       }
       try {
-        const kept = await tab.readEarly(read)
-        if (kept !== undefined) void push(kept)
+        // Each piece waits until the one before it was taken. The watch does not wait for the last, which its own first patch replaces.
+        let taken: Promise<void> | undefined
+        for (const piece of (await tab.readEarly(read)) ?? []) {
+          await untilAborted([signal], async () => taken)
+          taken = push(piece)
+        }
         await follow({ signal, attempt })
       } catch (error) {
         // A watch ends when its peer stops.
@@ -107,7 +112,7 @@ function reads(tab: Tab): Careful {
     watch: ({ signal }, key, id) =>
       watching<KeyPatch>(
         signal,
-        rows => rows.get(key).then(found => found && { ...found, key: key.slice(), isKnown: true, isEditable: false, mark: 0 }),
+        rows => rows.keyPatches(key),
         id,
         options => tab.calls.run('watch', [key, id], options)
       ),
@@ -115,7 +120,7 @@ function reads(tab: Tab): Careful {
       const window = { ...range }
       return watching<RangePatch>(
         signal,
-        rows => rows.listing(window),
+        rows => rows.rangePatches(window),
         id,
         options => tab.calls.run('watchList', [window, id], options),
         window

@@ -7,7 +7,8 @@ import type { Random } from '../../ports/random.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import { PeerEventEmitter } from '../engine/peer-events.ts'
-import { EarlyReads, type StoredRows } from './early-reads.ts'
+import type { StoredRows } from '../local/stored-view.ts'
+import { EarlyReads } from './early-reads.ts'
 import { Election } from './election.ts'
 import { readLastRun } from './last-run.ts'
 import type { Leader, Term } from './leader.ts'
@@ -213,7 +214,7 @@ export class Tab {
     if (run === undefined || !this.isEarly) return undefined
     this.#source = run
     this.#ready.resolve()
-    return new EarlyReads(this.platform.rows, run)
+    return new EarlyReads(this.platform.rows, this.platform.clock, run)
   }
 
   #waited(): void {

@@ -1,6 +1,9 @@
 /** What the watch of a range sends to the tab that asked for it: changes, and never the whole list again. */
 import type { RangeChange, RangeEntry, WatchChange } from '../api/requests.ts'
 
+/** Bounds of one patch. The tab that takes it must be able to draw before the next. */
+export const pieceMax = { items: 256, bytes: 256 * 1024 } as const
+
 /** An item as a tab needs it, to show it and to make an edit to it. */
 export type ViewItem = Pick<RangeEntry, 'item' | 'siblings' | 'context'>
 

@@ -766,9 +766,9 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'watch-takes-back',
     breaks: 'a watch shows the latest reply even if it is from a stale replica',
-    file: 'store/watch/watch.ts',
-    find: 'isAnew ? emptyRecord : mergeRecords(shown.record, reading.record)',
-    replace: 'isAnew ? emptyRecord : reading.record',
+    file: 'store/watch/held-items.ts',
+    find: "const isEarlier = order === 'equal' || (order === 'newer' && record.siblings.length > 0)",
+    replace: "if (order === 'newer' && record.siblings.length > 0) item.record = record; const isEarlier = order === 'equal'",
     foundBy: 'simulated/scenarios/watching.test.ts'
   },
 
@@ -776,9 +776,9 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'watched-range-takes-back',
     breaks: 'a stale replica reverts a watched range',
-    file: 'store/requests/ranges.ts',
-    find: 'mergeRecords(shown, reading.record)',
-    replace: 'reading.record',
+    file: 'store/watch/held-items.ts',
+    find: 'return isRecent || protocol.hasHint(key)',
+    replace: 'return isRecent && protocol.hasHint(key)',
     foundBy: 'simulated/scenarios/watching.test.ts'
   },
   {
@@ -799,9 +799,9 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'next-page-skips',
     breaks: 'the next page of a list skips items',
-    file: 'store/requests/ranges.ts',
-    find: 'reverse ? itemOf(last).slice() : concatBytes(itemOf(last), ZERO)',
-    replace: 'reverse ? itemOf(last).slice() : Uint8Array.of(0xff)'
+    file: 'store/local/spans.ts',
+    find: 'reverse ? item.slice() : concatBytes(item, Uint8Array.of(0))',
+    replace: 'reverse ? item.slice() : concatBytes(Uint8Array.of(0xff))'
   },
 
   // Offline reads from kept copies.
@@ -815,16 +815,16 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'empty-list-by-guess',
     breaks: 'offline, a list that was never read is shown as empty',
-    file: 'store/requests/ranges.ts',
-    find: 'items.length > 0 || wasRead',
-    replace: 'items.length >= 0 || wasRead',
+    file: 'store/local/stored-view.ts',
+    find: 'items.length > 0 || isWhole',
+    replace: 'items.length >= 0 || isWhole',
     foundBy: 'simulated/scenarios/offline-lists.test.ts'
   },
   {
     name: 'stale-replica-trusted',
     breaks: 'an owner stores no kept copy although its replica is stale',
-    file: 'store/requests/reads.ts',
-    find: 'if (isHere && record',
+    file: 'store/local/local-view.ts',
+    find: 'if (isInReplica && record',
     replace: 'if (record',
     foundBy: 'simulated/scenarios/offline-lists.test.ts'
   },

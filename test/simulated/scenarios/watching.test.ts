@@ -256,7 +256,7 @@ describe('a watched range', () => {
     expect([counts[0], counts.at(-1)]).toEqual([1, 0])
   })
 
-  test('gives up its lease when the signal aborts, also while nobody waits for a change', async () => {
+  test('gives up its feed when the signal aborts, also while nobody waits for a change', async () => {
     const cluster = await clusterOf(3)
     const [tab, ending] = [await addTab(cluster, 0), new AbortController()]
     const changes = await cluster.ask(tab, async peer => peer.watchRange('list', { signal: ending.signal })[Symbol.asyncIterator]())
@@ -264,9 +264,14 @@ describe('a watched range', () => {
     await cluster.run(3000)
     await write(cluster, ada, 'list/a', 'a')
     await cluster.run(3000)
-    expect(cluster.peer(tab).ringPeer?.watches.leases.size).toBe(1)
+    let asked = 0
+    cluster.observer = { sent: (from, _to, { type }) => from === tab && type === 'follow-list' && (asked += 1) }
+    await cluster.run(60_000)
+    expect(asked).toBeGreaterThan(0)
     ending.abort()
-    expect(cluster.peer(tab).ringPeer?.watches.leases.size).toBe(0)
+    asked = 0
+    await cluster.run(120_000)
+    expect(asked).toBe(0)
   })
 
   test('is refused for a list whose name leaves no room for an item', async () => {
@@ -331,7 +336,8 @@ describe('a watch drops a value whose tombstone was reaped', () => {
     expect(holders(cluster, key)).toEqual([])
     cluster.heal()
     await cluster.run(tombstoneGraceMs)
-    expect(seen.values).toEqual(['one', ''])
+    // The second 'one' says that it is no longer current.
+    expect(seen.values).toEqual(['one', 'one', ''])
   })
 
   test('while its reader was busy with the kept copy, and the first read had ended', async () => {
