@@ -1,0 +1,199 @@
+/**
+ * The one answer to "what does this device know of this key or range": the confirmed state, with its own writes on top.
+ *
+ * The confirmed state is what owners have said. It is on the disk, as kept copies or in the replica, and for what is watched also in
+ * memory. Every answer of owners passes through here, so reads, watches and the outbox all see the same.
+ */
+import { toMapKey } from '../../core/bytes.ts'
+import { isStoreError } from '../../core/errors.ts'
+import { itemKey, partsOf } from '../../core/ring/two-part-key.ts'
+import { emptyRecord, mergeRecords, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { decodeRow, keyOfRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
+import { hasAll } from '../../protocol/requests/quorum-read.ts'
+import type { Run } from '../engine/run.ts'
+import type { CheckedRange } from '../input/options.ts'
+import type { KeptCopies } from './kept-copies.ts'
+import type { Overlay } from './overlay.ts'
+import { isIn, spanOf } from './spans.ts'
+import { StoredView, type RangeParts, type StoredRange } from './stored-view.ts'
+
+/** A watch, which holds the confirmed state of its subject in memory. */
+export interface Holder {
+  /** `undefined` if it does not know the key. */
+  confirmed(key: Uint8Array): WholeRecord | undefined
+  /** True while it would hear of a change of the key, and has missed none. */
+  isCurrent(key: Uint8Array): boolean
+  /** The owners have answered a read of the key. */
+  told(key: Uint8Array, record: WholeRecord): void
+  /** The owners have acknowledged this write. */
+  acknowledged(key: Uint8Array, record: WholeRecord): void
+  /** The own writes of the key have changed. */
+  changed(key: Uint8Array): void
+  /** The replica has stored a change of the key. */
+  stored(key: Uint8Array): void
+}
+
+export interface Found {
+  /** As callers see it. */
+  readonly record: WholeRecord
+  readonly confirmed: WholeRecord
+  readonly isCurrent: boolean
+}
+
+/** The answer of owners to a read. */
+export interface Answer {
+  readonly record: WholeRecord
+  /** A copy in the replica here that some owner has not received yet. */
+  readonly owed: WholeRecord | undefined
+  /** True if the replica here has all of the answer. */
+  readonly isHere: boolean | undefined
+}
+
+const nobody: readonly Holder[] = []
+
+export class LocalView {
+  readonly kept: KeptCopies
+  readonly stored: StoredView
+  readonly overlay: Overlay
+  /** The watches that a key concerns. They outlive this run, and so they set it themselves. */
+  holdersOf: (key: Uint8Array) => readonly Holder[] = () => nobody
+  readonly #parts: Pick<Run, 'protocol' | 'storage'>
+  /** The keys that are being read from the disk. A read that an answer of owners has overtaken is made again. */
+  readonly #finding = new Map<string, { readers: number; answers: number }>()
+
+  constructor(parts: Pick<Run, 'protocol' | 'storage' | 'clock'>, kept: KeptCopies, overlay: Overlay) {
+    const { storage, clock, protocol } = parts
+    const damaged = (row: Uint8Array): void => {
+      if (row[0] === prefixes.kept[0]) kept.lose(keyOfRow(row))
+      else protocol.damaged(row)
+      if (row[0] === prefixes.row[0]) kept.distrust(keyOfRow(row))
+    }
+    this.#parts = parts
+    this.kept = kept
+    this.overlay = overlay
+    this.stored = new StoredView({ rows: storage, unwritten: kept.unwritten, clock, own: overlay, damaged })
+  }
+
+  /** Resolves when the kept copies and the own writes of earlier runs are known. */
+  async load(): Promise<void> {
+    await Promise.all([this.kept.load(), this.overlay.load()])
+  }
+
+  /** What is known of a key, without the network. `undefined` if that is nothing. */
+  async find(key: Uint8Array): Promise<Found | undefined> {
+    await this.overlay.load()
+    const stored = this.#held(key) === undefined ? await this.#fromDisk(key) : undefined
+    const confirmed = this.#held(key) ?? stored ?? (this.overlay.has(key) ? emptyRecord : undefined)
+    return confirmed && { record: this.stored.shown(key, confirmed), confirmed, isCurrent: this.isCurrent(key) }
+  }
+
+  /** True while a watch keeps the key up to date, also if it is absent. */
+  isCurrent(key: Uint8Array): boolean {
+    return this.holdersOf(key).some(holder => holder.isCurrent(key))
+  }
+
+  /** What is known of a range, without the network. `undefined` if that is nothing. */
+  async range(range: CheckedRange, more: Omit<RangeParts, 'spans'>): Promise<StoredRange | undefined> {
+    await this.load()
+    const found = await this.stored.range(range, { ...more, spans: this.kept.spans(range.list) })
+    // The spans are looked at again, because the scan may have met a damaged row.
+    return found && { ...found, isWhole: this.holdsList(range.list) || (found.isWhole && this.kept.spans(range.list).length > 0) }
+  }
+
+  /** The items of a range that this device has shown or written, by name. Owners may no longer have them, or not yet. */
+  async keysIn(range: CheckedRange): Promise<ReadonlyMap<string, Uint8Array>> {
+    await this.load()
+    const span = spanOf(range)
+    const keys = new Map<string, Uint8Array>()
+    for (const [name, key] of this.kept.items(range.list)) if (isIn(span, name)) keys.set(name, key)
+    for (const key of this.overlay.keys(range.list)) if (isIn(span, toMapKey(key))) keys.set(toMapKey(key), key)
+    return keys
+  }
+
+  /** True if the replica here has the whole list. */
+  holdsList(list: Uint8Array): boolean {
+    return this.#parts.protocol.holds(itemKey(list, Uint8Array.of(0)))
+  }
+
+  /** Takes the owners' answer to a read. Returns the confirmed state, which is newer than the answer if a watch knows more. */
+  told(key: Uint8Array, { record, owed, isHere }: Answer): WholeRecord {
+    const told = owed === undefined ? record : mergeRecords(record, owed)
+    for (const holder of this.holdersOf(key)) holder.told(key, told)
+    const confirmed = this.#held(key) ?? told
+    this.keep(key, confirmed, isHere === true && hasAll(told, confirmed))
+    this.overlay.confirmed(key, record)
+    return confirmed
+  }
+
+  /** Stores the confirmed state of a key, unless the replica has it. The replica has no row for an absent key. */
+  keep(key: Uint8Array, record: WholeRecord, isInReplica: boolean): void {
+    this.#overtake(key)
+    if (isInReplica && record.siblings.length > 0 && this.#parts.protocol.holds(key)) this.kept.forget(key)
+    else this.kept.keep(key, record)
+  }
+
+  /** Adds a write that owners have acknowledged. Resolves when {@link find} has it. */
+  confirm(key: Uint8Array, record: WholeRecord): Promise<void> | undefined {
+    this.#overtake(key)
+    for (const holder of this.holdersOf(key)) holder.acknowledged(key, record)
+    if (!this.#parts.protocol.holds(key)) return this.kept.add(key, record)
+    this.kept.forget(key)
+    return undefined
+  }
+
+  /** The own writes of a key have changed. */
+  changed(key: Uint8Array): void {
+    for (const holder of this.holdersOf(key)) holder.changed(key)
+  }
+
+  /** The replica has stored a change of the key. */
+  replicaStored(key: Uint8Array): void {
+    if (this.kept.mayHave(key) && this.#parts.protocol.holds(key)) this.kept.forget(key)
+    for (const holder of this.holdersOf(key)) holder.stored(key)
+  }
+
+  /** For each of these items of one list, whether the replica here has all of its record. */
+  async areInReplica(items: readonly { readonly key: Uint8Array; readonly record: StoredRecord }[]): Promise<readonly boolean[]> {
+    const list = items[0] && partsOf(items[0].key)?.[0]
+    if (list === undefined || !this.holdsList(list)) return []
+    try {
+      const rows = await this.#parts.storage.read(items.map(({ key }) => rowKey(key)))
+      return items.map(({ record }, index) => hasAll(rows[index] && decodeRow(rows[index]).record, record))
+    } catch (error) {
+      if (!isStoreError(error)) throw error
+      return []
+    }
+  }
+
+  #held(key: Uint8Array): WholeRecord | undefined {
+    for (const holder of this.holdersOf(key)) {
+      const record = holder.confirmed(key)
+      if (record !== undefined) return record
+    }
+    return undefined
+  }
+
+  async #fromDisk(key: Uint8Array): Promise<WholeRecord | undefined> {
+    const name = toMapKey(key)
+    const finding = this.#finding.get(name) ?? { readers: 0, answers: 0 }
+    this.#finding.set(name, finding)
+    finding.readers += 1
+    try {
+      for (let tries = 1; ; tries++) {
+        const { answers } = finding
+        const found = await this.stored.confirmed(key)
+        if (answers === finding.answers || tries === findTriesMax) return found?.record
+      }
+    } finally {
+      if (--finding.readers === 0) this.#finding.delete(name)
+    }
+  }
+
+  #overtake(key: Uint8Array): void {
+    const finding = this.#finding.size === 0 ? undefined : this.#finding.get(toMapKey(key))
+    if (finding !== undefined) finding.answers += 1
+  }
+}
+
+/** A key that is answered without a pause must still be found. The last try is at most one answer behind. */
+const findTriesMax = 3

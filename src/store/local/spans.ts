@@ -1,0 +1,89 @@
+/**
+ * Stretches of a list, to say which of its items are known. Keys appear here as their names ({@link toMapKey}), which compare as the bytes
+ * do.
+ */
+import { concatBytes, toMapKey } from '../../core/bytes.ts'
+import { listPrefix } from '../../core/ring/two-part-key.ts'
+import type { CheckedRange } from '../input/options.ts'
+
+/** The names from `from` on, and before `before`. */
+export interface Span {
+  readonly from: string
+  readonly before: string
+}
+
+export type Bounds = Pick<CheckedRange, 'list'> & Partial<Pick<CheckedRange, 'from' | 'to'>>
+
+/** Sorts after every byte. */
+const END = '\u0100'
+
+export function spanOf({ list, from, to }: Bounds): Span {
+  const prefix = toMapKey(listPrefix(list))
+  return { from: prefix + (from === undefined ? '' : toMapKey(from)), before: prefix + (to === undefined ? END : toMapKey(to)) }
+}
+
+export function boundsOf(list: Uint8Array, { from, before }: Span): Pick<CheckedRange, 'list' | 'from' | 'to'> {
+  const bound = (name: string): Uint8Array | undefined => {
+    const item = itemNamed(list, name)
+    return item.length === 0 || name.endsWith(END) ? undefined : item
+  }
+  return { list, from: bound(from), to: bound(before) }
+}
+
+/** The second part of the key that has this name. */
+export function itemNamed(list: Uint8Array, name: string): Uint8Array {
+  return Uint8Array.from(name.slice(listPrefix(list).length), letter => letter.charCodeAt(0))
+}
+
+/** Where the page after an item begins, or in reverse, where it ends. */
+export function nextAfter(item: Uint8Array, reverse: boolean): Uint8Array {
+  return reverse ? item.slice() : concatBytes(item, Uint8Array.of(0))
+}
+
+/** The stretch that a page of a range has covered, given its `next`. */
+export function pageSpan(range: CheckedRange, next: Uint8Array | undefined): Span {
+  if (next === undefined) return spanOf(range)
+  return spanOf(range.reverse ? { ...range, from: next } : { ...range, to: next })
+}
+
+export function isIn({ from, before }: Span, name: string): boolean {
+  return from <= name && name < before
+}
+
+/** Adds a span to others that neither overlap nor touch, and joins it with those that it meets. The result is last. */
+export function withSpan(spans: readonly Span[], added: Span): readonly Span[] {
+  let { from, before } = added
+  if (from >= before) return spans
+  const others: Span[] = []
+  for (const span of spans) {
+    if (span.before < added.from || span.from > added.before) others.push(span)
+    else [from, before] = [span.from < from ? span.from : from, span.before > before ? span.before : before]
+  }
+  return [...others, { from, before }]
+}
+
+/** Splits `wanted` where `known` first has a hole, seen from its start, or in reverse from its end. `rest` begins with that hole. */
+export function splitAtHole(known: readonly Span[], wanted: Span, reverse: boolean): { readonly reached: Span; readonly rest?: Span } {
+  const { from, before } = wanted
+  const first = known.find(span => (reverse ? span.from < before && before <= span.before : isIn(span, from)))
+  const hole = reverse ? (first?.from ?? before) : (first?.before ?? from)
+  if (reverse ? hole <= from : hole >= before) return { reached: wanted }
+  const [low, high] = [
+    { from, before: hole },
+    { from: hole, before }
+  ]
+  return reverse ? { reached: high, rest: low } : { reached: low, rest: high }
+}
+
+export function isCovered(known: readonly Span[], wanted: Span): boolean {
+  return splitAtHole(known, wanted, false).rest === undefined
+}
+
+/** What `spans` have in common with `others`. */
+export function clipped(spans: readonly Span[], others: readonly Span[]): readonly Span[] {
+  let common: readonly Span[] = []
+  for (const a of spans)
+    for (const b of others)
+      common = withSpan(common, { from: a.from > b.from ? a.from : b.from, before: a.before < b.before ? a.before : b.before })
+  return common
+}

@@ -1,0 +1,215 @@
+/**
+ * The confirmed state of watched keys in memory, and what is shown of each.
+ *
+ * What an owner says replaces what is here, unless that would take something back. The owner may lag, or it may know better: a write can
+ * be lost, and a delete leaves no trace once its tombstone is reaped. Such a key is *in doubt* until `doubts.ts` has asked the others.
+ */
+import { toMapKey } from '../../core/bytes.ts'
+import { DeadlineQueue } from '../../core/deadline-queue.ts'
+import {
+  compareRecords,
+  emptyRecord,
+  isSameWrite,
+  mergeRecords,
+  recordExpiryMs,
+  type Sibling,
+  type WholeRecord
+} from '../../core/versions/record.ts'
+import { checkOf, minus, plus } from '../../protocol/feed/list-sums.ts'
+import { hasValue, type Confirmed } from '../local/stored-view.ts'
+import type { WatchedPeer } from './watched-peer.ts'
+
+/** Expiries are in wall time, which may jump, so no timer is trusted for longer. */
+const reviewEveryMs = 30_000
+
+export interface Held extends Confirmed {
+  /** What the source of the watch said last; `undefined` if only this device has spoken of the key. */
+  readonly said: WholeRecord | undefined
+  /** What callers see. It stays the same object until they could tell the difference. */
+  readonly shown: WholeRecord
+}
+
+type Item = { -readonly [Field in keyof Held]: Held[Field] } & {
+  readonly name: string
+  /** What `said` adds to the check. */
+  check: number
+  /** When it is queued to be looked at again. */
+  reviewAtMs: number
+}
+
+export interface HeldItemsParts {
+  readonly peer: WatchedPeer
+  /** True lets go of keys that are absent, or were deleted so long ago that no owner can have their values. */
+  readonly forgets: boolean
+  /** What is shown of a key has changed. */
+  readonly changed: (name: string, shown: WholeRecord) => void
+  /** A key has come into doubt, or out of it. */
+  readonly doubted: (name: string, isInDoubt: boolean) => void
+}
+
+export class HeldItems {
+  /** The sum over the visible values that the source has said, to compare with an owner's. */
+  check = 0
+  readonly #parts: HeldItemsParts
+  readonly #items = new Map<string, Item>()
+  readonly #reviews = new DeadlineQueue<Item>()
+  #cancelReview: (() => void) | undefined
+  #isClosed = false
+  #absences: number
+  /** The wall time at which this peer was last found to be back from a long absence. */
+  #returnedMs = -Infinity
+
+  constructor(parts: HeldItemsParts) {
+    this.#parts = parts
+    this.#absences = parts.peer.run.protocol.absences
+  }
+
+  get all(): ReadonlyMap<string, Held> {
+    return this.#items
+  }
+
+  /** Takes what is on the disk, unless an owner has spoken meanwhile. */
+  load({ key, record, learnedMs }: Confirmed): void {
+    const item = this.#itemOf(key)
+    if (item.said !== undefined) return
+    item.record = mergeRecords(item.record, record)
+    item.learnedMs = Math.max(item.learnedMs, learnedMs)
+    this.#say(item, record)
+    this.#show(item)
+  }
+
+  /** Takes the word of owners, and returns the confirmed state. `isSource` is false for a read beside the feed that is followed. */
+  told(key: Uint8Array, record: WholeRecord, isSource: boolean): WholeRecord {
+    const item = this.#itemOf(key)
+    const order = compareRecords(item.record, record)
+    // A key begins with a fresh history after a reap, so an earlier state of the same history is no news at any age.
+    const isEarlier = order === 'equal' || (order === 'newer' && record.siblings.length > 0)
+    if (order !== 'older' && !isEarlier && this.#cannotBeReaped(item)) item.record = mergeRecords(item.record, record)
+    else if (!isEarlier) this.#learn(item, record)
+    if (isSource) this.#say(item, record)
+    this.#show(item)
+    return item.record
+  }
+
+  /** Adds writes that are known to be stored: one that was acknowledged, or what the replica here has got. */
+  add(key: Uint8Array, record: WholeRecord): void {
+    const item = this.#itemOf(key)
+    const merged = mergeRecords(item.record, record)
+    if (merged !== item.record) this.#learn(item, merged)
+    this.#show(item)
+  }
+
+  /** Takes a record that is beyond doubt, whatever is here. */
+  replace(key: Uint8Array, record: WholeRecord): void {
+    const item = this.#itemOf(key)
+    if (!isSameState(item.record, record)) this.#learn(item, record)
+    this.#say(item, record)
+    this.#show(item)
+  }
+
+  /** The own writes of a key have changed. */
+  refresh(key: Uint8Array): void {
+    this.#show(this.#itemOf(key))
+  }
+
+  /** Lets go of a key without telling anybody. */
+  drop(name: string): void {
+    this.check = minus(this.check, this.#items.get(name)?.check ?? 0)
+    this.#items.delete(name)
+    this.#parts.doubted(name, false)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#cancelReview?.()
+  }
+
+  #itemOf(key: Uint8Array): Item {
+    const name = toMapKey(key)
+    const known = this.#items.get(name)
+    if (known !== undefined) return known
+    // The key may be a view of a whole message, which must not stay in memory for it.
+    const item = { ...unknownItem, name, key: key.slice() }
+    this.#items.set(name, item)
+    return item
+  }
+
+  #learn(item: Item, record: WholeRecord): void {
+    item.record = record
+    item.learnedMs = this.#parts.peer.run.clock.wallMs()
+  }
+
+  #say(item: Item, record: WholeRecord): void {
+    const check = checkOf(item.key, record)
+    this.check = plus(minus(this.check, item.check), check)
+    item.check = check
+    item.said = record
+  }
+
+  /** True if no delete of what is here can have been reaped yet. Then an owner that does not know of it lags, or has lost it. */
+  #cannotBeReaped({ key, learnedMs }: Item): boolean {
+    const { protocol, clock } = this.#parts.peer.run
+    if (protocol.absences !== this.#absences) this.#returnedMs = clock.wallMs()
+    this.#absences = protocol.absences
+    const isRecent = learnedMs >= this.#returnedMs && Math.abs(clock.wallMs() - learnedMs) <= protocol.tombstoneGraceMs / 2
+    return isRecent || protocol.hasHint(key)
+  }
+
+  #show(item: Item): void {
+    const { peer, forgets, changed, doubted } = this.#parts
+    const { name, key, record, said = emptyRecord } = item
+    const shown = peer.view.stored.shown(key, record)
+    const isInDoubt = (hasValue(record) || hasValue(said)) && !isSameState(record, said)
+    doubted(name, isInDoubt)
+    const isGone = forgets && !isInDoubt && !hasValue(record) && !peer.view.overlay.has(key)
+    const forgetAtMs = record.siblings.length === 0 ? 0 : item.learnedMs + peer.run.protocol.tombstoneGraceMs
+    if (isGone && forgetAtMs <= peer.run.clock.wallMs()) {
+      this.drop(name)
+      if (record.siblings.length > 0) peer.view.kept.forget(key)
+    } else this.#reviewAt(item, isGone ? forgetAtMs : recordExpiryMs(shown))
+    if (isSameState(item.shown, shown)) return
+    item.shown = shown
+    changed(name, shown)
+  }
+
+  #reviewAt(item: Item, atMs = Infinity): void {
+    if (atMs >= item.reviewAtMs) return
+    const isFirst = atMs < this.#reviews.next()
+    item.reviewAtMs = atMs
+    this.#reviews.add(atMs, item)
+    if (isFirst) this.#scheduleReview()
+  }
+
+  #scheduleReview(): void {
+    const { clock } = this.#parts.peer.run
+    this.#cancelReview?.()
+    if (this.#isClosed || this.#reviews.next() === Infinity) return
+    this.#cancelReview = clock.schedule(Math.min(Math.max(this.#reviews.next() - clock.wallMs(), 0), reviewEveryMs), () => {
+      for (let left = reviewsAtOnce; left > 0; left--) {
+        const item = this.#reviews.takeDue(clock.wallMs())
+        if (item === undefined) break
+        item.reviewAtMs = Infinity
+        if (this.#items.get(item.name) === item) this.#show(item)
+      }
+      this.#scheduleReview()
+    })
+  }
+}
+
+/** Many items may expire together. */
+const reviewsAtOnce = 512
+
+const unknownItem: Omit<Item, 'name' | 'key'> = {
+  record: emptyRecord,
+  learnedMs: 0,
+  said: undefined,
+  shown: emptyRecord,
+  check: 0,
+  reviewAtMs: Infinity
+}
+
+function isSameState({ siblings }: WholeRecord, { siblings: others }: WholeRecord): boolean {
+  return (
+    siblings === others || (siblings.length === others.length && siblings.every((one, index) => isSameWrite(one, others[index] as Sibling)))
+  )
+}

@@ -1,0 +1,102 @@
+/** The part of a watched list that is in memory: its items in order, and which stretches of it are complete. */
+import { toMapKey } from '../../core/bytes.ts'
+import { isStoreError } from '../../core/errors.ts'
+import { boundsOf, clipped, isIn, withSpan, type Span } from '../local/spans.ts'
+import { hasValue } from '../local/stored-view.ts'
+import { HeldItems, type HeldItemsParts } from './held-items.ts'
+import { SortedNames } from './sorted-names.ts'
+import type { WatchedPeer } from './watched-peer.ts'
+
+/** A stretch that a window lacks, and how many items it wants of it. */
+export interface Lack {
+  readonly span: Span
+  readonly count: number
+  readonly reverse: boolean
+}
+
+export class HeldList {
+  readonly list: Uint8Array
+  readonly items: HeldItems
+  /** The items that show a value. */
+  readonly names = new SortedNames()
+  /** Where all that this device has is in memory. */
+  loaded: readonly Span[] = []
+  /** Where no item was missing when the owners were last heard. */
+  known: readonly Span[] = []
+  /** Where the feed keeps the items up to date. */
+  followed: readonly Span[] = []
+  /** True once the disk has given an item that shows a value. */
+  hasStoredItems = false
+  readonly #peer: WatchedPeer
+  /** Stretches that count as loaded although the disk failed, so that the owners can fill them meanwhile. */
+  #unread: readonly Span[] = []
+
+  constructor(list: Uint8Array, { peer, changed, doubted }: Omit<HeldItemsParts, 'forgets'>) {
+    this.list = list
+    this.#peer = peer
+    this.items = new HeldItems({
+      peer,
+      forgets: true,
+      doubted,
+      changed: (name, shown) => {
+        this.names.set(name, hasValue(shown))
+        changed(name, shown)
+      }
+    })
+  }
+
+  get hasFailedToLoad(): boolean {
+    return this.#unread.length > 0
+  }
+
+  /** Reads from the disk. */
+  async load({ span, count, reverse }: Lack, signal: AbortSignal): Promise<void> {
+    const { view } = this.#peer
+    let read = span
+    try {
+      await view.load()
+      let left = count
+      for await (const item of view.stored.items({ ...boundsOf(this.list, span), reverse })) {
+        if (signal.aborted) return
+        const name = toMapKey(item.key)
+        this.items.load(item)
+        if (!hasValue(this.items.all.get(name)?.shown ?? item.record)) continue
+        this.hasStoredItems = true
+        if (--left > 0) continue
+        read = reverse ? { ...span, from: name } : { ...span, before: `${name}\0` }
+        break
+      }
+      for (const marked of clipped(view.kept.spans(this.list), [read])) this.known = withSpan(this.known, marked)
+    } catch (error) {
+      if (!isStoreError(error)) throw error
+      this.#unread = withSpan(this.#unread, span)
+    }
+    this.loaded = withSpan(this.loaded, read)
+  }
+
+  /** Tries again what the disk has failed to give. */
+  async loadAgain(signal: AbortSignal): Promise<void> {
+    const unread = this.#unread
+    this.#unread = []
+    for (const span of unread) await this.load({ span, count: Infinity, reverse: false }, signal)
+  }
+
+  /** The owners have told all items of this stretch, and the feed tells their changes. */
+  follow(span: Span): void {
+    this.loaded = withSpan(this.loaded, span)
+    this.known = withSpan(this.known, span)
+    this.followed = withSpan(this.followed, span)
+    if (this.hasFailedToLoad) this.#unread = this.#unread.filter(({ from, before }) => from < span.from || before > span.before)
+  }
+
+  /** Lets go of all items outside these stretches. */
+  keepOnly(spans: readonly Span[]): void {
+    const stays = (name: string): boolean => spans.some(span => isIn(span, name))
+    for (const name of this.items.all.keys()) if (!stays(name)) this.items.drop(name)
+    this.names.keepOnly(stays)
+    this.loaded = clipped(this.loaded, spans)
+    this.known = clipped(this.known, spans)
+    this.followed = clipped(this.followed, spans)
+    this.#unread = clipped(this.#unread, spans)
+  }
+}

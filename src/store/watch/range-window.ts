@@ -1,0 +1,198 @@
+/**
+ * One reader's range of a watched list. It notes which of its items have changed since the reader last asked, and makes the next patch of
+ * those alone. So a slow reader has no queue, and a change costs the same in a list of any length.
+ */
+import { equalBytes, toMapKey } from '../../core/bytes.ts'
+import { emptyRecord, valueBytes, type WholeRecord } from '../../core/versions/record.ts'
+import type { CheckedRange } from '../input/options.ts'
+import { isCovered, isIn, itemNamed, spanOf, splitAtHole, type Span } from '../local/spans.ts'
+import { hasValue } from '../local/stored-view.ts'
+import { viewItem } from '../requests/sealed-results.ts'
+import type { HeldList, Lack } from './held-list.ts'
+import { News } from './news.ts'
+import { pieceMax, type RangePatch, type RangeState, type ViewItem } from './patches.ts'
+import { firstWaitOf, type WatchedPeer } from './watched-peer.ts'
+
+/** Items that are held beyond the limit, so that most deletes need no read to fill the window again. */
+const spareItems = 8
+/** A change of owner takes less than this, and is not worth showing as "kept". */
+const lapseMs = 1000
+
+/** What a window needs to know of the feed that it lives on. */
+export interface Source {
+  readonly held: HeldList
+  /** True while the feed has caught up. */
+  readonly isLive: boolean
+  /** True while items are arriving that do not make a whole range yet. */
+  readonly isDownloading: boolean
+}
+
+export class RangeWindow {
+  readonly news = new News()
+  readonly span: Span
+  limit: number
+  mark = 0
+  readonly #peer: WatchedPeer
+  readonly #source: Source
+  readonly #range: CheckedRange
+  /** What the reader has of each item. */
+  readonly #sent = new Map<string, WholeRecord>()
+  readonly #dirty = new Set<string>()
+  /** The stretch that the reader sees; `undefined` before its first listing. */
+  #stretch: Span | undefined
+  /** What the reader was told last; `undefined` also between two pieces. */
+  #state: RangeState | undefined
+  #isCurrent = false
+  /** Is set while the window waits for the owners: at its start, and after it has ceased to be current. */
+  #cancelWait: (() => void) | undefined
+
+  constructor(peer: WatchedPeer, source: Source, range: CheckedRange) {
+    this.#peer = peer
+    this.#source = source
+    this.#range = range
+    this.span = spanOf(range)
+    this.limit = range.limit
+    if (firstWaitOf(peer) > 0) this.#wait(firstWaitOf(peer))
+  }
+
+  /** What the window lacks beyond these stretches, if anything. One more item than its limit shows that there is a `next`. */
+  lack(spans: readonly Span[]): Lack | undefined {
+    const { reverse } = this.#range
+    const { reached, rest } = splitAtHole(spans, this.span, reverse)
+    const count = rest === undefined ? Infinity : this.#source.held.names.count(reached)
+    return rest === undefined || count > this.limit ? undefined : { span: rest, count: this.limit + spareItems - count, reverse }
+  }
+
+  /** The stretch that must stay in memory for this window. */
+  get needed(): Span {
+    return this.#first(this.#source.held.loaded, this.limit + spareItems)
+  }
+
+  /** Items beyond the limit are about to leave the memory. Those that the reader still has must be removed there. */
+  letGoBeyondLimit(): void {
+    if (this.#stretch !== undefined) this.#moveTo(this.#first([this.#stretch], this.limit))
+  }
+
+  changed(name: string, shown: WholeRecord): void {
+    if (!isIn(this.span, name)) return
+    const isSeen = this.#stretch !== undefined && isIn(this.#stretch, name) && hasValue(shown)
+    if (isSeen || this.#sent.has(name)) this.#dirty.add(name)
+    else this.#dirty.delete(name)
+    this.news.tell()
+  }
+
+  /** The feed has caught up or fallen behind, or a stretch has been filled. A window that grows stays current while it is filled. */
+  review(): void {
+    const { held, isLive } = this.#source
+    const wasCurrent = this.#isCurrent
+    this.#isCurrent = isLive && (wasCurrent || this.lack(held.followed) === undefined)
+    if (wasCurrent && !this.#isCurrent) this.#wait(lapseMs)
+    this.news.tell()
+  }
+
+  /** The next patch, if there is anything to tell. */
+  take(): RangePatch | undefined {
+    const { held } = this.#source
+    const stretch = this.#first(this.#isCurrent ? held.followed : held.loaded, this.limit)
+    const isFirst = this.#stretch === undefined
+    if (isFirst && !this.#isCurrent && (this.#isWaiting || this.lack(held.loaded) !== undefined)) return undefined
+    if (isFirst && !this.#isKnown(stretch)) return this.#unknown()
+    this.#moveTo(stretch)
+    const { changed, removed } = this.#piece(stretch)
+    const state = this.#dirty.size > 0 ? undefined : this.#stateOf(stretch)
+    if (changed.length + removed.length === 0 && state !== undefined && isSameState(state, this.#state)) return undefined
+    this.#state = state
+    return { isFirst, changed, removed, view: state }
+  }
+
+  close(): void {
+    this.#cancelWait?.()
+  }
+
+  get #isWaiting(): boolean {
+    return this.#cancelWait !== undefined && !this.#peer.run.connectivity.isOffline
+  }
+
+  #wait(ms: number): void {
+    this.#cancelWait?.()
+    this.#cancelWait = this.#peer.run.clock.schedule(ms, () => {
+      this.#cancelWait = undefined
+      this.news.tell()
+    })
+  }
+
+  /** The stretch of the first `count` items, as far as `spans` have no hole. */
+  #first(spans: readonly Span[], count: number): Span {
+    const { reverse } = this.#range
+    return this.#source.held.names.first(splitAtHole(spans, this.span, reverse).reached, count, reverse)
+  }
+
+  /** An empty list is shown only if it is known to be empty, and a first download only when it is complete. */
+  #isKnown(stretch: Span): boolean {
+    const { held, isDownloading } = this.#source
+    if (isCovered(held.known, stretch)) return true
+    if (held.names.count(stretch) > 0 && (held.hasStoredItems || !isDownloading)) return true
+    for (const key of this.#peer.view.overlay.keys(held.list)) if (isIn(this.span, toMapKey(key))) return true
+    return false
+  }
+
+  /** Offline, the reader is told that no answer is on its way. */
+  #unknown(): RangePatch | undefined {
+    const isEditable = this.#peer.run.connectivity.isOffline
+    const state = { from: 'kept', isWhole: false, next: undefined, isKnown: false, isEditable, mark: this.mark } as const
+    if (this.#state === undefined ? !isEditable : isSameState(state, this.#state)) return undefined
+    this.#state = state
+    return { isFirst: false, changed: [], removed: [], view: state }
+  }
+
+  /** Only the far edge of a window moves. The items that it passes have entered or left. */
+  #moveTo(stretch: Span): void {
+    const { reverse } = this.#range
+    const edgeOf = (span: Span): string => (reverse ? span.from : span.before)
+    const start = reverse ? this.span.before : this.span.from
+    const [from, before] = [this.#stretch === undefined ? start : edgeOf(this.#stretch), edgeOf(stretch)].sort() as [string, string]
+    for (const name of this.#source.held.names.within({ from, before }, reverse)) this.#dirty.add(name)
+    this.#stretch = stretch
+  }
+
+  #piece(stretch: Span): Pick<RangePatch, 'changed' | 'removed'> {
+    const { list, items } = this.#source.held
+    const changed: ViewItem[] = []
+    const removed: Uint8Array[] = []
+    let bytes = 0
+    for (const name of this.#dirty) {
+      if (changed.length + removed.length === pieceMax.items || bytes >= pieceMax.bytes) break
+      this.#dirty.delete(name)
+      const item = isIn(stretch, name) ? items.all.get(name) : undefined
+      const shown = item?.shown ?? emptyRecord
+      if (item === undefined || !hasValue(shown)) {
+        if (this.#sent.delete(name)) removed.push(itemNamed(list, name))
+      } else if (this.#sent.get(name) !== shown) {
+        this.#sent.set(name, shown)
+        changed.push(viewItem(this.#peer.run, item.key, shown))
+        bytes += valueBytes(shown)
+      }
+    }
+    return { changed, removed }
+  }
+
+  #stateOf(stretch: Span): RangeState {
+    const { held } = this.#source
+    const { reverse } = this.#range
+    const isCurrent = this.#isCurrent || (this.#state?.from === 'owners' && this.#isWaiting)
+    const [edge, end] = reverse ? [stretch.from, this.span.from] : [stretch.before, this.span.before]
+    return {
+      from: isCurrent ? 'owners' : 'kept',
+      isWhole: isCovered(held.known, stretch) || this.#peer.view.holdsList(held.list),
+      next: edge === end ? undefined : itemNamed(held.list, edge),
+      isKnown: true,
+      isEditable: isCurrent || this.#peer.run.connectivity.isOffline,
+      mark: this.mark
+    }
+  }
+}
+
+function isSameState(a: RangeState, b: RangeState | undefined): boolean {
+  const isSameNext = a.next === undefined || b?.next === undefined ? a.next === b?.next : equalBytes(a.next, b.next)
+  return isSameNext && (['from', 'isWhole', 'isKnown', 'isEditable', 'mark'] as const).every(field => a[field] === b?.[field])
+}

@@ -1,0 +1,184 @@
+/** The watches of a running peer. There is one for each key and one for each list, however many readers in however many tabs they have. */
+import { toMapKey } from '../../core/bytes.ts'
+import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
+import type { CheckedRange } from '../input/options.ts'
+import type { Holder } from '../local/local-view.ts'
+import { KeyWatch } from './key-watch.ts'
+import { ListWatch } from './list-watch.ts'
+import type { News } from './news.ts'
+import type { KeyPatch, RangePatch } from './patches.ts'
+import type { WatchedPeer } from './watched-peer.ts'
+
+/** One stream's place in a watch. */
+interface Reader<Patch> {
+  readonly news: News
+  mark: number
+  take(): Patch | undefined
+}
+
+/** A watch with its readers. It ends with the last of them, or with an error that cannot pass. */
+interface Shared<Watch> {
+  readonly watch: Watch
+  readonly ended: AbortController
+  readonly failure: { error?: unknown }
+  readers: number
+}
+
+interface Joined<Patch> {
+  readonly reader: Reader<Patch>
+  readonly shared: Shared<unknown>
+  readonly resize?: (limit: number) => void
+  readonly leave: () => void
+}
+
+export class Watches {
+  readonly #peer: WatchedPeer
+  readonly #keys = new Map<string, Shared<KeyWatch>>()
+  readonly #lists = new Map<string, Shared<ListWatch>>()
+  /** By the ids that their callers gave them. */
+  readonly #streams = new Map<string, Joined<unknown>>()
+
+  constructor(peer: WatchedPeer) {
+    this.#peer = peer
+    this.#attach()
+    const reopened = (): void => {
+      this.#attach()
+      for (const { watch } of this.#all()) void watch.reopened()
+    }
+    peer.run.events.add('storage:reopened', reopened, undefined)
+    peer.stopped.addEventListener('abort', () => {
+      for (const { ended } of this.#all()) ended.abort()
+    })
+  }
+
+  key(key: Uint8Array, id: string, signal: AbortSignal | undefined): AsyncIterable<KeyPatch> {
+    const peer = this.#peer
+    const list = (): ListWatch | undefined => this.#listOf(key)
+    return this.#stream(id, signal, () => {
+      peer.run.tickets?.mustGrant('read', key)
+      const shared = share(this.#keys, toMapKey(key), (signal, failed) => new KeyWatch({ peer, key, list, signal, failed }))
+      const reader = shared.watch.open()
+      return { reader, shared, leave: () => shared.watch.close(reader) }
+    })
+  }
+
+  range(range: CheckedRange, id: string, signal: AbortSignal | undefined): AsyncIterable<RangePatch> {
+    const peer = this.#peer
+    return this.#stream(id, signal, () => {
+      peer.run.tickets?.mustGrant('list', listPrefix(range.list))
+      const shared = share(this.#lists, toMapKey(range.list), (signal, failed) => new ListWatch(peer, range.list, signal, failed))
+      const reader = shared.watch.open(range)
+      const resize = (limit: number): void => {
+        reader.limit = limit
+        shared.watch.supply()
+      }
+      return { reader, shared, resize, leave: () => shared.watch.close(reader) }
+    })
+  }
+
+  /** Changes the limit of a watched range. Its stream brings only the difference. */
+  resize(id: string, limit: number): void {
+    const stream = this.#streams.get(id)
+    stream?.resize?.(limit)
+    stream?.reader.news.tell()
+  }
+
+  /** Makes a stream send a patch with this mark. Every write is in the view before it is answered, so that patch has them all. */
+  mark(id: string, mark: number): void {
+    const { reader } = this.#streams.get(id) ?? {}
+    if (reader === undefined) return
+    reader.mark = mark
+    reader.news.tell()
+  }
+
+  /** Connects the watches to the current run. */
+  #attach(): void {
+    this.#peer.view.holdersOf = key => this.#holdersOf(key)
+    this.#peer.run.connectivity.onChange(() => {
+      for (const { watch } of this.#all()) watch.connectionChanged()
+    })
+  }
+
+  #all(): readonly Shared<KeyWatch | ListWatch>[] {
+    return [...this.#lists.values(), ...this.#keys.values()]
+  }
+
+  #holdersOf(key: Uint8Array): readonly Holder[] {
+    if (this.#lists.size + this.#keys.size === 0) return nobody
+    return [this.#listOf(key), this.#keys.get(toMapKey(key))?.watch].filter(watch => watch !== undefined)
+  }
+
+  #listOf(key: Uint8Array): ListWatch | undefined {
+    const list = partsOf(key)?.[0]
+    return list && this.#lists.get(toMapKey(list))?.watch
+  }
+
+  /** The reader joins when it first asks. It leaves at once when its signal aborts or it returns, even while it waits for a patch. */
+  #stream<Patch>(id: string, signal: AbortSignal | undefined, join: () => Joined<Patch>): AsyncIterableIterator<Patch> {
+    const returned = new AbortController()
+    const patches = this.#patches(id, signal === undefined ? [returned.signal] : [returned.signal, signal], join)
+    return {
+      next: () => patches.next(),
+      return: () => {
+        returned.abort()
+        return patches.return(undefined)
+      },
+      [Symbol.asyncIterator]() {
+        return this
+      }
+    }
+  }
+
+  async *#patches<Patch>(id: string, signals: readonly AbortSignal[], join: () => Joined<Patch>): AsyncGenerator<Patch, undefined> {
+    if (this.#peer.isStopped || signals.some(({ aborted }) => aborted)) return undefined
+    const joined = join()
+    const { reader, shared } = joined
+    const state = { hasLeft: false }
+    const leave = (): void => {
+      if (state.hasLeft) return
+      state.hasLeft = true
+      for (const signal of signals) signal.removeEventListener('abort', leave)
+      if (this.#streams.get(id) === joined) this.#streams.delete(id)
+      joined.leave()
+      if (--shared.readers === 0) shared.ended.abort()
+      reader.news.tell()
+    }
+    for (const signal of signals) signal.addEventListener('abort', leave)
+    this.#streams.set(id, joined)
+    try {
+      while (!state.hasLeft && !shared.ended.signal.aborted) {
+        reader.news.forget()
+        const patch = reader.take()
+        if (patch === undefined) await reader.news.next()
+        else yield patch
+      }
+      if ('error' in shared.failure) throw shared.failure.error
+      return undefined
+    } finally {
+      leave()
+    }
+  }
+}
+
+const nobody: readonly Holder[] = []
+
+/** Joins the watch of this name, and begins it if there is none. */
+function share<Watch>(
+  watches: Map<string, Shared<Watch>>,
+  name: string,
+  begin: (signal: AbortSignal, failed: (error: unknown) => void) => Watch
+): Shared<Watch> {
+  let shared = watches.get(name)
+  if (shared === undefined) {
+    const [ended, failure] = [new AbortController(), {}]
+    const failed = (error: unknown): void => {
+      if (!ended.signal.aborted) Object.assign(failure, { error })
+      ended.abort()
+    }
+    ended.signal.addEventListener('abort', () => watches.delete(name))
+    shared = { watch: begin(ended.signal, failed), ended, failure, readers: 0 }
+    watches.set(name, shared)
+  }
+  shared.readers += 1
+  return shared
+}
