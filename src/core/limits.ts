@@ -448,11 +448,8 @@ export const keyFilterChangesMax = 262_144
 
 /** Items that one `range` or `watchRange` returns; `next` says that there are more. */
 export const rangeLimitMax = 10_000
-<<<<<<< Updated upstream
 /** Updates with an unknown outcome that are not in an outbox, and are remembered for a retry. The oldest are forgotten. */
 export const indeterminateEditsMax = 256
-=======
->>>>>>> Stashed changes
 /** Entries for which a page or process remembers its last edit. Its next edit of another entry begins a new actor. */
 export const editedEntriesMax = 10_000
 /** Actors of one device that a counter, set or map keeps apart. Each start of a page or process that edits it is one. Older ones are added up. */

@@ -4,13 +4,8 @@
  * `m` meta rows by name · `z` spares of some meta rows · `r` replica rows by key · `t` their hashes by position and key · `s` sums of the
  * hashes by partition · `h` hints by target and key · `x` large values by key and dot · `d` tombstones by time and key · `v` member records
  * by peer id · `e` expiring values by time and key · `l` the logs of followed lists · `g` graves by position and hash ·
-<<<<<<< Updated upstream
- * of the store: `k` kept copies by key,
- * `a` the dots of its last edits in format 2, `o` the entries of the outbox by number, `n` the new rows during a migration.
-=======
  * of the store: `k` kept copies by key, `c` the cursors of kept lists by name,
- * `a` the dots of its last edits by key, `o` the entries of the outbox by number, `n` the new rows during a migration.
->>>>>>> Stashed changes
+ * `a` the dots of its last edits in format 2, `o` the entries of the outbox by number, `n` the new rows during a migration.
  *
  * A change of any row is a new format: see `core/stored-format.ts`.
  */

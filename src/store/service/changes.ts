@@ -31,13 +31,8 @@ export function listChanges(
 
 function entryOf(run: Run, { key, record }: FeedItem): RangeEntry {
   const item = partsOf(key)?.[1] ?? key
-<<<<<<< Updated upstream
   const shown = withoutOverdue(record, run.clock.wallMs() - run.protocol.clockLeadMs)
-  const result = resultOf(run, key, { kind: 'get', status: 'ok', record: shown, from: 'owners', replied: [], r: 1, n: 1 })
-=======
-  const shown = withoutOverdue(record, run.clock.wallMs())
   const result = keyChange(run, key, { record: shown, from: 'owners' })
->>>>>>> Stashed changes
   const { values, texts, siblings } = result
   return {
     key: key.slice(),
