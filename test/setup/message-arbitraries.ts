@@ -341,7 +341,7 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     status,
     from: fc.nat(),
     to: fc.nat(),
-    changes: fc.option(fc.record({ entries: fc.array(roomEntry, { maxLength: 3 }), gone: fc.array(count, { maxLength: 3 }) }), {
+    changes: fc.option(fc.record({ entries: fc.array(roomEntry, { maxLength: 3 }) }), {
       nil: undefined
     })
   }),

@@ -5,7 +5,6 @@
  * a second, so a page under load stays usable.
  */
 import type { Peer, PeerEvents } from 'dynamesh'
-import { keyOfBytes } from './key-name.ts'
 
 export type ActivityKind = 'write' | 'read' | 'repair' | 'hint' | 'exchange' | 'member' | 'connection' | 'trouble'
 
@@ -45,11 +44,6 @@ const memberLines = [
 /** The peers that a report names. */
 export function peersOf({ parts }: Report): readonly string[] {
   return parts.flatMap(part => (typeof part === 'object' && 'peer' in part ? [part.peer] : []))
-}
-
-/** Presence writes its key every few seconds, which would crowd out everything else. */
-function isHeartbeat(part: ActivityPart): boolean {
-  return typeof part === 'object' && 'key' in part && keyOfBytes(part.key).text.startsWith(':presence:')
 }
 
 export class ActivityFeed {
@@ -107,7 +101,6 @@ export class ActivityFeed {
 
   /** Adds a report of the page's own, e.g. of a request that a person made. */
   add(report: Report): void {
-    if (report.parts.some(isHeartbeat)) return
     const activity: Activity = { ...report, id: ++this.#lastId, atMs: Date.now() }
     this.#activities = [activity, ...this.#activities.slice(0, activitiesMax - 1)]
     if (this.#isTellingSoon) return

@@ -11,7 +11,7 @@ import type { Rpc } from '../membership/rpc.ts'
 import { waits } from '../partition/routing.ts'
 import type { MessageOf, RoomChanges, Stay, VisitStatus } from '../wire/messages.ts'
 import { knowsRooms, type HostParts } from './hosts.ts'
-import { costOf, flow } from './room-log.ts'
+import { costOf, flow, ranOut } from './room-log.ts'
 import { nameOf, presenceMs, type Entry, type Roster, type Source } from './roster.ts'
 
 /** Least time between two messages with changes of this peer's visitors. */
@@ -111,11 +111,9 @@ export class RoomLink extends Machine<LinkParts> {
   }
 
   #take(changes: RoomChanges, isWhole: boolean, version: number): void {
-    const listed = new Set(changes.entries.map(({ slot }) => slot))
-    for (const slot of isWhole ? [...this.#slots.keys()].filter(each => !listed.has(each)) : changes.gone) {
-      const who = this.#slots.get(slot)
-      if (who !== undefined) this.#holder.roster.set(this.#source, nameOf(who.peer, who.id), undefined)
-      this.#slots.delete(slot)
+    if (isWhole) {
+      const listed = new Set(changes.entries.map(({ slot }) => slot))
+      for (const slot of this.#slots.keys()) if (!listed.has(slot)) this.#takeEntry(ranOut(slot))
     }
     for (const entry of changes.entries) this.#takeEntry(entry)
     this.#version = version
@@ -128,9 +126,10 @@ export class RoomLink extends Machine<LinkParts> {
     const { roster, isHost } = this.#holder
     const who = this.#slots.get(slot) ?? (this.#slots.size < messageEntriesMax ? named : undefined)
     if (who === undefined) return
-    this.#slots.set(slot, who)
+    if (version === 0) this.#slots.delete(slot)
+    else this.#slots.set(slot, who)
     // Two hosts that passed on what they have from each other would keep a vanished visitor for ever.
-    const isWanted = !isHost || !isRelayed
+    const isWanted = version > 0 && !(isHost && isRelayed)
     const entry = { ...who, version, said: said.slice(), isRelayed: isHost || isRelayed }
     roster.set(this.#source, nameOf(who.peer, who.id), isWanted ? entry : undefined)
   }

@@ -18,6 +18,11 @@ export function costOf({ entries }: RoomChanges): number {
   return entries.reduce((sum, { said, who }) => sum + said.length + (who === undefined ? 16 : 80), 1000)
 }
 
+/** The entry that ends a slot. */
+export function ranOut(slot: number): RoomChanges['entries'][number] {
+  return { slot, version: 0, said: new Uint8Array(), isRelayed: false, who: undefined }
+}
+
 export interface Batch {
   /** 0 for the whole room. */
   readonly from: number
@@ -73,8 +78,9 @@ export class RoomLog {
         isRelayed,
         who: slot > from ? { peer, id } : undefined
       }))
-    const gone = from === 0 ? [] : this.#gone.filter(({ changedAt }) => changedAt > from).map(({ slot }) => slot)
-    const changes = { entries, gone }
+    const gone = from === 0 ? [] : this.#gone.filter(({ changedAt }) => changedAt > from).map(({ slot }) => ranOut(slot))
+    // The gone ones come first, because the same visitor may be back in a new slot.
+    const changes = { entries: [...gone, ...entries] }
     return { from, changes, cost: costOf(changes) }
   }
 }

@@ -11,7 +11,7 @@ import { RoomLink, type LinkHolder, type LinkParts } from './room-link.ts'
 import { presenceMs, Roster, type Entry } from './roster.ts'
 
 /** A visitor's tab shows it again each second. After this silence the tab is closed or frozen, and the lease is left to run out. */
-const staleMs = 2500
+const staleMs = 1500
 
 /** A room as a peer knows it. */
 export interface RoomState {

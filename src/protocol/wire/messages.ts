@@ -85,7 +85,7 @@ const record = (number: number): Field<StoredRecord | undefined> =>
 const visitorName = { peer: peer(1), id: hex(2, 8) }
 const roomEntry = {
   slot: needed(uint(1)),
-  version: needed(uint(2)),
+  version: uint(2),
   said: bytes(3, presenceBytesMax),
   isRelayed: bool(4),
   who: part(5, 'VisitorName', codecOf('the name of a visitor', visitorName))
@@ -130,14 +130,10 @@ export const parts = {
   VisitorName: visitorName,
   /**
    * A stay as its host passes it on. The slot is the room's version at which the visitor came, and says who it is to a reader that has that
-   * version. A relayed entry is the guest of another host.
+   * version. A relayed entry is the guest of another host. An entry without a version says that the slot's lease has run out.
    */
   RoomEntry: roomEntry,
-  /** The entries that have changed, and the slots whose leases have run out. */
-  RoomChanges: {
-    entries: list(part(1, 'RoomEntry', codecOf('an entry of a room', roomEntry))),
-    gone: list(needed(uint(2)))
-  },
+  RoomChanges: { entries: list(part(1, 'RoomEntry', codecOf('an entry of a room', roomEntry)), 2 * messageEntriesMax) },
   /** A tombstone that was reaped. */
   Grave: {
     /** The position of its key. */

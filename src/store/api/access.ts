@@ -9,7 +9,8 @@ export interface TicketGrant {
   /**
    * Covers this key or list, and all that continue it with `/` or `:`. A two-part key counts as `list/item`. So `'user:4'` covers
    * `'user:4/cart'`, `['user:4', 'cart']` and `collection('user').in('4')`, and nothing of `'user:42'`. `[list, item]` covers one item, and
-   * `[]` every key. A room's presence is `':presence:room'`. Ids that users choose must contain neither `/` nor `:`.
+   * `[]` every key. It covers rooms of such names too, and `':presence:hall'` covers only the room `'hall'`.
+   * Ids that users choose must contain neither `/` nor `:`.
    */
   readonly prefix: string | readonly string[]
   /** Get, range and watch. @default false */

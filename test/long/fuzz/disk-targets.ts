@@ -19,6 +19,7 @@ import { parseTombstoneKey, tombstoneKey } from '../../../src/protocol/replica/t
 import { rowCodec } from '../../../src/protocol/wire/fields.ts'
 import { parts } from '../../../src/protocol/wire/messages.ts'
 import { heartbeatsOf } from '../../../src/store/collections/key-presence.ts'
+import { ownOf } from '../../../src/store/collections/presence.ts'
 import { decodeKept, encodeKept } from '../../../src/store/local/kept-rows.ts'
 import { parseDescription } from '../../../src/store/disk/storage-state.ts'
 import type { Target } from './fuzz.ts'
@@ -97,6 +98,7 @@ export const targets: readonly Target[] = [
   rows('sum', { encode: encodeSum, decode: sumOfRow }, [{ high: 1, low: 2, count: 3 }]),
   rows('closing note', { encode: encodeClosingNote, decode: decodeClosingNote }, [new Map([['000003.log', 77]])]),
   jsonRows('cluster description', parseDescription, ['shop', 1024, 3]),
+  jsonRows('visitor', bytes => Object.values(ownOf(bytes) ?? {}).filter(part => part !== undefined), ['Ada', { x: 1 }]),
   jsonRows('presence', bytes => heartbeatsOf(Buffer.from(bytes).toString()), [{ id: 'a', peerId, count: 1, name: 'Ada', state: { x: 1 } }]),
   rows('times of graves', graveTimesRow, [{ beganMs: 7, forgottenMs: 1e9 }]),
   rows('minting id', leftRow, [{ id: 'ab'.repeat(8) as ReplicaId, run: '1.2', wallMs: 1e12 }]),

@@ -5,6 +5,7 @@
  * Some bugs are left to `test/simulated/scenarios`, because few seeds reach them: a hint counts although its write failed; one damaged row causes the
  * loss of others; a copy whose actor was truncated restarts its counter; epochs are leased twice.
  */
+import { presenceBugs } from './presence-bugs.ts'
 
 export interface PlantedBug {
   readonly name: string
@@ -21,6 +22,7 @@ export interface PlantedBug {
 }
 
 export const plantedBugs: readonly PlantedBug[] = [
+  ...presenceBugs,
   // Members that lie.
   {
     name: 'forged-stamps-kept',

@@ -50,7 +50,18 @@ test('no message of the table lets a client without grants read, store or change
   const replied = vi.spyOn(peer.rpc, 'replied')
   const before = [peer.view, peer.time.latestMs]
   const open = Object.entries(messages).flatMap(([type, { from }]) => (from === 'anyone' ? [type] : []))
-  expect(open).toEqual(['forward-put', 'fetch', 'fetch-range', 'handoff', 'ping', 'view-summary', 'view-records', 'tickets', 'visit'])
+  expect(open).toEqual([
+    'forward-put',
+    'fetch',
+    'fetch-range',
+    'follow-list',
+    'handoff',
+    'ping',
+    'view-summary',
+    'view-records',
+    'tickets',
+    'visit'
+  ])
   for (const type of Object.keys(messages) as Message['type'][])
     for (const message of fc.sample<Message>(messagesByType[type], { numRuns: 20, seed: 1 })) {
       const effects = peer.io.begin(peer.io.now)

@@ -2,8 +2,10 @@
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { visitorsOfPeerMax } from '../../../src/core/limits.ts'
+import { visitorsMax, visitorsOfPeerMax } from '../../../src/core/limits.ts'
+import { RoomLog } from '../../../src/protocol/presence/room-log.ts'
 import type { Message, MessageOf, RoomChanges } from '../../../src/protocol/wire/messages.ts'
+import { runOf } from '../../../src/store/service/direct-link.ts'
 import { ada, addTab, ben, clusterOf } from '../../setup/cast.ts'
 import { bytesOf } from '../../setup/message-arbitraries.ts'
 import { guardedCluster, idOf, own, type GuardedCluster, type Terms } from './authority.ts'
@@ -31,7 +33,7 @@ function listen(cluster: GuardedCluster): { readonly from: PeerId; readonly to: 
 const stateOf = ({ room }: Guest, name: string): unknown => room.snapshot().find(visitor => visitor.name === name)?.state
 
 describe('the cost of a room', () => {
-  test.each([3, 30])('each of %i idle visitors costs at most 70 bytes a second, and no disk', async count => {
+  test.each([2, 16])('each of %i idle visitors costs at most 70 bytes a second, and no disk', async count => {
     const { cluster, guests } = await party(...Array.from({ length: count }, (_, index) => `guest ${index}`))
     const sent = listen(cluster)
     await cluster.run(20_000)
@@ -88,6 +90,30 @@ describe('the cost of a room', () => {
     a.room.set({ name: 'A', state: 1 })
     await cluster.run(4000)
     expect([stateOf(b, 'A'), stateOf(b, 'C')]).toEqual([1, 1])
+  })
+
+  test('a visitor that has missed more goodbyes than the host remembers is sent the whole room', () => {
+    let version = 0
+    const log = new RoomLog(() => ++version)
+    const entry = { peer: ada, id: '0'.repeat(16), version: 1, said: encodeUtf8('["A"]'), isRelayed: false }
+    log.set('stays', entry)
+    const early = log.version
+    const passBy = (): void => [entry, undefined].forEach(each => log.set('passes', each))
+    for (let count = 0; count < visitorsMax; count++) passBy()
+    expect([log.since(early).from, log.since(early).changes.entries.length]).toEqual([early, visitorsMax])
+    passBy()
+    expect(log.since(early)).toMatchObject({ from: 0, changes: { entries: [{ version: 1, who: { peer: ada } }] } })
+  })
+
+  test('a visitor whose lease has run out on an open connection enters again', async () => {
+    const { cluster, guests } = await party('A', 'B')
+    const [a, b] = guests
+    cluster.withholds = ({ message }, from) => from === a.at && message.type === 'visit'
+    await cluster.run(7200)
+    expect(names(b)).toBe('B')
+    cluster.withholds = () => false
+    await cluster.run(2000)
+    expect(guests.map(names)).toEqual(['A,B', 'A,B'])
   })
 
   test('nothing is left of a room, and nothing is sent for it, once all have gone', async () => {
@@ -195,6 +221,22 @@ describe('without servers', () => {
     cluster.partition([ada], [tab])
     await cluster.run(10_000)
     expect([...pair, ...offline].map(names)).toEqual(['A,B', 'A,B', 'C,D', 'C,D'])
+  })
+
+  test('a tab that freezes is gone within 9 seconds although its peer runs, and is back as soon as it wakes', async () => {
+    const cluster = await clusterOf(2)
+    const watcher = await enter(cluster, ada, 'A')
+    await enter(cluster, ben, 'B')
+    const stay = { id: '0'.repeat(16), version: 1, said: encodeUtf8('["C"]') }
+    const signOfLife = (): Promise<void> =>
+      cluster.ask(ben, async peer => runOf(peer).protocol.showVisitor(encodeUtf8('hall'), stay, () => undefined))
+    for (const frozenMs of [9000, 20_000]) {
+      await signOfLife()
+      await cluster.run(200)
+      expect(names(watcher)).toBe('A,B,C')
+      await cluster.run(frozenMs - 200)
+      expect(names(watcher)).toBe('A,B')
+    }
   })
 
   test('a room is empty once its peer has stopped', async () => {

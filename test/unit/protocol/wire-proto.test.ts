@@ -179,7 +179,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     status: 'read-only',
     from: 3,
     to: 5,
-    changes: { entries: [{ slot: 4, version: 2, said: key, isRelayed: true, who: { peer: 'ada' as PeerId, id: ring } }], gone: [] }
+    changes: { entries: [{ slot: 4, version: 2, said: key, isRelayed: true, who: { peer: 'ada' as PeerId, id: ring } }] }
   },
   reaped: { type: 'reaped', id: 7, ring, entries: [{ key, hash: ring }], isOrder: true }
 }
