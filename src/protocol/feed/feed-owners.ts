@@ -108,6 +108,8 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
     request: (id: number) => Message,
     replyType: Type
   ): Task<MessageOf<Type> | undefined> {
+    // The owner may have gone since it was chosen, and come back as an older release.
+    if (!this.has(owner)) return undefined
     const sentAtMs = this.nowMs
     const reply = yield* this.parts.rpc.call(owner, request, replyType, this.#workMs)
     if (typeof reply !== 'string') {

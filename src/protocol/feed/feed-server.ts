@@ -170,7 +170,7 @@ export class FeedServer extends Machine<FeedServerParts> {
 
   /** A page of a reset. It has no tombstones: a list that is used as a log has far more of those than items. */
   *#itemsAfter({ prefix }: ListLog, item: Uint8Array | undefined, place: Place): Task<Found | 'failed'> {
-    const after = item && rowKey(concatBytes(prefix, item))
+    const after = rowKey(item === undefined ? prefix : concatBytes(prefix, item))
     const rows = yield* this.io.scan({ prefix: rowKey(prefix), after, limit: feedItemsMax, bytesMax: scanPageBytes })
     if (rows === undefined) return 'failed'
     const items: KeyCopy[] = []

@@ -17,8 +17,17 @@ import { advanced, type Cursor } from './cursor.ts'
 import { FeedOwners, type FeedOwnersParts, type OwnersPage } from './feed-owners.ts'
 import { bytesOfItem } from './page-items.ts'
 
-/** Time until the lease is renewed, until a reader without a lease asks again, and the bounds of the pause after no owner has answered. */
-const followMs = { renew: watchMsMax / 3, poll: 1000, retryMin: 50, retryMax: 5000 } as const
+const followMs = {
+  /** Time until the lease is renewed. */
+  renew: watchMsMax / 3,
+  /** Time until a reader without a lease asks again. */
+  poll: 1000,
+  /** Bounds of the pause after no owner has answered. It doubles each time. */
+  retryMin: 50,
+  retryMax: 5000,
+  /** From this pause on, owners that serve no feed are better than none. */
+  oldOwners: 400
+} as const
 /** How often another owner is asked whether it is ahead, and how long the followed one may then take to get there too. */
 const compareMs = { every: 60_000, lag: 1000 } as const
 
@@ -62,7 +71,7 @@ export class Follower extends Machine<FollowerParts> {
   /** The owner that is asked, or listened to. */
   owner: PeerId | undefined
   readonly #owners: FeedOwners
-  readonly #timer = new Timer(this.io, () => this.wake())
+  readonly #timer = new Timer(this.io, () => this.#go('news'))
   #cursor: Cursor
   #isFromNow: boolean
   /** During a reset: the last item that the reader has. The cursor is the state in which the reset began. */
@@ -74,6 +83,7 @@ export class Follower extends Machine<FollowerParts> {
   readonly #compared = new Set<PeerId>()
   #compareAtMs = 0
   #mustAsk = false
+  #hasNews = false
   #hasEnded = false
   #resume: { readonly at: 'news' | 'page'; readonly run: () => void } | undefined
 
@@ -102,6 +112,7 @@ export class Follower extends Machine<FollowerParts> {
 
   /** Something has happened that may change which owner to follow. */
   wake(): void {
+    this.#hasNews = true
     this.#go('news')
   }
 
@@ -118,19 +129,19 @@ export class Follower extends Machine<FollowerParts> {
     const earlier = this.#live
     if (earlier !== undefined && page.version <= earlier.version) return
     this.#live = earlier?.state !== undefined && page.state !== undefined && page.after === earlier.version ? joined(earlier, page) : page
-    this.wake()
+    this.#go('news')
   }
 
   *#run(): Task {
     for (let retryMs: number = followMs.retryMin; ;) {
       this.#mustAsk = false
       const answer = yield* this.#askOwners()
-      this.#noteOldOwners(answer === undefined && this.#owners.areOld(retryMs >= 8 * followMs.retryMin))
+      this.#noteOldOwners(answer === undefined && this.#owners.areOld(retryMs >= followMs.oldOwners))
       if (answer === undefined) {
         this.owner = undefined
         yield* this.#hand({})
-        yield* this.#news(this.nowMs + retryMs)
-        retryMs = Math.min(2 * retryMs, followMs.retryMax)
+        const hasNews = yield* this.#news(this.nowMs + retryMs)
+        retryMs = hasNews ? followMs.retryMin : Math.min(2 * retryMs, followMs.retryMax)
         continue
       }
       retryMs = followMs.retryMin
@@ -261,10 +272,16 @@ export class Follower extends Machine<FollowerParts> {
     yield* wait(run => (this.#resume = { at: 'page', run }))
   }
 
-  *#news(untilMs: number): Task {
-    this.#timer.at(untilMs)
-    yield* wait(run => (this.#resume = { at: 'news', run }))
-    this.#timer.stop()
+  /** False if the time has come without news. */
+  *#news(untilMs: number): Task<boolean> {
+    if (!this.#hasNews) {
+      this.#timer.at(untilMs)
+      yield* wait(run => (this.#resume = { at: 'news', run }))
+      this.#timer.stop()
+    }
+    const hasNews = this.#hasNews
+    this.#hasNews = false
+    return hasNews
   }
 
   #go(at: 'news' | 'page'): void {

@@ -6,7 +6,7 @@
  * which leaves the sum as it was. It takes a grace period. So after a long break, no state counts as older than the end of that break.
  */
 import { toMapKey } from '../../core/bytes.ts'
-import { epochLeaseSize, loggedListsMax, logMsMax, logRowsMin, scanPageRows } from '../../core/limits.ts'
+import { epochLeaseSize, loggedListsMax, logMsMax, logRowsMin, rangeScansMax, scanPageRows } from '../../core/limits.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import { isDeleted, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
@@ -59,7 +59,7 @@ export interface ListLogsParts {
   readonly time: ClusterTime
   readonly replica: Pick<Replica, 'beforeOpenWrites'>
   readonly livePages: {
-    changed(log: ListLog, key: Uint8Array, record: StoredRecord | undefined): void
+    changed(log: ListLog, key: Uint8Array, record: StoredRecord): void
     interrupt(log: ListLog): void
   }
 }
@@ -75,6 +75,7 @@ export class ListLogs extends Machine<ListLogsParts> {
   #waiting: (() => void)[] | undefined = []
   /** Logs are cut and deleted one at a time. */
   readonly #upkeep = new Semaphore(1)
+  readonly #scans = new Semaphore(rangeScansMax)
 
   /** `epochLease` is the first epoch that was never leased. */
   constructor(parts: ListLogsParts, epochLease: number) {
@@ -112,14 +113,18 @@ export class ListLogs extends Machine<ListLogsParts> {
     // Writes end in order. So when the head of a new log is written, no change is under way that the log lacks.
     if (known === undefined || this.#clusterMs - log.head.followedMs > headEveryMs) yield* this.#save(log, { followedMs: this.#clusterMs })
     if (this.#logs.get(log.name) !== log) return undefined
-    if (log.tally?.hasFailed !== false) log.tally = new ListTally(this.io, this.parts.replica, log.prefix)
+    if (log.tally?.hasFailed !== false)
+      log.tally = new ListTally({ io: this.io, replica: this.parts.replica, scans: this.#scans }, log.prefix)
     const { tally } = log
-    return (yield* tally.counted()) && log.tally === tally ? log : undefined
+    if (!(yield* tally.counted()) || log.tally !== tally) return undefined
+    if (tally.items > Math.max(log.head.items, logRowsMin)) spawn(this.#save(log, { items: tally.items }))
+    else log.head = { ...log.head, items: tally.items }
+    return log
   }
 
   /** The earliest cluster time that a state in this log may be given. */
   sinceMs(log: ListLog): number {
-    if (this.#clusterMs - this.#unbroken.untilMs > this.parts.time.graceMs / 2) this.broke()
+    this.#noteBreak()
     return Math.max(log.head.sinceMs, this.#unbroken.sinceMs)
   }
 
@@ -131,9 +136,9 @@ export class ListLogs extends Machine<ListLogsParts> {
   /** The row that logs a change of a copy, if its list has a log. */
   rowOf: RowLog['rowOf'] = (key, before, after) => {
     const log = this.#logOf(key)
-    if (log === undefined) return undefined
+    if (log === undefined || isLoss(before, after)) return undefined
     const number = ++this.#numbered
-    const item = key.subarray(isReap(before, after) ? key.length : log.prefix.length)
+    const item = key.subarray(after === undefined ? key.length : log.prefix.length)
     const added = minus(sumOf(key, after), sumOf(key, before))
     return { number, operation: changeRow(log.prefix, { number, item, atMs: this.#clusterMs, added }) }
   }
@@ -142,10 +147,10 @@ export class ListLogs extends Machine<ListLogsParts> {
     this.durable = Math.max(this.durable, number)
     const log = this.#logOf(key)
     if (log === undefined) return
+    if (isLoss(before, after)) return this.doubt(key)
     log.tally?.changed(key, before, after)
-    const items = log.tally?.items ?? log.head.items + Number(after !== undefined) - Number(before !== undefined)
-    if (items !== log.head.items) log.head = { ...log.head, items: Math.max(items, 0) }
-    if (!isReap(before, after)) this.parts.livePages.changed(log, key, after)
+    if (before === undefined || after === undefined) log.head = { ...log.head, items: Math.max(log.head.items + (after ? 1 : -1), 0) }
+    if (after !== undefined) this.parts.livePages.changed(log, key, after)
     if (log.room-- === 0) spawn(this.#upkeep.run(this.#cut(log)))
   }
 
@@ -194,14 +199,19 @@ export class ListLogs extends Machine<ListLogsParts> {
     }
   }
 
-  #unbrokenRow(): BatchOperation {
+  /** An older release has run on this storage, the storage is an earlier state of itself, or this peer was away. */
+  #noteBreak(): void {
     if (this.#clusterMs - this.#unbroken.untilMs > this.parts.time.graceMs / 2) this.broke()
+  }
+
+  #unbrokenRow(): BatchOperation {
+    this.#noteBreak()
     this.#unbroken = { ...this.#unbroken, untilMs: this.#clusterMs }
     return { type: 'put', key: unbrokenKey, value: unbrokenCodec.encode(this.#unbroken) }
   }
 
   #save(log: ListLog, news: Partial<LogHead>, deletions: readonly BatchOperation[] = []): Task<boolean> {
-    log.head = { ...log.head, items: log.tally?.items ?? log.head.items, ...news }
+    log.head = { ...log.head, ...news }
     return this.io.write([{ type: 'put', key: headKey(log.prefix), value: headCodec.encode(log.head) }, this.#unbrokenRow(), ...deletions])
   }
 
@@ -223,6 +233,8 @@ export class ListLogs extends Machine<ListLogsParts> {
       before = rows.at(-1)?.key
     }
     log.room = rowsKept
+    // The next run needs to know how long the list has grown.
+    if (rowsKept > logRowsMin && this.#logs.get(log.name) === log) yield* this.#save(log, {})
   }
 
   #drop(log: ListLog): void {
@@ -243,8 +255,12 @@ export class ListLogs extends Machine<ListLogsParts> {
   }
 }
 
-function isReap(before: StoredRecord | undefined, after: StoredRecord | undefined): boolean {
-  return after === undefined && before !== undefined && isDeleted(before)
+/**
+ * True when a copy with a value is dropped: it was handed off, discarded or damaged. That is no delete, and other owners would never take
+ * it back at a reader who was told of one. So it leaves a hole in the log on purpose.
+ */
+function isLoss(before: StoredRecord | undefined, after: StoredRecord | undefined): boolean {
+  return after === undefined && before !== undefined && !isDeleted(before)
 }
 
 function deletionOf({ key }: { readonly key: Uint8Array }): BatchOperation {

@@ -5,15 +5,22 @@ import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { scanPageBytes, scanPageRows } from '../../core/limits.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
-import type { ScannedRow } from '../machine/effect.ts'
+import type { Page, ScannedRow } from '../machine/effect.ts'
 import type { Io } from '../machine/io.ts'
 import { decodeRow, keyOfRow, rowKey } from '../machine/storage-layout.ts'
-import { spawn, wait, type Task } from '../machine/task.ts'
+import { spawn, wait, type Semaphore, type Task } from '../machine/task.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { KeyCopy } from '../wire/messages.ts'
 import { checkOf, minus, plus, sumOf } from './list-sums.ts'
 
 type Copy = readonly [key: Uint8Array, record: StoredRecord | undefined]
+
+export interface TallyParts {
+  readonly io: Io
+  readonly replica: Pick<Replica, 'beforeOpenWrites'>
+  /** Bounds the pages of all counts that are in memory at a time. */
+  readonly scans: Semaphore
+}
 
 export class ListTally {
   sum = 0
@@ -22,12 +29,13 @@ export class ListTally {
   #state: 'counting' | 'counted' | 'failed' = 'counting'
   readonly #waiting: (() => void)[] = []
   /** The last key that has been counted, by `toMapKey`. */
-  #reached = ''
+  #reached: string
   /** Later keys that changed since the current page was asked for. The page may have either state of them. */
   readonly #changed = new Map<string, Copy>()
 
-  constructor(io: Io, replica: Pick<Replica, 'beforeOpenWrites'>, prefix: Uint8Array) {
-    spawn(this.#count(io, replica, prefix), isCounted => {
+  constructor(parts: TallyParts, prefix: Uint8Array) {
+    this.#reached = toMapKey(prefix)
+    spawn(this.#count(parts, prefix), isCounted => {
       this.#state = isCounted ? 'counted' : 'failed'
       this.#changed.clear()
       for (const resume of this.#waiting.splice(0)) resume()
@@ -56,15 +64,11 @@ export class ListTally {
     this.items += Number(after !== undefined) - Number(before !== undefined)
   }
 
-  *#count(io: Io, replica: Pick<Replica, 'beforeOpenWrites'>, prefix: Uint8Array): Task<boolean> {
-    for (let after: Uint8Array | undefined; ;) {
+  *#count({ io, replica, scans }: TallyParts, prefix: Uint8Array): Task<boolean> {
+    for (let after: Uint8Array | undefined = rowKey(prefix); ;) {
       this.#changed.clear()
-      const rows: readonly ScannedRow[] | undefined = yield* io.scan({
-        prefix: rowKey(prefix),
-        after,
-        limit: scanPageRows,
-        bytesMax: scanPageBytes
-      })
+      const page: Page = { prefix: rowKey(prefix), after, limit: scanPageRows, bytesMax: scanPageBytes }
+      const rows: readonly ScannedRow[] | undefined = yield* scans.run(io.scan(page))
       if (rows === undefined) return false
       after = isLastPage(rows, scanPageRows, scanPageBytes) ? undefined : rows.at(-1)?.key
       const end = after && toMapKey(keyOfRow(after))

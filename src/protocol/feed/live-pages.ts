@@ -10,11 +10,12 @@ import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { feedItemsMax, feedLeaseBytes, feedPageBytes, watchersMax, watchMsMax } from '../../core/limits.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
-import { emptyRecord, type StoredRecord } from '../../core/versions/record.ts'
+import type { StoredRecord } from '../../core/versions/record.ts'
 import type { Gate } from '../access/gate.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
+import type { WireVersions } from '../wire/versions.ts'
 import type { ListLog } from './list-logs.ts'
 import { bytesOfItem, noItems, packItems } from './page-items.ts'
 import { isCutOff, servesFeed, type StandingParts } from './standing.ts'
@@ -41,14 +42,21 @@ interface LiveList {
   sentAtMs: number
 }
 
-export class LivePages extends Machine<StandingParts & { readonly gate: Gate; readonly time: ClusterTime }> {
+export interface LivePagesParts extends StandingParts {
+  readonly gate: Gate
+  readonly time: ClusterTime
+  readonly wireVersions: WireVersions
+}
+
+export class LivePages extends Machine<LivePagesParts> {
   readonly #lists = new Map<string, LiveList>()
   readonly #held = new FairShare<PeerId>()
 
-  /** Begins or renews a lease, for all changes after the returned version. 0 when there is no room for it. */
+  /** Begins or renews a lease, for all changes after the returned version. 0 when there is no room, or the peer has gone meanwhile. */
   lease(log: ListLog, peer: PeerId): number {
     if (this.#lists.get(log.name)?.leases.has(peer) !== true) {
-      if (!this.#held.hasRoom(peer, watchersMax)) return 0
+      const isConnected = peer === this.parts.routing.self || this.parts.wireVersions.has(peer)
+      if (!isConnected || !this.#held.hasRoom(peer, watchersMax)) return 0
       this.#held.take(peer, 1)
     }
     const live = this.#lists.get(log.name) ?? this.#begin(log)
@@ -61,7 +69,7 @@ export class LivePages extends Machine<StandingParts & { readonly gate: Gate; re
     if (live !== undefined) this.#release(live, peer)
   }
 
-  changed(log: ListLog, key: Uint8Array, record: StoredRecord = emptyRecord): void {
+  changed(log: ListLog, key: Uint8Array, record: StoredRecord): void {
     const live = this.#lists.get(log.name)
     if (live === undefined) return
     const [item, earlier] = [{ key, record }, live.changed.get(toMapKey(key))]

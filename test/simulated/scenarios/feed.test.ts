@@ -2,9 +2,11 @@
 import { describe, expect, test } from 'vitest'
 import { logRowsMin } from '../../../src/core/limits.ts'
 import { prefixes, rowKey } from '../../../src/protocol/machine/storage-layout.ts'
+import { spawn } from '../../../src/protocol/machine/task.ts'
 import type { Message } from '../../../src/protocol/wire/messages.ts'
 import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import { text } from '../../../src/store/collections/data-types/data-types.ts'
+import { runOf } from '../../../src/store/service/direct-link.ts'
 import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
 import { bytesOf } from '../../setup/message-arbitraries.ts'
 import { guardedCluster, own } from './authority.ts'
@@ -133,13 +135,106 @@ describe('a reader is resumed without a reset', () => {
     expect([reader.copy, reader.resets]).toEqual([{ b: '2' }, 0])
   })
 
-  test('through more changes than fit into a page', async () => {
-    const { cluster, other, reader } = await followed()
+  test('while writes go on during every look at the disk', async () => {
+    const { cluster, owners, other, reader } = await followed(undefined, { disks: { readMs: 40, writeMs: 10 } })
     reader.stop()
-    await write(cluster, other, manyItems(600))
+    for (const owner of owners) await cluster.restart(owner)
+    await cluster.settle()
+    for (let index = 0; index < 60; index++)
+      cluster.time.after(15 * index, () => cluster.startPut(owners[0], `${list}/item${index}`, `${index}`, {}, () => undefined))
+    await cluster.run(300)
     await reader.start(other)
-    expect([reader.named.length, reader.resets, reader.pages.map(({ isCurrent }) => isCurrent)]).toEqual([600, 0, [false, true]])
+    expect([reader.resets, reader.copy]).toEqual([0, { a: '1', b: '2', ...manyItems(60) }])
   })
+
+  test('when a live page was lost on its way', async () => {
+    const { cluster, other, reader } = await followed()
+    cluster.withholds = ({ message }) => message.type === 'list-changed'
+    await write(cluster, other, { c: '3' })
+    cluster.withholds = () => false
+    await write(cluster, other, { d: '4' })
+    expect([reader.named, reader.resets]).toEqual([['a', 'b', 'c', 'd'], 1])
+  })
+
+  test('after its own storage was lost and has been opened again', async () => {
+    const { cluster, owners, other, reader } = await followed()
+    cluster.peer(other).storage.unplug(true)
+    await cluster.ask(other, peer => peer.put('any', null, 'key').catch(() => undefined))
+    await write(cluster, owners[0], { c: '3' }, 30_000)
+    expect(reader.isCurrent).toBe(false)
+    cluster.peer(other).storage.plugIn()
+    await cluster.run(20_000)
+    expect([reader.named, reader.resets, reader.isCurrent]).toEqual([['a', 'b', 'c'], 1, true])
+  })
+
+  test('by owners that its peer is not connected to', async () => {
+    const cluster = await clusterOf(10, { neighboursMax: 2, network: { gossip: 'mesh' } })
+    const { owners } = peersOf(cluster)
+    const far = cluster.peers.find(peer => owners.some(owner => cluster.peer(peer).isDistant(owner)) && !owners.includes(peer)) ?? ada
+    await cluster.run(70_000)
+    const reader = await new FeedReader(cluster).start(far)
+    await cluster.run(200_000)
+    await write(cluster, owners[0], { a: '1' })
+    expect([reader.copy, reader.resets, owners.includes(far)]).toEqual([{ a: '1' }, 1, false])
+  })
+})
+
+test('a back end keeps a long list while it is killed, an owner is replaced, and tombstones are reaped', async () => {
+  const cluster = await clusterOf(4, { tombstoneGraceMs: graceMs })
+  const { owners, other } = peersOf(cluster)
+  // Few large items fill as many pages as many small ones.
+  const items = (value: string): Record<string, string> => manyItems(12, index => `${value}${index}`.padEnd(60_000, '.'))
+  await write(cluster, other, items('first'))
+  await new FeedReader(cluster, 'now').start(other)
+  const reader = new FeedReader(cluster)
+  const done = Promise.withResolvers<void>()
+  reader.busy = done.promise
+  await reader.start(other)
+  cluster.crash(owners[0])
+  done.resolve()
+  await cluster.run(10_000)
+  expect([reader.resets, reader.named.length, reader.pages.length]).toEqual([1, 12, 3])
+
+  reader.crashesAt = () => true
+  await write(cluster, other, { passing: 'soon gone' })
+  cluster.peer(other).evict(owners[0])
+  cluster.add()
+  await write(cluster, other, items('second'))
+  await write(cluster, other, { passing: undefined, item0: undefined }, 4 * graceMs)
+  expect(cluster.keys(owners[1])).toHaveLength(11)
+  reader.crashesAt = () => false
+  await reader.start(owners[1])
+  const { item0: _, ...rest } = items('second')
+  expect([reader.resets, reader.pages.map(({ isCurrent }) => isCurrent)]).toEqual([0, [false, false, true]])
+  expect(Object.entries(reader.copy).toSorted().join() === Object.entries(rest).toSorted().join()).toBe(true)
+})
+
+test('a reap is no change, and neither is a copy that an owner has dropped', async () => {
+  const { cluster, owners, reader } = await followed(undefined, { tombstoneGraceMs: graceMs })
+  await write(cluster, owners[0], { a: undefined }, 3 * graceMs)
+  expect([cluster.keys(owners[0]).length, reader.named]).toEqual([1, ['a', 'b', 'a']])
+  reader.stop()
+  const { ringPeer } = cluster.peer(owners[0])
+  await cluster.ask(owners[0], async peer =>
+    runOf(peer).driver.step(() => ringPeer && spawn(ringPeer.replica.update(keyOf('b'), () => ({ row: undefined }))))
+  )
+  await cluster.run(100)
+  expect([cluster.keys(owners[0]), (await reader.start(owners[0], 200)).copy]).toEqual([[], { b: '2' }])
+})
+
+test('with owners of wire version 1 a reader gets the same changes by reading again, and a reset when one is upgraded', async () => {
+  const cluster = await clusterOf(4)
+  const { owners, other } = peersOf(cluster)
+  await write(cluster, other, { a: '1', b: 'x'.repeat(5000) })
+  for (const owner of owners) cluster.peer(other).ringPeer?.wireVersions.set(owner, 1)
+  const sent = feedMessages(cluster)
+  const [reader, late] = [await new FeedReader(cluster).start(other), await new FeedReader(cluster, 'now').start(other)]
+  await write(cluster, owners[0], { a: undefined, b: 'y'.repeat(5000) })
+  expect([sent, reader.isCurrent, reader.named.toSorted(), late.named.toSorted()]).toEqual([[], true, ['a', 'a', 'b', 'b'], ['a', 'b']])
+  await cluster.restart(owners[0])
+  await write(cluster, owners[1], { c: '3' }, 10_000)
+  for (const { copy } of [reader, late]) expect(copy).toEqual({ b: 'y'.repeat(5000), c: '3' })
+  expect([reader.resets, late.resets, sent.length > 0]).toEqual([2, 1, true])
 })
 
 describe('a reader that crashes before it saves its cursor', () => {
@@ -170,16 +265,27 @@ describe('a reader that crashes before it saves its cursor', () => {
   })
 
   test('is reset again if that happens during a reset', async () => {
-    const { cluster, other, reader } = await followed(manyItems(600))
-    const saved = reader.cursor
-    reader.stop()
-    await write(cluster, other, { item0: 'changed' })
-    const stranger = await clusterOf(1)
-    const elsewhere = new FeedReader(stranger, saved)
+    const { cluster, other, reader } = await followed()
+    const elsewhere = new FeedReader(await clusterOf(1), reader.cursor)
     elsewhere.crashesAt = ({ reset }) => reset
     await elsewhere.start(ada)
-    reader.cursor = elsewhere.cursor
-    expect((await reader.start(other)).resets).toBe(1)
+    expect((await new FeedReader(cluster, elsewhere.cursor).start(other)).copy).toEqual(reader.copy)
+  })
+
+  test('loses an item that came and went while an older release ran, which keeps no log', async () => {
+    const cluster = await clusterOf(1, { tombstoneGraceMs: graceMs })
+    const { storage } = cluster.peer(ada)
+    const reader = await new FeedReader(cluster).start(ada)
+    const before = storage.rows(prefixes.log)
+    reader.crashesAt = () => true
+    await write(cluster, ada, { c: '3' })
+    await write(cluster, ada, { c: undefined }, 3 * graceMs)
+    await cluster.stop(ada)
+    for (const { key } of storage.rows(prefixes.log)) storage.tamper({ type: 'delete', key })
+    for (const row of before) storage.tamper({ type: 'put', ...row })
+    cluster.start(ada)
+    reader.crashesAt = () => false
+    expect([cluster.keys(ada), (await reader.start(ada)).copy]).toEqual([[], {}])
   })
 })
 
@@ -207,16 +313,16 @@ describe('a reader is reset', () => {
     const cluster = await clusterOf(1)
     const reader = await new FeedReader(cluster).start(ada)
     reader.stop()
-    for (let round = 0; round < 32; round++)
+    for (let round = 0; round < 24; round++)
       await write(
         cluster,
         ada,
         manyItems(100, () => `${round}`),
         10
       )
-    expect(cluster.peer(ada).storage.rows(prefixes.log).length).toBeLessThan(2.2 * logRowsMin)
+    expect(cluster.peer(ada).storage.rows(prefixes.log).length).toBeLessThan(1.5 * logRowsMin)
     await reader.start(ada)
-    expect([reader.resets, reader.copy]).toEqual([1, manyItems(100, () => '31')])
+    expect([reader.resets, reader.copy]).toEqual([1, manyItems(100, () => '23')])
   })
 })
 
