@@ -7,7 +7,7 @@ import type { DataTypeCollection, LiveEntries, LiveEntry } from '../../store/api
 import type { List, Value } from './app.ts'
 import { namesOf, newestOf, replaces, type Edit, type Place } from './edits.ts'
 import type { Scene } from './scene.ts'
-import type { ValueChecks } from './value-checks.ts'
+import { isOverdue, type ValueChecks } from './value-checks.ts'
 
 export interface Subject {
   readonly list: List
@@ -139,7 +139,9 @@ export class Screen {
     const from = this.#picture?.isCurrent === true ? 'current' : 'kept'
     if (lost.length > 0)
       scene.found('BACKWARDS', `${this.name} (${from}) shows ${namesOf(edits)}, and no more ${namesOf(lost)}`, place, lost)
-    const back = newestOf(edits).filter(edit => gone.has(edit) && !this.#mayReappear(edit))
+    // Concurrent values expire together, so one that arrives late brings an overdue one back.
+    const isRevived = (edit: Edit): boolean => isOverdue([edit], scene.nowMs + 1) && !isOverdue(edits, scene.nowMs)
+    const back = newestOf(edits).filter(edit => gone.has(edit) && !isRevived(edit) && !this.#mayReappear(edit))
     if (back.length > 0) scene.found('UNDELETED', `${this.name} (${from}) shows ${namesOf(back)} again`, place, back)
     for (const edit of missing) {
       shown.delete(edit)

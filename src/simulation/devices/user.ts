@@ -89,9 +89,9 @@ export class User {
     this.#call(page, edit, call, !isNoted)
   }
 
-  /** The first value of an entry states all its registers. */
-  #firstChange({ number, list }: Edit): Change {
-    const registers = { title: `t${number}`, done: this.#random.below(2) === 0 }
+  /** The first value of an entry states all its registers. An update that leaves one at its default would not state it. */
+  #firstChange({ number, list, kind }: Edit): Change {
+    const registers = { title: `t${number}`, done: kind === 'update' || this.#random.below(2) === 0 }
     return list === 'carts' ? { ...registers, amount: amountOf(number), addToCount: number } : { ...registers, amount: 0 }
   }
 
