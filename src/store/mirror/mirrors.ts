@@ -84,7 +84,7 @@ export class Mirrors {
     let shown: Projected<Row, Fault> | undefined
     // A mirror that is there already may lack a write whose answer the caller has seen, or the rest of a larger limit.
     const isShared = this.#find(subject) !== undefined
-    let isBehind = isShared
+    let isBehind = false
     const ended = (error?: unknown): void => {
       end.isReached = true
       end.error ??= error
@@ -95,13 +95,21 @@ export class Mirrors {
     const aborted = (): void => ended()
     over.addEventListener('abort', aborted)
     projection.refresh()
-    if (isShared) void projection.caughtUp().then(() => ((isBehind = false), wake()))
+    const catchUp = (): void => {
+      isBehind = true
+      void projection.caughtUp().then(() => ((isBehind = false), wake()))
+    }
+    if (isShared) catchUp()
+    const isReady = (): boolean =>
+      !isBehind && !projection.isBusy && (shown !== undefined || (projection.snapshot().isKnown && (!isShared || projection.isFull)))
     try {
       while (!end.isReached) {
-        const now = projection.snapshot()
-        const isReady = shown !== undefined || (now.isKnown && !isBehind && (!isShared || projection.isFull))
-        if (isReady && !projection.isBusy && now !== shown) yield changeOf((shown = now))
-        else await new Promise<void>(resolve => (wake = resolve))
+        if (isReady() && projection.snapshot() !== shown) {
+          shown = projection.snapshot()
+          yield changeOf(shown)
+          // A slow reader gets the latest state, and not one that is about to be replaced.
+          if (!over.aborted && projection.snapshot() !== shown) catchUp()
+        } else await new Promise<void>(resolve => (wake = resolve))
       }
       if (end.error !== undefined && !isClosed(end.error)) throw end.error as Error
     } finally {

@@ -6,9 +6,10 @@ import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
 const notes = (peer: Peer) => peer.collection('notes', { of: text() })
 const carts = (peer: Peer) => peer.collection('carts', { codec: json<string[]>(), merge: all => [...new Set(all.flat())].sort() })
 
-async function farDevice() {
+/** A device of weight 0 stores no copies, so all its reads and writes cross the line.*/
+async function farDevice(weight = 0) {
   const cluster = await clusterOf(1)
-  const tab = await addTab(cluster, 0)
+  const tab = await addTab(cluster, weight)
   cluster.network.lines.set(tab, { bytesPerMs: 10_000, distanceMs: 150 })
   await cluster.ask(tab, peer => notes(peer).put('a', 'one'))
   /** Subscribes to the notes, and returns what they show from then on, without repetitions. */
@@ -68,7 +69,7 @@ test('just after a start an update is made to what the owners have, although a k
 })
 
 test('offline an update is made to the kept copy within its call', async () => {
-  const { cluster, tab, screen } = await farDevice()
+  const { cluster, tab, screen } = await farDevice(1)
   const shown = await screen()
   await cutOff(cluster, tab)
   await cluster.run(60_000)
