@@ -22,7 +22,7 @@ interface Picture {
   readonly isCurrent: boolean
   /** False for a list of which the device knows only a part. */
   readonly isWhole: boolean
-  /** The last id of a window that is full. The picture says nothing about later ones. */
+  /** The last id of a list that goes on. The picture says nothing about later ones. */
   readonly lastId: string | undefined
 }
 
@@ -31,6 +31,8 @@ interface Memory {
   readonly shown: Map<Edit, number>
   readonly gone: Map<Edit, number>
 }
+
+const newsWithinMs = 20
 
 export class Screen {
   readonly subject: Subject
@@ -108,9 +110,8 @@ export class Screen {
     return {
       values: new Map(entries.map(({ id, value }) => [id, value])),
       isCurrent: from === 'owners',
-      isWhole: !('isWhole' in list) || list.isWhole === true,
-      // A kept window may end early, where the device's knowledge ends.
-      lastId: ids.length === limit || (next !== undefined && from === 'kept') ? (ids.at(-1) ?? '') : undefined
+      isWhole: list.isWhole,
+      lastId: ids.length === limit || next !== undefined ? (ids.at(-1) ?? '') : undefined
     }
   }
 
@@ -123,8 +124,9 @@ export class Screen {
     for (const id of new Set([...picture.values.keys(), ...this.#memories.keys()])) {
       const value = picture.values.get(id)
       if (value !== undefined && value === before?.values.get(id)) continue
-      // A part of a list that lacks an entry must still not have lost it, unless the window may have moved.
-      if (this.covers({ list, id }) || this.subject.limit === undefined) this.#compare({ list, id }, value)
+      // A list without a limit may begin with a first page. Apart from that, even a part of it must not lose an entry.
+      const isOwed = this.subject.limit === undefined && (picture.lastId === undefined || before?.values.has(id) === true)
+      if (isOwed || this.covers({ list, id })) this.#compare({ list, id }, value)
     }
   }
 
@@ -135,22 +137,30 @@ export class Screen {
     this.#memories.set(place.id, memory)
     const { shown, gone } = memory
     const missing = [...shown.keys()].filter(edit => !edits.includes(edit))
-    const lost = missing.filter(edit => !this.#mayDisappear(edit))
-    const from = this.#picture?.isCurrent === true ? 'current' : 'kept'
-    if (lost.length > 0)
-      scene.found('BACKWARDS', `${this.name} (${from}) shows ${namesOf(edits)}, and no more ${namesOf(lost)}`, place, lost)
     // Concurrent values expire together, so one that arrives late brings an overdue one back.
     const isRevived = (edit: Edit): boolean => isOverdue([edit], scene.nowMs + 1) && !isOverdue(edits, scene.nowMs)
-    const back = newestOf(edits).filter(edit => gone.has(edit) && !isRevived(edit) && !this.#mayReappear(edit))
-    if (back.length > 0) scene.found('UNDELETED', `${this.name} (${from}) shows ${namesOf(back)} again`, place, back)
+    const back = newestOf(edits).filter(edit => gone.has(edit) && !isRevived(edit))
+    if (missing.length + back.length > 0) this.#judgeSoon(place, edits, missing, back)
     for (const edit of missing) {
       shown.delete(edit)
-      if (!lost.includes(edit) && !this.#isShaky(edit)) gone.set(edit, scene.nowMs)
+      if (this.#checks.mayBeGone(edit) && !this.#isShaky(edit)) gone.set(edit, scene.nowMs)
     }
     for (const edit of edits) {
       gone.delete(edit)
       if (!shown.has(edit)) shown.set(edit, scene.nowMs)
     }
+  }
+
+  /** The news that an edit has failed, or was refused, may follow its disappearance by a moment. */
+  #judgeSoon(place: Place, edits: readonly Edit[], missing: readonly Edit[], back: readonly Edit[]): void {
+    const scene = this.#scene
+    const shows = `${this.name} (${this.#picture?.isCurrent === true ? 'current' : 'kept'}) shows`
+    scene.cluster.time.after(newsWithinMs, () => {
+      const lost = missing.filter(edit => !this.#mayDisappear(edit))
+      if (lost.length > 0) scene.found('BACKWARDS', `${shows} ${namesOf(edits)}, and no more ${namesOf(lost)}`, place, lost)
+      const undeleted = back.filter(edit => !this.#mayReappear(edit))
+      if (undeleted.length > 0) scene.found('UNDELETED', `${shows} ${namesOf(undeleted)} again`, place, undeleted)
+    })
   }
 
   #mayDisappear(edit: Edit): boolean {
