@@ -2,12 +2,14 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { StoreError } from '../../../../src/core/errors.ts'
+import { itemKey } from '../../../../src/core/ring/two-part-key.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
 import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
 import { collectionReads } from '../../../../src/store/collections/collection-reads.ts'
 import { codecFormat } from '../../../../src/store/collections/formats.ts'
 import { json } from '../../../../src/store/collections/json-codec.ts'
 import { checkRangeWatch } from '../../../../src/store/input/watch-input.ts'
+import { Edit } from '../../../../src/store/mirror/edits.ts'
 import { Mirrors } from '../../../../src/store/mirror/mirrors.ts'
 import { watchRange } from '../../../../src/store/mirror/raw-watches.ts'
 import { textOf, utf8 } from '../../../../src/store/runtime/text.ts'
@@ -101,6 +103,20 @@ test('a live list keeps its entries through an error that can pass, and an unrea
   await fail(new StoreError('ERR_CLOSED', 'The peer was stopped.'))
   await timers.advance(60_000)
   expect(calls).toEqual(['watchList', 'watchList'])
+})
+
+test('a delete that was answered stays on top of a mirror that lags, until the mirror has caught up', async () => {
+  const { numbers, mirrors, send } = scriptedTab()
+  const shown: string[] = []
+  numbers.live().subscribe(({ entries }) => shown.push(entries.map(({ value }) => value).join()))
+  await send({ isFirst: true, changed: [itemOf('a', 1)] })
+  const edit = new Edit(itemKey(utf8('numbers'), utf8('a')))
+  edit.leadsTo([], true)
+  await mirrors.edits.during(edit, () => Promise.resolve())
+  await send({ changed: [itemOf('a', 2)] })
+  expect(shown).toEqual(['', '1', ''])
+  await send({ changed: [itemOf('a', 3)], view: { ...current, mark: 1 } })
+  expect(shown).toEqual(['', '1', '', '3'])
 })
 
 test('after any patches, readers with any limits show the front of the list, and a cursor to the rest', async () => {
