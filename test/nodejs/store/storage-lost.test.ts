@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { memoryStorage, StoreError, type Peer, type PeerEvents, type Storage } from '../../../src/entry/nodejs.ts'
+import { memoryStorage, StoreError, text, type Peer, type PeerEvents, type Storage } from '../../../src/entry/nodejs.ts'
 import { addressOf, errorOf, keyTexts, nextEvent, reachableMembers, startPeer, temporaryFolder, until } from '../../setup/peers.ts'
 
 /** The peer's storage events, in order. */
@@ -81,6 +81,27 @@ describe('a storage that goes and comes back', () => {
     await expect.poll(() => seen).toEqual(['kept', 'newer'])
     watching.abort()
     await watched
+  })
+
+  test('a live list that begins meanwhile says why it has nothing, and then goes on by itself', async () => {
+    const disk = unpluggableStorage()
+    const peer = await startPeer({ storage: disk })
+    const notes = peer.collection('notes', { of: text() })
+    await notes.put('a', 'kept')
+    const lost = nextEvent(peer, 'storage:lost')
+    disk.isThere = false
+    await errorOf(() => peer.put('k', undefined, 'x'))
+    await lost
+    const shown: unknown[] = []
+    const back = Promise.withResolvers<void>()
+    const stop = notes.live().subscribe(({ entries, isKnown, error }) => {
+      if (isKnown || error !== undefined) shown.push(error?.code ?? entries[0]?.value)
+      disk.isThere ||= error !== undefined
+      if (isKnown) back.resolve()
+    })
+    await back.promise
+    stop()
+    expect(shown).toEqual(['ERR_STORE_EVICTED', 'kept'])
   })
 
   test('is reopened even if closing it failed, and a peer that was cut off stays cut off', async () => {
