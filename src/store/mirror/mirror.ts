@@ -195,6 +195,9 @@ export class Mirror {
   }
 }
 
+/** A value that has expired keeps its dot, and shows as a delete. */
 function isSameVersion(a: readonly SiblingInfo[], b: readonly SiblingInfo[]): boolean {
-  return a.length === b.length && a.every(({ dot, requestId }, index) => dot === b[index]?.dot && requestId === b[index].requestId)
+  const isSame = (one: SiblingInfo, other: SiblingInfo | undefined): boolean =>
+    one.dot === other?.dot && one.requestId === other.requestId && (one.value === undefined) === (other.value === undefined)
+  return a.length === b.length && a.every((one, index) => isSame(one, b[index]))
 }
