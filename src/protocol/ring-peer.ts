@@ -42,6 +42,7 @@ import { FailureDetector } from './membership/failure-detector.ts'
 import type { ClusterConfiguration, Greeting } from './membership/hello.ts'
 import { Membership, type MembershipOptions } from './membership/membership.ts'
 import { Neighbourhood, type NeighbourhoodOptions } from './membership/neighbourhood.ts'
+import { Recognition } from './membership/recognition.ts'
 import type { Rings } from './membership/rings.ts'
 import { Rpc } from './membership/rpc.ts'
 import { Settling } from './membership/settling.ts'
@@ -127,6 +128,7 @@ export class RingPeer implements Routing {
   readonly neighbourhood: Neighbourhood
   readonly membership: Membership
   readonly clientViews: ClientViews
+  readonly recognition: Recognition
   readonly settling: Settling
   readonly index: KeyIndex
   readonly comparisons: Comparisons
@@ -186,6 +188,7 @@ export class RingPeer implements Routing {
     this.neighbourhood = new Neighbourhood(this, options)
     this.membership = new Membership(this, options)
     this.clientViews = new ClientViews(this)
+    this.recognition = new Recognition(this)
     this.settling = new Settling(this, options.settling)
     this.index = new KeyIndex(this.io, options.configuration.partitions, options.sums)
     this.comparisons = new Comparisons(this)
@@ -279,7 +282,9 @@ export class RingPeer implements Routing {
         return this.absence.ponged(from, message)
       case 'view-summary':
       case 'view-records':
-        return this.membership.receive(from, message)
+        return this.recognition.receive(from, message)
+      case 'recognise':
+        return this.recognition.answer(from, message)
       case 'tickets':
         this.revocations.receive(from, message)
         return this.gate.renewed(from, message.ticket)
@@ -330,7 +335,7 @@ export class RingPeer implements Routing {
     this.revocations.connected(peer)
     if (!isMember) return
     this.absence.met(peer, greeting?.timeMs)
-    this.membership.connected(peer, greeting?.member)
+    this.recognition.connected(peer, greeting?.member)
     this.detector.connected(peer)
     this.followers.review()
     this.rooms.review(peer)
@@ -339,6 +344,7 @@ export class RingPeer implements Routing {
   disconnected(peer: PeerId): void {
     this.wireVersions.delete(peer)
     this.gate.disconnected(peer)
+    this.recognition.disconnected(peer)
     this.clocks.disconnected(peer)
     this.detector.disconnected(peer)
     if (this.view.get(peer) === undefined) this.detector.forget(peer)

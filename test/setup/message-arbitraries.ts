@@ -244,6 +244,8 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     gaps: partitions,
     gravesMs: fc.nat()
   }),
+  recognise: fc.record({ type: fc.constant('recognise'), id, servers: peers }),
+  recognised: fc.record({ type: fc.constant('recognised'), id, isSame: fc.boolean(), hasServer: fc.boolean() }),
   'compare-graves': fc.record({ type: fc.constant('compare-graves'), id, sums: graveSums }),
   'compared-graves': fc.record({ type: fc.constant('compared-graves'), id, sums: graveSums, lacking: partitions }),
   'fetch-graves': fc.record({

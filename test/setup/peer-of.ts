@@ -61,6 +61,7 @@ export function loneParts(io: Io): MembershipParts {
     detector: { connectedPeers: () => [], ping: nothing },
     neighbourhood: { neighbours: new Set<PeerId>() },
     clientViews: { takesTurn: () => true },
+    recognition: { ignores: () => false },
     departure: { heard: nothing },
     gate: { isClient: false, accepts: () => true, isOperator: () => true }
   }

@@ -12,6 +12,7 @@ import { graveBatchMax, handoffBytesMax, messageEntriesMax, partitionsMax } from
 import type { MemberRecord } from '../../core/members/member-record.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { highestStamp } from '../../core/versions/causal-context.ts'
+import type { StoredRecord } from '../../core/versions/record.ts'
 import type { CompletionParts } from '../handoff/completion.ts'
 import type { ScannedRow } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
@@ -20,7 +21,7 @@ import { all, Semaphore, spawn, type Task } from '../machine/task.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import { ownersInBoth } from '../membership/rings.ts'
 import { indexedKeys } from '../partition/index-rows.ts'
-import { ownersOwed } from '../partition/routing.ts'
+import { ownersOf, ownersOwed, partitionOfKey, positionOf } from '../partition/routing.ts'
 import { withoutBuried } from '../replica/buried-writes.ts'
 import { graveRange, gravesIn, markBytes, markOf } from '../replica/grave-rows.ts'
 import type { Graves } from '../replica/graves.ts'
@@ -32,6 +33,7 @@ const exchangeMs = { look: 5000, soon: 50, reply: 2000 } as const
 /** Partitions that are fetched side by side. */
 const fetchesMax = 8
 const catchUpAttemptsMax = 3
+const highestHash: Uint8Array = new Uint8Array(8).fill(0xff)
 const noBytes: Uint8Array = new Uint8Array(0)
 
 export interface GraveExchangeParts extends CompletionParts {
@@ -108,9 +110,8 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   /** Replies with the graves of one page that the other peer lacks. */
   *give(to: PeerId, { id, partition, after, until, known }: MessageOf<'fetch-graves'>): Task {
     if (partition >= this.parts.routing.ring().partitions) return
-    const page = yield* this.#page(partition, after)
-    if (page === undefined) return
-    const asked = page.filter(({ key }) => until.length === 0 || compareBytes(key, until) <= 0)
+    const asked = yield* this.#page(partition, after, until)
+    if (asked === undefined) return
     const theirs = new Set(
       Array.from({ length: known.length / markBytes }, (_, at) => toMapKey(known.subarray(at * markBytes, (at + 1) * markBytes)))
     )
@@ -137,6 +138,21 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
       .map(grave => ({ ...grave, dugMs: Math.min(grave.dugMs, time.at(this.io.now)) }))
     if (sound.length === 0) return true
     return (yield* all(sound, grave => this.#dropBuried(grave))).every(Boolean) && (yield* this.parts.graves.add(sound)) === 'stored'
+  }
+
+  /** The tombstones in the graves of a key, as the first owner that answers has them. */
+  *ofOwners(key: Uint8Array): Task<readonly StoredRecord[]> {
+    const { routing, rpc } = this.parts
+    const owners = ownersOf(routing, key)
+    const after = concatBytes(prefixes.grave, positionOf(key))
+    if (owners.includes(routing.self))
+      return gravesIn((yield* this.io.scan({ prefix: after, limit: graveBatchMax })) ?? []).map(({ record }) => record)
+    const asked = { partition: partitionOfKey(routing.ring(), key), after, until: concatBytes(after, highestHash), known: noBytes }
+    for (const owner of owners.filter(each => this.#keepsGraves(each))) {
+      const reply = yield* rpc.call(owner, id => ({ type: 'fetch-graves', id, ...asked }), 'fetched-graves', exchangeMs.reply)
+      if (typeof reply !== 'string') return reply.graves.map(({ record }) => record)
+    }
+    return []
   }
 
   *#catchUpWith(owner: PeerId, partitions: readonly number[]): Task {
@@ -239,9 +255,11 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     return true
   }
 
-  #page(partition: number, after: Uint8Array): Task<readonly ScannedRow[] | undefined> {
+  /** The first rows of a partition that lie after `after`, up to and including `until`. An empty bound is none. */
+  #page(partition: number, after: Uint8Array, until = noBytes): Task<readonly ScannedRow[] | undefined> {
     const range = graveRange(partition, this.parts.routing.ring().partitions)
-    return this.io.scan({ ...range, after: compareBytes(after, range.after) > 0 ? after : range.after, limit: graveBatchMax })
+    const before = until.length === 0 ? range.before : concatBytes(until, Uint8Array.of(0))
+    return this.io.scan({ ...range, after: compareBytes(after, range.after) > 0 ? after : range.after, before, limit: graveBatchMax })
   }
 
   *#dropHandedOver(): Task {

@@ -7,7 +7,7 @@ import { roomKey } from '../../core/room-key.ts'
 import type { ClientMessage, KeyCopy } from '../wire/messages.ts'
 import { isMintedBy } from './client-writes.ts'
 
-export type ClientRequest = Exclude<ClientMessage, { readonly type: 'ping' | 'view-summary' | 'view-records' | 'tickets' }>
+export type ClientRequest = Exclude<ClientMessage, { readonly type: 'ping' | 'view-summary' | 'view-records' | 'tickets' | 'recognise' }>
 
 export function isGranted(grants: readonly Grant[], request: ClientRequest): boolean {
   switch (request.type) {

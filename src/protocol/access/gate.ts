@@ -39,6 +39,7 @@ export interface GateParts {
   readonly self: PeerId
   readonly membership: Membership
   readonly revocations: { has(peer: PeerId): boolean }
+  readonly recognition: { answer(from: PeerId, question: MessageOf<'recognise'>): void }
   readonly absence: { pinged(from: PeerId, ping: MessageOf<'ping'>): void }
 }
 
@@ -180,6 +181,7 @@ export class Gate extends Machine<GateParts> {
     if (message.type === 'tickets') this.renewed(from, message.ticket)
     else if (message.type === 'ping') this.parts.absence.pinged(from, { ...message, timeMs: 0, missed: [] })
     else if (message.type === 'view-summary' || message.type === 'view-records') this.parts.membership.answerClient(from, message)
+    else if (message.type === 'recognise') this.parts.recognition.answer(from, message)
     else if (isGranted(this.#termsOfClient(from)?.grants ?? [], message)) return message
     else {
       this.io.count('refused.ERR_FORBIDDEN')

@@ -16,14 +16,14 @@ import { checkTicket, clockSkewMsMax } from '../../core/members/ticket.ts'
 import type { ScannedRow } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { metaKey } from '../machine/storage-layout.ts'
-import { Semaphore, spawn, type Task } from '../machine/task.ts'
+import { Semaphore, spawn, wait, type Task } from '../machine/task.ts'
 import { MemberKeeper, type MemberRows } from '../membership/member-keeper.ts'
 import { rowCodec } from '../wire/fields.ts'
 import { parts as wireParts, ticketsOf, type MessageOf, type Revocation } from '../wire/messages.ts'
 import type { Gate, GateOptions, GateParts } from './gate.ts'
 
 const compareEveryMs = 2000
-const row = rowCodec('a revocation', wireParts.Revocation)
+export const revocationRow = rowCodec('a revocation', wireParts.Revocation)
 
 /** Without a peer, the prefix of all such rows. */
 export function revocationKey(peer = ''): Uint8Array {
@@ -56,7 +56,7 @@ export class Revocations extends Machine<RevocationsParts> {
   constructor(parts: RevocationsParts, options: RevocationsOptions) {
     super(parts)
     this.#options = options
-    for (const revocation of (options.revocationRows ?? []).flatMap(({ value }) => row.decode(value) ?? [])) this.#add(revocation)
+    for (const revocation of (options.revocationRows ?? []).flatMap(({ value }) => revocationRow.decode(value) ?? [])) this.#add(revocation)
   }
 
   has(peer: PeerId): boolean {
@@ -92,6 +92,14 @@ export class Revocations extends Machine<RevocationsParts> {
       if (membership.view.present.length === 1 && membership.record?.durable === true)
         this.io.at(0, () => waiter.end(this.#keeper.isKept(peer)))
     })
+  }
+
+  /** Takes revocations from a backup, and passes them on. Returns how many are not valid in this cluster. */
+  *restore(revocations: readonly Revocation[]): Task<number> {
+    if (this.parts.gate.isOpen) return revocations.length
+    const { valid, refused } = yield* this.#checking.run(this.#checked(revocations))
+    yield* wait(written => this.#take(valid, written))
+    return refused
   }
 
   connected(peer: PeerId): void {
@@ -144,17 +152,22 @@ export class Revocations extends Machine<RevocationsParts> {
       this.io.send(to, ticketsOf({ revocations: revocations.slice(at, at + revocationBatchMax) }), lane)
   }
 
-  /** One in each step, because a signature takes milliseconds in a browser. */
   *#check(revocations: readonly Revocation[]): Task {
+    this.#take((yield* this.#checked(revocations)).valid)
+  }
+
+  /** Judges those that are new. One in each step, because a signature takes milliseconds in a browser. */
+  *#checked(revocations: readonly Revocation[]): Task<{ readonly valid: readonly Revocation[]; readonly refused: number }> {
     const valid: Revocation[] = []
-    for (const revocation of revocations.filter(each => this.#isNews(each))) {
+    const news = revocations.filter(each => this.#isNews(each))
+    for (const revocation of news) {
       // A copy, because it outlives its frame.
       if (this.#isValid(revocation))
         valid.push({ ...revocation, signature: revocation.signature.slice(), ticket: revocation.ticket.slice() })
       else this.io.count('refused.ERR_FORBIDDEN')
       yield* this.io.sleep(0)
     }
-    this.#take(valid)
+    return { valid, refused: news.length - valid.length }
   }
 
   /** It stays valid when its issuer's ticket expires or is revoked. Otherwise new members would let revoked peers in. */
@@ -186,7 +199,7 @@ export class Revocations extends Machine<RevocationsParts> {
       const forgotten = this.#add(revocation)
       if (forgotten === peer) continue
       if (forgotten !== undefined) rows.push({ peer: forgotten, batch: [{ type: 'delete', key: revocationKey(forgotten) }] })
-      rows.push({ peer, batch: [{ type: 'put', key: revocationKey(peer), value: row.encode(revocation) }] })
+      rows.push({ peer, batch: [{ type: 'put', key: revocationKey(peer), value: revocationRow.encode(revocation) }] })
       news.push(revocation)
       this.#lockOut(peer)
       this.io.report({ type: 'revoked', peer })

@@ -84,6 +84,8 @@ export type ProtocolEvent =
   | { readonly type: 'members-changed'; readonly peers: readonly PeerId[] }
   /** Views were exchanged with another member for the first time since the start. */
   | { readonly type: 'members-known' }
+  /** This device has met a new cluster of its name, and has forgotten so many members of the old one. */
+  | { readonly type: 'cluster-rebuilt'; readonly forgotten: number }
   | { readonly type: 'ring-changed' }
   /** A reachable owner goes on refusing the copies that it is owed. */
   | { readonly type: 'hints-refused'; readonly target: PeerId; readonly count: number }

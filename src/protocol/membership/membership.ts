@@ -83,6 +83,7 @@ export interface MembershipParts {
   readonly detector: Pick<FailureDetector, 'connectedPeers' | 'ping'>
   readonly neighbourhood: Pick<Neighbourhood, 'neighbours'>
   readonly clientViews: { takesTurn(neighbour: PeerId): boolean }
+  readonly recognition: { ignores(record: MemberRecord): boolean }
   readonly departure: { heard(from: PeerId): void }
   readonly gate: { readonly isClient: boolean; accepts(record: MemberRecord): boolean; isOperator(ticket: Uint8Array | undefined): boolean }
   /** This peer is joining, and has exchanged views with a member: it knows the ring. */
@@ -219,6 +220,15 @@ export class Membership extends Machine<MembershipParts> {
     this.compare(peer)
   }
 
+  /** These members were of a cluster that is no more (`recognition.ts`). This peer joins the new one as if it had never met a member. */
+  forget(peers: readonly PeerId[]): void {
+    this.#firstExchange = { with: undefined }
+    if (this.#own.status === 'up') this.setStatus('joining')
+    for (const peer of peers) this.#view = this.#view.without(peer)
+    this.#keeper.keep(peers.map(noRow))
+    this.parts.membersChanged(peers)
+  }
+
   /** Begins a view exchange, unless the member has left. */
   compare(peer: PeerId): void {
     if (this.#view.get(peer)?.status !== 'left') this.io.send(peer, viewDigest(this.shared))
@@ -230,7 +240,7 @@ export class Membership extends Machine<MembershipParts> {
     try {
       const record = (this.#options.recordOf ?? decodeMember)(bytes)
       // A full view here is not the sender's fault.
-      if (isPassing(record) || !hasRoomFor(this.#view, record)) return 'ignore'
+      if (isPassing(record) || !hasRoomFor(this.#view, record) || this.parts.recognition.ignores(record)) return 'ignore'
       const known = this.#view.get(record.peerId)
       // Known and outdated records need no signature check.
       if (known === record || (known !== undefined && equalBytes(encodeMember(known), bytes))) return 'accept'

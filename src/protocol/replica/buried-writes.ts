@@ -2,8 +2,22 @@
  * What graves (`graves.ts`) mean for a record. A write is *buried* if a reaped tombstone had superseded it. Such a write never counts
  * again, whoever brings it. Every other write of the same record counts, because it may be the only copy.
  */
+import { toHex } from '../../core/bytes.ts'
+import { encodeUtf8 } from '../../core/codec.ts'
+import { sha256 } from '../../core/hash.ts'
+import { actorOf, writerOf, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
 import { covers, joinContexts } from '../../core/versions/causal-context.ts'
-import { mergeRecords, writeOf, type Seen, type Sibling, type StoredRecord } from '../../core/versions/record.ts'
+import { formatDot } from '../../core/versions/dot.ts'
+import { isAtHand, siblingsAlone } from '../../core/versions/record-values.ts'
+import {
+  maximalSiblings,
+  mergeRecords,
+  nothingSuperseded,
+  writeOf,
+  type Seen,
+  type Sibling,
+  type StoredRecord
+} from '../../core/versions/record.ts'
 import type { LocalRow } from '../machine/storage-layout.ts'
 import type { PutCall } from '../wire/messages.ts'
 
@@ -34,6 +48,25 @@ export function recordForRetry(row: LocalRow | undefined, { request }: PutCall, 
 /** A new dot must not be among these events. Only a forged context can have put a dot that is yet to be minted into a grave. */
 export function takenDots({ context }: Seen, graves: readonly StoredRecord[]): Seen['context'] {
   return graves.reduce((all, grave) => joinContexts(all, grave.context), context)
+}
+
+/**
+ * For a caller who wants deleted values back: the record without its buried values, and each of these as a new write. The new names follow
+ * from the old ones, so a value that is brought back twice is there once.
+ */
+export function renewed(record: StoredRecord, graves: readonly StoredRecord[]): readonly StoredRecord[] {
+  const rest = withoutBuried(record, graves)
+  if (rest === record) return [record]
+  const renamed = (sibling: Sibling): Sibling => (isBuried(sibling, graves) ? renamed(underNewName(sibling)) : sibling)
+  const buried = maximalSiblings(record).filter(sibling => isAtHand(sibling) && isBuried(sibling, graves))
+  return [...(rest.siblings.length === 0 ? [] : [rest]), ...buried.map(sibling => siblingsAlone([renamed(sibling)]))]
+}
+
+/** The request keeps its writer and the checksum of its value. */
+function underNewName(sibling: Sibling): Sibling {
+  const hash = toHex(sha256(encodeUtf8(`dynamesh renewed ${formatDot(sibling.dot)}`)))
+  const request = (writerOf(sibling.request) + hash.slice(16, 24) + sibling.request.slice(24)) as RequestId
+  return { ...sibling, dot: { actor: actorOf(hash.slice(0, 16) as ReplicaId, 1), counter: 1 }, request, superseded: nothingSuperseded }
 }
 
 /** A retried write may have a second dot, which no context covers. So the request counts too. */

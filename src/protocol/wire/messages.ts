@@ -486,6 +486,19 @@ export const messages = {
   ),
   /** Records that the receiver lacks, and members whose records the sender wants. */
   'view-records': message(20, 'anyone', { records: list(member), wanted: peers(2) }),
+  /** Version 2. A device asks whether the receiver is of its cluster, before it takes the record of a server that it does not know. */
+  recognise: message(124, 'anyone', {
+    id: id(),
+    /** The durable members in the sender's view that have not gone. */
+    servers: peers(2)
+  }),
+  recognised: message(125, 'asked', {
+    id: id(),
+    /** The sender has heard of one of these servers, or knows no server that is up. */
+    isSame: bool(2),
+    /** The sender is a server that is up, or is connected to one. */
+    hasServer: bool(3)
+  }),
   /** News of who may get in. Of a client, only its ticket counts. */
   tickets: message(21, 'anyone', {
     /** Replaces the one in the sender's hello. */

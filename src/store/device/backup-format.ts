@@ -1,5 +1,6 @@
 /**
- * The bytes of a backup: a line that names the format, a head, blocks of copies, and an empty block as the end.
+ * The bytes of a backup: a line that names the format, a head, blocks, and an empty block as the end. In format 1 the blocks have only
+ * copies. Format 2 adds blocks of revocations and of graves.
  *
  * Head and blocks are frames: a length (4 bytes, big-endian), a protobuf message, and a SHA-256 that also covers all frames before. So
  * damage, and frames that are missing or out of order, are found before a copy is used. It does not protect against forgery.
@@ -10,7 +11,7 @@ import { StoreError } from '../../core/errors.ts'
 import { sha256 } from '../../core/hash.ts'
 import { backupBlockCopiesMax, frameBytesMax, nameBytesMax } from '../../core/limits.ts'
 import { bool, codecOf, list, needed, part, rowCodec, text, uint, word } from '../../protocol/wire/fields.ts'
-import { parts, type KeyCopy } from '../../protocol/wire/messages.ts'
+import { graveCodec, parts, type Grave, type KeyCopy, type Revocation } from '../../protocol/wire/messages.ts'
 import { chunksOf } from './backup-source.ts'
 import type { BackupSource } from '../api/device.ts'
 
@@ -29,14 +30,26 @@ export interface BackupEntry extends KeyCopy {
   readonly isContinued: boolean
 }
 
-const firstLine = encodeUtf8('dynamesh backup 1\n')
+export interface BackupBlock {
+  readonly entries: readonly BackupEntry[]
+  readonly revocations: readonly Revocation[]
+  readonly graves: readonly Grave[]
+}
+
+const firstLine = encodeUtf8('dynamesh backup 2\n')
+const readableLines = [encodeUtf8('dynamesh backup 1\n'), firstLine]
+const emptyBlock: BackupBlock = { entries: [], revocations: [], graves: [] }
 const headCodec = rowCodec('a head', { cluster: needed(text(1, nameBytesMax)), wallMs: uint(2), clusterMs: uint(3), copies: uint(4) })
 const entryCodec = codecOf('a copy', {
   ...parts.KeyCopy,
   kind: word<BackupEntry['kind']>(3, ['replica', 'unsent', 'kept']),
   isContinued: bool(4)
 })
-const blockCodec = rowCodec('a block', { entries: list(part(1, 'Entry', entryCodec), backupBlockCopiesMax) })
+const blockCodec = rowCodec('a block', {
+  entries: list(part(1, 'Entry', entryCodec), backupBlockCopiesMax),
+  revocations: list(part(2, 'Revocation', codecOf('a revocation', parts.Revocation)), backupBlockCopiesMax),
+  graves: list(part(3, 'Grave', graveCodec), backupBlockCopiesMax)
+})
 
 export function copiesIn(entries: readonly BackupEntry[]): number {
   return entries.filter(({ isContinued }) => !isContinued).length
@@ -53,9 +66,9 @@ export class BackupWriter {
     return new Uint8Array(concatBytes(firstLine, this.#frame(headCodec.encode(head))))
   }
 
-  /** A block without entries ends the backup. */
-  block(entries: readonly BackupEntry[]): Uint8Array<ArrayBuffer> {
-    return this.#frame(blockCodec.encode({ entries }))
+  /** An empty block ends the backup. */
+  block(entries: readonly BackupEntry[], others: Partial<Omit<BackupBlock, 'entries'>> = {}): Uint8Array<ArrayBuffer> {
+    return this.#frame(blockCodec.encode({ ...emptyBlock, ...others, entries }))
   }
 
   #frame(body: Uint8Array): Uint8Array<ArrayBuffer> {
@@ -69,21 +82,21 @@ export class BackupWriter {
 }
 
 /**
- * The checked blocks of a backup, each with the head. The first has no entries.
+ * The checked blocks of a backup, each with the head. The first is empty.
  *
  * @throws `ERR_BACKUP_CORRUPT`; `ERR_OPTIONS` for a source that gives no bytes; `ERR_IO` when it fails
  */
-export async function* readBackup(source: BackupSource): AsyncGenerator<{ head: BackupHead; entries: readonly BackupEntry[] }> {
+export async function* readBackup(source: BackupSource): AsyncGenerator<BackupBlock & { readonly head: BackupHead }> {
   const chunks = chunksOf(source)
   const input = new FrameReader(chunks)
   try {
-    const start = await input.take(firstLine.length)
-    if (!equalBytes(start, firstLine))
+    const start = await input.firstLine()
+    if (!readableLines.some(line => equalBytes(start, line)))
       throw new StoreError('ERR_BACKUP_CORRUPT', foreignStart(start), { details: { offset: start.length } })
     const head = headCodec.decode(await input.frame()) ?? input.fail('has a malformed head')
-    yield { head, entries: [] }
+    yield { head, ...emptyBlock }
     for (let body = await input.frame(); body.length > 0; body = await input.frame())
-      yield { head, entries: blockCodec.decode(body)?.entries ?? input.fail('has a malformed block') }
+      yield { head, ...(blockCodec.decode(body) ?? input.fail('has a malformed block')) }
     if (await input.hasMore()) input.fail('goes on after its end')
   } finally {
     await chunks.return()
@@ -121,6 +134,12 @@ class FrameReader {
 
   constructor(chunks: AsyncIterator<Uint8Array, void>) {
     this.#chunks = chunks
+  }
+
+  /** The checksums begin with it. */
+  async firstLine(): Promise<Uint8Array> {
+    this.#sum = await this.take(firstLine.length)
+    return this.#sum
   }
 
   async frame(): Promise<Uint8Array> {

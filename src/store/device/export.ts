@@ -1,4 +1,4 @@
-/** Writes a backup. It holds only records: nothing in it names the peer, so no restore can reuse an identity or a counter. */
+/** Writes a backup. It holds records, graves and revocations, and nothing of the peer's own state, so no restore can reuse an identity or a counter. */
 import { equalBytes } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { backupBlockBytes, backupBlockCopiesMax } from '../../core/limits.ts'
@@ -10,6 +10,7 @@ import { valueRowsOf, withStoredValues } from '../../protocol/replica/value-rows
 import { intactRows } from '../disk/intact-rows.ts'
 import { decodeKept } from '../local/kept-rows.ts'
 import { BackupWriter, copiesIn, type BackupEntry } from './backup-format.ts'
+import { stateBlocks } from './backup-state.ts'
 import type { Run } from '../engine/run.ts'
 import { pause } from '../runtime/wait.ts'
 import type { KeptCopies } from '../local/kept-copies.ts'
@@ -23,6 +24,7 @@ export async function* exportBackup(run: Run, kept: KeptCopies): AsyncGenerator<
   // A closed peer has missed deletes already, so its backup is stale from the start.
   const clusterMs = protocol.isClosed ? 0 : protocol.clusterMs
   yield writer.head({ cluster: options.cluster, wallMs: Math.max(Math.floor(clock.wallMs()), 0), clusterMs, copies })
+  yield* stateBlocks(run.storage, writer)
   let [copiesDone, bytes] = [0, 0]
   const block: BackupEntry[] = []
   for await (const entry of entriesOf(run, kept)) {

@@ -1,6 +1,7 @@
 /**
  * Reads a backup into the cluster. Each copy is merged here with a hint for every other owner, and hinted handoff does the rest. No dot
- * is minted, so whatever superseded a value since still supersedes it. Only a delete that was reaped cannot: see `ImportOptions.stale`.
+ * is minted, so whatever superseded a value since still supersedes it. So does a delete that was reaped, while the owners have its
+ * grave: see `ImportOptions.stale`.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { transferHintsMax } from '../../core/limits.ts'
@@ -8,31 +9,37 @@ import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { copiesIn, readBackup, type BackupEntry, type BackupHead } from './backup-format.ts'
 import type { BackupSource, ImportOptions, ImportResult } from '../api/device.ts'
 import type { Run } from '../engine/run.ts'
+import { gravesDelivered, restoreGraves, restoreRevocations, unburied } from '../engine/backed-up-state.ts'
 import { delivered, mergeAll } from '../engine/foreign-copies.ts'
 
 export async function importBackup(parts: Run, source: BackupSource, { stale, signal }: ImportOptions): Promise<ImportResult> {
   if (parts.protocol.isClient)
     throw new StoreError('ERR_FORBIDDEN', 'Owners take only its own writes from a client. Import the backup through a server.')
   let [copies, skipped] = [0, 0]
+  let hasBegun = false
   let isOld: boolean | undefined
   const tell = (total: number): void =>
     parts.events.emit('backup:progress', { direction: 'import', copiesDone: copies + skipped, copies: total })
   try {
-    for await (const { head, entries } of readBackup(source)) {
+    for await (const { head, entries, revocations, graves } of readBackup(source)) {
       isOld ??= checkHead(parts, head, stale)
+      await restoreRevocations(parts, revocations, signal)
+      await restoreGraves(parts, graves, signal)
+      hasBegun ||= revocations.length + graves.length > 0
       const taken = stale === 'restore' ? entries : withoutStale(parts, entries, isOld)
       copies += copiesIn(taken)
       skipped += copiesIn(entries) - copiesIn(taken)
-      await mergeAll(parts, taken, signal)
+      await mergeAll(parts, stale === 'restore' ? await unburied(parts, taken, signal) : taken, signal)
       tell(Math.max(head.copies, copies + skipped + 1))
       await delivered(parts, transferHintsMax, signal)
     }
   } catch (error) {
-    if (!isStoreError(error) || copies === 0) throw error
+    if (!isStoreError(error) || (copies === 0 && !hasBegun)) throw error
     const message = `${error.message} A part of the backup may have been merged; importing it again is safe.`
     throw new StoreError(error.code, message, { outcome: 'indeterminate', details: error.details, cause: error })
   }
   await delivered(parts, 0, signal)
+  await gravesDelivered(parts, signal)
   tell(copies + skipped)
   return { copies, skipped }
 }

@@ -91,6 +91,10 @@ export function reporter(
       case 'members-known':
         connectivity.changed()
         return events.emit('members:known', { members: ringPeer.view.size })
+      case 'cluster-rebuilt':
+        return options.logger.warn('The servers that this device knew are gone, and it has joined the new cluster of that name.', {
+          forgottenMembers: event.forgotten
+        })
       case 'revoked':
         return events.emit('peer:revoked', { peer: event.peer })
       case 'ring-changed':

@@ -22,7 +22,9 @@ function backupOf(block: Uint8Array): Uint8Array {
 async function blockOf(backup: Uint8Array): Promise<Uint8Array> {
   const read = []
   for await (const block of readBackup(backup)) read.push(block)
-  return new BackupWriter().block(read.flatMap(({ entries }) => entries)).subarray(4, -32)
+  const others = { revocations: read.flatMap(({ revocations }) => revocations), graves: read.flatMap(({ graves }) => graves) }
+  const entries = read.flatMap(block => block.entries)
+  return new BackupWriter().block(entries, others).subarray(4, -32)
 }
 
 export const targets: readonly Target[] = [

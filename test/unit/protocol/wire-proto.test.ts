@@ -107,6 +107,8 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
   },
   ping: { type: 'ping', id: 5, timeMs: 90_000_000, missed: [ada] },
   pong: { type: 'pong', id: 5, timeMs: 1, mayVouch: true, seen: [ada, ben], gaps: new Set([3]), gravesMs: 1 },
+  recognise: { type: 'recognise', id: 5, servers: [ada, ben] },
+  recognised: { type: 'recognised', id: 5, isSame: true, hasServer: true },
   'compare-graves': { type: 'compare-graves', id: 5, sums: [{ partition: 3, sum: 2 ** 47 }] },
   'compared-graves': { type: 'compared-graves', id: 5, sums: [{ partition: 3, sum: 1 }], lacking: new Set([3]) },
   'fetch-graves': { type: 'fetch-graves', id: 5, partition: 3, after: key, until: key, known: new Uint8Array(12).fill(3) },

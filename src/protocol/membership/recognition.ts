@@ -1,0 +1,141 @@
+/**
+ * Lets a device recognise that its cluster was rebuilt. The new servers have the old name and key, so they admit it. But its view is full
+ * of servers that are gone for good. It would wait for these, and a member would give them partitions in the new ring.
+ *
+ * Servers remember each other even after they have left. So two views that have no server in common are of two clusters. Before a device
+ * takes the record of an unknown server, it asks the sender about the servers that it knows. If the sender knows none and reaches a server
+ * of its own, while the device reaches none, then the device forgets its members. It keeps its copies and writes, and joins like a newcomer.
+ *
+ * Nobody is evicted. If the old servers turn up after all, they meet the device, and the two clusters become one.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import { messageEntriesMax } from '../../core/limits.ts'
+import type { MemberRecord } from '../../core/members/member-record.ts'
+import { Machine, type Io } from '../machine/io.ts'
+import { spawn, type Task } from '../machine/task.ts'
+import type { MessageOf } from '../wire/messages.ts'
+import type { WireVersions } from '../wire/versions.ts'
+import type { FailureDetector } from './failure-detector.ts'
+import type { Membership } from './membership.ts'
+import type { Rpc } from './rpc.ts'
+
+/** The time for a reply, and the pause before a server of another cluster is asked again. */
+const askMs = 1000
+
+export interface RecognitionParts {
+  readonly io: Io
+  readonly self: PeerId
+  readonly membership: Membership
+  readonly detector: FailureDetector
+  readonly rpc: Rpc
+  readonly wireVersions: WireVersions
+}
+
+export class Recognition extends Machine<RecognitionParts> {
+  /** Connected peers whose records may be taken. */
+  readonly #recognised = new Set<PeerId>()
+  /** Connected servers that are not in the view yet, with the records from their hellos. */
+  readonly #waiting = new Map<PeerId, MemberRecord>()
+  readonly #asked = new Set<PeerId>()
+
+  /** Passes a new connection on to the membership, at once unless it is to an unknown server. */
+  connected(peer: PeerId, record: MemberRecord | undefined): void {
+    this.disconnected(peer)
+    if (record === undefined || this.#mayTake(peer, [record])) return this.parts.membership.connected(peer, record)
+    this.#waiting.set(peer, record)
+    this.#ask(peer)
+  }
+
+  disconnected(peer: PeerId): void {
+    this.#recognised.delete(peer)
+    this.#waiting.delete(peer)
+  }
+
+  /** Passes a part of a view exchange on to the membership. What is held back comes again with the next exchange. */
+  receive(from: PeerId, message: MessageOf<'view-summary' | 'view-records'>): void {
+    if (this.#waiting.has(from)) return
+    if (message.type === 'view-records' && !this.#mayTake(from, message.records)) this.#ask(from)
+    else this.parts.membership.receive(from, message)
+  }
+
+  /** A device that reaches none of its servers does not learn of another one by gossip, which has no sender to ask. */
+  ignores(record: MemberRecord): boolean {
+    if (!this.#isUnknownServer(record) || !this.#isDevice) return false
+    const servers = this.#servers()
+    return servers.length > 0 && !servers.some(({ peerId }) => this.#reaches(peerId))
+  }
+
+  answer(from: PeerId, { id, servers }: MessageOf<'recognise'>): void {
+    // A server that is still joining has founded nothing. It may have met this device before any other member.
+    const serving = this.#servers().filter(({ status }) => status !== 'joining')
+    const isSame = serving.length === 0 || servers.some(server => this.parts.membership.view.get(server) !== undefined)
+    this.io.send(from, { type: 'recognised', id, isSame, hasServer: serving.some(({ peerId }) => this.#reaches(peerId)) })
+  }
+
+  #mayTake(from: PeerId, records: readonly MemberRecord[]): boolean {
+    const { membership, wireVersions } = this.parts
+    if (!this.#isDevice || !records.some(record => this.#isUnknownServer(record)) || this.#recognised.has(from)) return true
+    return membership.view.get(from)?.durable === true || wireVersions.with(from) < 2 || this.#servers().length === 0
+  }
+
+  #ask(peer: PeerId): void {
+    if (this.#asked.has(peer)) return
+    this.#asked.add(peer)
+    spawn(this.#askUntilKnown(peer), () => this.#asked.delete(peer))
+  }
+
+  *#askUntilKnown(peer: PeerId): Task {
+    do {
+      const { view } = this.parts.membership
+      const servers = this.#servers().map(({ peerId }) => peerId)
+      const question = (id: number): MessageOf<'recognise'> => ({ type: 'recognise', id, servers: servers.slice(0, messageEntriesMax) })
+      const reply = yield* this.parts.rpc.call(peer, question, 'recognised', askMs)
+      // A reply about other servers than those known by now says nothing.
+      if (typeof reply === 'string' || view.present !== this.parts.membership.view.present) yield* this.io.sleep(askMs / 10)
+      else if (this.#judge(peer, servers, reply)) return
+      else yield* this.io.sleep(askMs)
+    } while (this.#waiting.has(peer))
+  }
+
+  /** True if the peer's records count from now on. */
+  #judge(peer: PeerId, servers: readonly PeerId[], { isSame, hasServer }: MessageOf<'recognised'>): boolean {
+    const { membership, detector } = this.parts
+    if (!detector.isConnected(peer) || !(isSame || hasServer)) return false
+    if (!isSame && servers.length > 0 && !servers.some(server => this.#reaches(server))) {
+      if (servers.some(server => detector.isAwaited(server))) return false
+      this.#forgetMembers()
+    }
+    const record = this.#waiting.get(peer)
+    this.#waiting.delete(peer)
+    this.#recognised.add(peer)
+    membership.connected(peer, record)
+    return true
+  }
+
+  #forgetMembers(): void {
+    const { membership, detector } = this.parts
+    const gone = membership.view.all().flatMap(({ peerId }) => (this.#reaches(peerId) ? [] : [peerId]))
+    this.#recognised.clear()
+    membership.forget(gone)
+    for (const peer of gone) detector.forget(peer)
+    this.io.report({ type: 'cluster-rebuilt', forgotten: gone.length })
+  }
+
+  get #isDevice(): boolean {
+    return this.parts.membership.record?.durable === false
+  }
+
+  #isUnknownServer({ durable, peerId }: MemberRecord): boolean {
+    return durable && this.parts.membership.view.get(peerId) === undefined
+  }
+
+  /** The durable members that have not gone. */
+  #servers(): readonly MemberRecord[] {
+    const { view } = this.parts.membership
+    return view.present.flatMap(peer => view.get(peer) ?? []).filter(({ durable }) => durable)
+  }
+
+  #reaches(peer: PeerId): boolean {
+    return peer === this.parts.self || this.parts.detector.isConnected(peer)
+  }
+}
