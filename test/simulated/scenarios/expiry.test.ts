@@ -1,7 +1,7 @@
 /** Values with `expiresAt`, under wrong clocks, partitions and restarts. */
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { json } from '../../../src/entry/public.ts'
+import { json, set, type Peer } from '../../../src/entry/public.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, addTab, clusterOf, cutOff, holders } from '../../setup/cast.ts'
@@ -101,6 +101,103 @@ test('concurrent values expire together, so the loser of last-write-wins never c
   expect(await cluster.ask(ada, () => notes.get('a'))).toMatchObject({ value: 'brief' })
   await runTo(25_000)
   expect((await cluster.ask(ada, () => notes.get('a'))).values).toEqual([])
+})
+
+describe('a cart that expires', () => {
+  const carts = (peer: Peer) => peer.collection('carts', { of: set() })
+
+  async function withCart(skewMs = 0) {
+    const cluster = await clusterOf(1)
+    const phone = await addTab(cluster, 1)
+    cluster.peer(phone).clock.wallSkewMs += skewMs
+    await cluster.run(5000)
+    const expiresAt = cluster.peer(ada).clock.wallMs() + 60_000
+    await cluster.ask(phone, peer => carts(peer).put('mine', ['milk'], { expiresAt }))
+    const add = (at: PeerId, item: string) => cluster.ask(at, peer => carts(peer).update('mine', (cart = []) => [...cart, item]))
+    const cartAt = async (at: PeerId) => (await cluster.ask(at, peer => carts(peer).get('mine'))).value
+    const heal = async (): Promise<void> => {
+      cluster.heal()
+      await cluster.run(30_000)
+    }
+    return { cluster, phone, add, cartAt, heal }
+  }
+
+  test.each([0, yearMs])(
+    'is gone for every reader of an offline phone, and an edit begins a new one (clock ahead by %i ms)',
+    async skewMs => {
+      const { cluster, phone, add, cartAt, heal } = await withCart(skewMs)
+      const [list, entry] = await cluster.ask(phone, async peer => [carts(peer).live(), carts(peer).liveEntry('mine')] as const)
+      for (const live of [list, entry]) live.subscribe(() => undefined)
+      const readers = async () => [
+        await cartAt(phone),
+        (await cluster.ask(phone, peer => carts(peer).entries())).entries[0]?.value,
+        list.snapshot().entries[0]?.value,
+        entry.snapshot().value
+      ]
+      await cluster.run(2000)
+      await cutOff(cluster, phone)
+      await cluster.run(20_000)
+      expect(await readers()).toEqual([['milk'], ['milk'], ['milk'], ['milk']])
+      await cluster.run(45_000)
+      expect(await readers()).toEqual([undefined, undefined, undefined, undefined])
+      await add(phone, 'bread')
+      await heal()
+      expect(await cartAt(ada)).toEqual(['bread'])
+    }
+  )
+
+  test('is kept by a phone whose date is wrong, also after a reload without a network', async () => {
+    const { cluster, phone, add, cartAt, heal } = await withCart(yearMs)
+    await add(phone, 'tea')
+    await cutOff(cluster, phone)
+    await cluster.restart(phone)
+    await add(phone, 'bread')
+    cluster.heal()
+    await cluster.run(15_000)
+    expect(await cartAt(ada)).toEqual(['bread', 'milk', 'tea'])
+    await heal()
+    await cluster.run(15_000)
+    expect(await cartAt(ada)).toBeUndefined()
+  })
+
+  test('is overdue on a phone that wakes up without a network', async () => {
+    const { cluster, phone, add, cartAt, heal } = await withCart()
+    await cluster.ask(phone, async peer =>
+      carts(peer)
+        .liveEntry('mine')
+        .subscribe(() => undefined)
+    )
+    await cluster.run(2000)
+    cluster.peer(phone).pause(100_000, 'asleep')
+    await cutOff(cluster, phone)
+    await cluster.run(100_000)
+    await add(phone, 'bread')
+    await heal()
+    expect(await cartAt(ada)).toEqual(['bread'])
+  })
+
+  test.each([
+    ['expires with it', undefined],
+    ['does not bring it back into a new cart', ['tea']]
+  ])('takes an offline edit that was made in time and arrives late, which %s', async (_what, newCart) => {
+    const { cluster, phone, add, cartAt, heal } = await withCart()
+    await cutOff(cluster, phone)
+    await add(phone, 'bread')
+    await cluster.run(70_000)
+    if (newCart !== undefined) await add(ada, 'tea')
+    await heal()
+    expect([await cartAt(ada), await cartAt(phone)]).toEqual([newCart, newCart])
+  })
+
+  test('keeps an offline edit that arrives late, if its time was extended', async () => {
+    const { cluster, phone, add, cartAt, heal } = await withCart()
+    await cutOff(cluster, phone)
+    await add(phone, 'bread')
+    await cluster.ask(ada, peer => carts(peer).update('mine', cart => cart, { expiresAt: Infinity }))
+    await cluster.run(70_000)
+    await heal()
+    expect(await cartAt(ada)).toEqual(['bread', 'milk'])
+  })
 })
 
 test('a time in seconds is refused', async () => {

@@ -12,7 +12,6 @@ import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { hasSeen, isRetired } from './actors.ts'
 import { actorsIn, byTime, childOf, emptyNode, holds, isEntry, isMember, withChildren, withEachChild, type DotStore } from './dot-store.ts'
 import { removedAtVersion, removedInside } from './removals.ts'
-import { withoutIdleActors } from './retirement.ts'
 import { upgradersOf, withOneUpgrade, withUpgradesRecognised } from './upgrades.ts'
 
 /** One store at one node. */
@@ -30,14 +29,15 @@ const nothing: ReadonlyMap<string, number> = new Map()
 
 /** Also one store may need this, because a page of commit 817c4ac merges without regard to upgrades and retired actors. */
 export function mergeStores(given: readonly DotStore[]): DotStore {
-  const [first] = given
-  if (given.length === 1 && first !== undefined && isSettled(first)) return first
-  const stores = given.length === 1 ? given : given.map(withUpgradesRecognised)
+  const mayConflict = given.length > 1 || given.some(({ root }) => root.children.has('^'))
+  const stores = mayConflict ? given.map(withUpgradesRecognised) : given
+  const [first] = stores
+  if (stores.length === 1 && first !== undefined && isSettled(first)) return first
   const seen = new Map<string, number>()
   for (const store of stores) for (const [actor, counter] of store.seen) seen.set(actor, Math.max(counter, seen.get(actor) ?? 0))
   const sides = stores.map(store => ({ node: store.root, seen: store.seen, removed: store.seen }))
   const root = mergedChildren(sides, upgradersOf(...stores))
-  return withoutIdleActors(withOneUpgrade({ version: Math.max(...stores.map(({ version }) => version)), seen, root }))
+  return withOneUpgrade({ version: Math.max(...stores.map(({ version }) => version)), seen, root })
 }
 
 function isSettled({ root, seen }: DotStore): boolean {

@@ -10,18 +10,26 @@
 import { deviceActorsMax } from '../../../core/limits.ts'
 import type { DotNode } from '../../api/data-types.ts'
 import { beginningsOf, isRetired, originOf } from './actors.ts'
-import { actorsIn, leafOf, withEachChild, type DotStore } from './dot-store.ts'
+import { actorsIn, compare, leafOf, withEachChild, type DotStore } from './dot-store.ts'
 import { noteOfRemovals, removalsOf } from './removals.ts'
 
 /** A device keeps its newest actors, and the young ones up to `deviceActorsMax`. */
 const kept = { newestActors: 8, forMs: 86_400_000 } as const
+
+/** How many names of a device stay when nothing else is left of them. `sinceMin` is a time in seconds that is above every real counter. */
+const idle = { namesMax: 8, namesBesideEarlierMax: 64, sinceMin: 1_000_000_000 } as const
+
+const earlierActorName = /^[\da-f]{16}$/
 
 /** The store with the old actors of this device retired. */
 export function retired(store: DotStore, device: string, nowMs: number): DotStore {
   const untilMs = beginningsOf(device, store.seen).find(
     (beganMs, rank) => rank >= kept.newestActors && nowMs - beganMs >= (rank < deviceActorsMax ? kept.forMs : 0)
   )
-  if (untilMs === undefined) return store
+  return withFewIdleNames(untilMs === undefined ? store : retiredUntil(store, device, untilMs), device, nowMs)
+}
+
+function retiredUntil(store: DotStore, device: string, untilMs: number): DotStore {
   const until = new Map([[device, untilMs]])
   const summed = (counter: DotNode): DotNode => {
     if (!counter.values.some(([actor]) => isRetired(actor, until))) return counter
@@ -39,14 +47,27 @@ export function retired(store: DotStore, device: string, nowMs: number): DotStor
   }
   const below = (node: DotNode): DotNode =>
     withEachChild(node, (child, name) => (name === '#' ? summed(child) : name === '-' ? shortened(child) : below(child)))
-  return withoutIdleActors({ version: store.version, seen: new Map([...store.seen, ...until]), root: below(store.root) })
+  return { version: store.version, seen: new Map([...store.seen, ...until]), root: below(store.root) }
 }
 
-/** Forgets the retired actors of which nothing is left. The others stay in `seen`, where a page of commit 817c4ac looks for them. */
-export function withoutIdleActors(store: DotStore): DotStore {
-  const old = [...store.seen.keys()].filter(actor => isRetired(actor, store.seen))
-  if (old.length === 0) return store
-  const [seen, present] = [new Map(store.seen), actorsIn(store.root)]
-  for (const actor of old) if (!present.has(actor)) seen.delete(actor)
+/**
+ * A page of commit 817c4ac knows nothing of retirement. It drops what a stale sibling holds of an actor only if it finds that actor in `seen`.
+ * So the names that were last in use stay for a while, and many more of them where such a page has edited the value.
+ */
+function withFewIdleNames(store: DotStore, device: string, nowMs: number): DotStore {
+  const untilMs = store.seen.get(device)
+  if (untilMs === undefined) return store
+  const [seen, present, until] = [new Map(store.seen), actorsIn(store.root), new Map([[device, untilMs]])]
+  // A retired actor makes no more edits, so its counter is free to say since when nothing of it is left.
+  const idleSince = (counter: number): number => (counter >= idle.sinceMin ? counter : Math.max(Math.floor(nowMs / 1000), idle.sinceMin))
+  const names = [...seen]
+    .filter(([actor]) => isRetired(actor, until) && !present.has(actor))
+    .map(([actor, counter]) => [actor, idleSince(counter)] as const)
+    .sort((a, b) => b[1] - a[1] || compare(b[0], a[0]))
+  const namesMax = [...seen.keys()].some(actor => earlierActorName.test(actor)) ? idle.namesBesideEarlierMax : idle.namesMax
+  for (const [rank, [actor, since]] of names.entries()) {
+    if (rank < namesMax) seen.set(actor, since)
+    else seen.delete(actor)
+  }
   return { ...store, seen }
 }

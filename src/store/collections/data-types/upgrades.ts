@@ -8,7 +8,7 @@ import { toHex } from '../../../core/bytes.ts'
 import { sha256 } from '../../../core/hash.ts'
 import type { DataType, DotNode, Dotted } from '../../api/data-types.ts'
 import { utf8 } from '../../runtime/text.ts'
-import { originOf } from './actors.ts'
+import { isRetired, originOf } from './actors.ts'
 import {
   actorsIn,
   childOf,
@@ -122,14 +122,9 @@ export function withUpgradesRecognised(store: DotStore): DotStore {
   if (found.length === 0) return store
   const own = found.map(({ actor }) => actor).sort()
   const name = `^${hashOf(JSON.stringify([store.version, own])).slice(0, 10)}`
-  const actors = [...(upgradesIn(store)[0]?.actors ?? []), ...own, name]
-  return withNote(store, {
-    name,
-    from: Math.min(...found.map(({ from }) => from)),
-    to: store.version,
-    recency: Number.MAX_SAFE_INTEGER,
-    actors
-  })
+  const from = Math.min(...found.map(upgrade => upgrade.from))
+  const actors = [...(upgradesIn(store).find(({ to }) => to <= from)?.actors ?? []), ...own, name]
+  return withNote(store, { name, from, to: store.version, recency: Number.MAX_SAFE_INTEGER, actors })
 }
 
 /** The same upgrade on two devices has the same actor. It must be made exactly as by commit 817c4ac, whose pages may upgrade too. */
@@ -160,7 +155,7 @@ function recencyOf({ root, seen }: DotStore): number {
       0
     )
   const devices = new Set([...seen.keys()].map(actor => originOf(actor)?.device))
-  const edits = [...seen].reduce((sum, [actor, counter]) => (devices.has(actor) ? sum : sum + counter), 0)
+  const edits = [...seen].reduce((sum, [actor, counter]) => (devices.has(actor) || isRetired(actor, seen) ? sum : sum + counter), 0)
   return Math.min(latestMs(root) + edits, Number.MAX_SAFE_INTEGER - 1)
 }
 

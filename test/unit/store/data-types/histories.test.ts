@@ -148,8 +148,8 @@ describe('a device that is started again and again', () => {
       .update(format, siblings, birds => ({ heron: { seen: (siblings.length && Number(birds['heron']?.seen)) + 1, places: [place] } }))
 
   test.each([
-    ['every day', dayMs, 9],
-    ['every second', 0, deviceActorsMax + 1]
+    ['every day', dayMs, 1 + 8 + 8],
+    ['every second', 0, 1 + deviceActorsMax + 8]
   ])('%s leaves a value that stops growing', (_when, pauseMs, actors) => {
     const world = new World(prng(1))
     const values = [visit(world, [], 'place 1000')]

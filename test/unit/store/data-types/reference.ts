@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Prng } from '../../../../src/core/prng.ts'
 import type { DataType } from '../../../../src/store/api/data-types.ts'
-import { counter, map, record, set, text } from '../../../../src/store/collections/data-types/data-types.ts'
+import * as today from '../../../../src/store/collections/data-types/data-types.ts'
 
 export type Shape = 'text' | 'counter' | 'set' | { readonly record: Readonly<Record<string, Shape>> } | { readonly map: Shape }
 
@@ -29,9 +29,9 @@ const namesIn = (meaning: Meaning): string[] => [...new Set(standing(meaning).ma
 const fieldsOf = <From, To>(fields: Readonly<Record<string, From>>, each: (value: From, name: string) => To) =>
   Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, each(value, name)]))
 
-export function typeOf(shape: Shape): DataType<unknown> {
-  if (typeof shape === 'string') return { text, counter, set }[shape]()
-  return 'map' in shape ? map(typeOf(shape.map)) : record(fieldsOf(shape.record, typeOf))
+export function typeOf(shape: Shape, types: typeof today = today): DataType<unknown> {
+  if (typeof shape === 'string') return types[shape]()
+  return 'map' in shape ? types.map(typeOf(shape.map, types)) : types.record(fieldsOf(shape.record, field => typeOf(field, types)))
 }
 
 export function valueOf(shape: Shape, meaning: Meaning): unknown {
