@@ -12,6 +12,7 @@ import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { hasSeen, isRetired } from './actors.ts'
 import { actorsIn, byTime, childOf, emptyNode, holds, isEntry, isMember, withChildren, withEachChild, type DotStore } from './dot-store.ts'
 import { removedAtVersion, removedInside } from './removals.ts'
+import { withoutSummed } from './retirement.ts'
 import { upgradersOf, withOneUpgrade, withUpgradesRecognised } from './upgrades.ts'
 
 /** One store at one node. */
@@ -92,10 +93,8 @@ function staying(sides: readonly Side[], drops: (side: Side, value: Dotted) => b
   return [...new Map(kept.sort(byTime).map(value => [value[0], value])).values()]
 }
 
-/** The last state of each count, less those that are in the sum of a device's retired actors. */
+/** The last state of each count, less those that are in a sum of retired actors. */
 function lastCounts(all: readonly Dotted[]): readonly Dotted[] {
   const inOrder = all.toSorted((a, b) => a[1] - b[1] || byTime(a, b))
-  const counted = new Map(inOrder.map(([actor, counter]) => [actor, counter]))
-  const last = new Map(inOrder.map(value => [`${value[0]} ${value[2]}`, value]))
-  return [...last.values()].filter(([actor]) => !isRetired(actor, counted))
+  return withoutSummed([...new Map(inOrder.map(value => [`${value[0]} ${value[2]}`, value])).values()])
 }

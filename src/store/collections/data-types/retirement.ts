@@ -8,7 +8,7 @@
  * have, and only well behind its newest ones. By then the edits of its other life have arrived.
  */
 import { deviceActorsMax } from '../../../core/limits.ts'
-import type { DotNode } from '../../api/data-types.ts'
+import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { beginningsOf, isRetired, originOf } from './actors.ts'
 import { actorsIn, compare, leafOf, withEachChild, type DotStore } from './dot-store.ts'
 import { noteOfRemovals, removalsOf } from './removals.ts'
@@ -21,6 +21,13 @@ const idle = { namesMax: 8, namesBesideEarlierMax: 64, sinceMin: 1_000_000_000 }
 
 const earlierActorName = /^[\da-f]{16}$/
 
+interface Span {
+  readonly device: string
+  readonly isSum: boolean
+  readonly fromMs: number
+  readonly untilMs: number
+}
+
 /** The store with the old actors of this device retired. */
 export function retired(store: DotStore, device: string, nowMs: number): DotStore {
   const untilMs = beginningsOf(device, store.seen).find(
@@ -29,13 +36,38 @@ export function retired(store: DotStore, device: string, nowMs: number): DotStor
   return withFewIdleNames(untilMs === undefined ? store : retiredUntil(store, device, untilMs), device, nowMs)
 }
 
+/** The counts that no sum among them contains. */
+export function withoutSummed(counts: readonly Dotted[]): readonly Dotted[] {
+  const spans = counts.map(spanOf)
+  const sums = new Map<string, readonly Span[]>()
+  for (const span of spans) if (span.isSum) sums.set(span.device, [...(sums.get(span.device) ?? []), span])
+  const isSummed = (span: Span): boolean =>
+    sums.get(span.device)?.some(sum => sum !== span && sum.fromMs <= span.fromMs && span.untilMs <= sum.untilMs) === true
+  return counts.filter((_count, index) => !isSummed(spans[index] as Span))
+}
+
+/**
+ * When the actors of a count began. A sum says that by its time and its counter. It needs both, because a count that was removed with a map's
+ * key is in no later sum, and may come back.
+ */
+function spanOf([actor, counter, time]: Dotted): Span {
+  const origin = originOf(actor)
+  if (origin === undefined) return { device: actor, isSum: true, fromMs: time, untilMs: counter }
+  return { device: origin.device, isSum: false, fromMs: origin.beganMs, untilMs: origin.beganMs }
+}
+
 function retiredUntil(store: DotStore, device: string, untilMs: number): DotStore {
   const until = new Map([[device, untilMs]])
   const summed = (counter: DotNode): DotNode => {
     if (!counter.values.some(([actor]) => isRetired(actor, until))) return counter
     const old = counter.values.filter(([actor]) => actor === device || isRetired(actor, until))
     const sum = old.reduce((total, value) => total + (Number(value[3]) || 0), 0)
-    return leafOf(...counter.values.filter(value => !old.includes(value)), [device, untilMs, 0, JSON.stringify(sum)])
+    return leafOf(...counter.values.filter(value => !old.includes(value)), [
+      device,
+      untilMs,
+      Math.min(...old.map(count => spanOf(count).fromMs)),
+      JSON.stringify(sum)
+    ])
   }
   const shortened = (note: DotNode): DotNode => {
     const removals = removalsOf(note)

@@ -19,6 +19,8 @@ const shapes = {
 
 type Cart = Readonly<Record<string, number>>
 
+type Birds = Readonly<Record<string, { readonly seen: number; readonly places: readonly string[] }>>
+
 interface Copy {
   readonly bytes: Uint8Array
   readonly meaning: Meaning
@@ -145,7 +147,7 @@ describe('a device that is started again and again', () => {
   const visit = (world: World, siblings: ReturnType<typeof siblingsOf>, place: string): Uint8Array =>
     world
       .open('phone')
-      .update(format, siblings, birds => ({ heron: { seen: (siblings.length && Number(birds['heron']?.seen)) + 1, places: [place] } }))
+      .update(format, siblings, birds => ({ heron: { seen: ((birds as Birds | undefined)?.['heron']?.seen ?? 0) + 1, places: [place] } }))
 
   test.each([
     ['every day', dayMs, 1 + 8 + 8],
@@ -161,6 +163,18 @@ describe('a device that is started again and again', () => {
     expect(decodeStore(last).seen.size).toBe(actors)
     expect(last.length).toBeLessThan(early.length + 10)
     expect(shown(format, siblingsOf(...values))).toEqual({ heron: { seen: 200, places: ['place 1199'] } })
+  })
+
+  test.each([3, 12, 30])('keeps the count that a stale editor saw, though its key was removed and added again after %i days', days => {
+    const world = new World(prng(1))
+    const values = [visit(world, [], 'pond')]
+    for (let day = 1; day < 60; day++) {
+      world.wallMs += dayMs
+      const siblings = siblingsOf(values.at(-1))
+      values.push(day === days ? world.open('phone').update(format, siblings, (): Birds => ({})) : visit(world, siblings, 'pond'))
+    }
+    const stale = world.open('laptop').update(format, siblingsOf(values[days - 1]), () => ({ heron: { seen: 1, places: [] } }))
+    expect(shown(format, siblingsOf(stale, values[59]))['heron']?.seen).toBe(1 + 59 - days)
   })
 
   test('loses no count when it is restored from a backup of long ago, however often it then starts offline', () => {
