@@ -328,7 +328,13 @@ export const grantsMax = 32
 /** Longest lifetime of a client's ticket, and so the time for which its revocation must be remembered. */
 export const clientTicketMsMax: number = 30 * 86_400_000
 /** Clients that are connected to one peer. They do not count among its other connections. */
-export const clientsMax = 2048
+export const clientsMax = 4096
+/** WebSockets that an edge peer passes on to others, for members behind a balancer; past it further ones are closed. */
+export const tunnelsMax = 2048
+/** Clients of other edge peers that use the keys of one peer; past it further ones dial that peer themselves. */
+export const forwardedClientsMax = 65_536
+/** A client's session with a member behind its gateway ends when nothing was sent on it for between one and two times this. */
+export const forwardedIdleMs = 300_000
 /** Revocations that a peer remembers. */
 export const revocationsMax = 16_384
 /** Revocations in one message. */

@@ -87,6 +87,8 @@ export interface NetworkHandlers {
   gossip(peer: PeerId, bytes: Uint8Array): 'accept' | 'ignore' | 'reject'
   /** Addresses of a peer that is dialled only when something is sent to it; `undefined` for all others, wanted ones included. */
   distant(peer: PeerId): readonly string[] | undefined
+  /** The addresses of another durable member; none for anybody else. @default none */
+  edgeAddresses?(peer: PeerId): readonly string[]
   /** The admitted peers that are clients. They have their own limit, and cannot be reached through this peer's relay. @default none */
   readonly clients?: { has(peer: PeerId): boolean }
   /** True if this peer is a client itself. It then needs no gossip. @default false */

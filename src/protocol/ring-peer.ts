@@ -356,6 +356,20 @@ export class RingPeer implements Routing {
     for (const put of this.puts.values()) put.unreachable(peer)
   }
 
+  /** A client reaches the other members through these, or none of them. */
+  useGateways(gateways: readonly PeerId[]): void {
+    const before = this.view.present.map(peer => ({
+      peer,
+      wasDistant: this.neighbourhood.isDistant(peer),
+      wasReachable: this.isReachable(peer)
+    }))
+    this.neighbourhood.useGateways(gateways)
+    for (const { peer, wasDistant, wasReachable } of before) {
+      if (!wasDistant && this.neighbourhood.isDistant(peer)) this.detector.trust(peer)
+      else if (wasReachable && !this.isReachable(peer)) this.reachabilityChanged(peer, false)
+    }
+  }
+
   /** The time has reached `io.deadline()`. */
   wake(): void {
     this.io.wake()

@@ -41,6 +41,7 @@ interface Target {
   addresses: readonly string[]
   isJoin: boolean
   isWanted: boolean
+  wasConnected: boolean
   failures: number
   dueMs: number
   /** No dial before this time, whatever else happens. */
@@ -119,6 +120,7 @@ export class ConnectionSupervisor {
     this.#connectedAtMs.delete(peer)
     for (const target of this.#targets.values()) {
       if (target.peer !== peer) continue
+      target.wasConnected = true
       if (wasSteady) target.failures = 0
       this.#later(target, redialBackoff)
     }
@@ -182,6 +184,7 @@ export class ConnectionSupervisor {
       addresses: [],
       isJoin: false,
       isWanted: false,
+      wasConnected: false,
       failures: 0,
       dueMs,
       punishedUntilMs: 0,
@@ -236,8 +239,8 @@ export class ConnectionSupervisor {
   }
 
   /** In a large cluster a `join` peer is not redialled while other peers are connected: a thousand members would overload it. */
-  #isSpare({ peer, isWanted }: Target): boolean {
-    return !isWanted && peer !== undefined && this.#connectedAtMs.size > 0 && this.#options.isDistant(peer)
+  #isSpare({ peer, isWanted, wasConnected }: Target): boolean {
+    return !isWanted && wasConnected && peer !== undefined && this.#connectedAtMs.size > 0 && this.#options.isDistant(peer)
   }
 
   /** A relayed connection can always be upgraded to WebRTC. WebRTC is upgraded only if the peer has a direct address. */

@@ -29,6 +29,8 @@ export interface DiallerOptions {
   ownAddresses(): readonly string[]
   /** True when the cluster was joined by an address within this network. */
   isLocal(): boolean
+  /** True for an edge peer that this peer must reach although a balancer may stand in front of it. A client needs only any one. */
+  isBehindBalancer(peer: PeerId): boolean
   session(connectionId: string): Session | undefined
   reach(peer: PeerId): Reach
   /** Another process answered with this peer's own identity. */
@@ -90,7 +92,8 @@ export class Dialler {
     const url = peer === undefined ? addresses.find(isUrl) : undefined
     if (url !== undefined) return this.#dialListed(url, present, signal, failures)
     let reason: unknown = new StoreError('ERR_NETWORK', 'None of the addresses can be dialled from here.')
-    const plan = dialPlan(peer, addresses, present, this.#context)
+    const outer = peer !== undefined && this.#needs.isBehindBalancer(peer) ? this.#places().map(place => `${place}/p2p/${peer}`) : []
+    const plan = dialPlan(peer, [...addresses, ...outer], present, this.#context)
     if (plan.length === 0) for (const address of addresses.flatMap(text => parseAddress(text) ?? [])) this.entrances.failed(address, reason)
     if (plan.length === 0) this.#explain(peer, addresses, reason)
     const late: ParsedAddress[] = []
@@ -119,11 +122,16 @@ export class Dialler {
       if (barrier !== undefined) throw new Error(barrier.message)
       list = await fetchPeerList(url, signal, this.#needs.options.clock)
       const { addresses, webSocket } = list
-      if (webSocket !== undefined && webSocket.path !== '/') this.webSocketPaths.set(webSocket.origin, webSocket.path)
+      if (webSocket !== undefined) this.webSocketPaths.set(webSocket.origin, webSocket.path)
       this.#listed.set(url, addresses)
       // All edge peers may be given the same URL, also the one that it names.
       if (addresses.some(address => address.endsWith(this.#needs.self))) this.entrances.answered(url)
-      const peer = await this.dial(undefined, addresses, present, signal, failures)
+      // Behind a balancer, the WebSocket may end at another edge peer than the one that has served the list.
+      const place = webSocket && placeOf(webSocket.origin)
+      const toAny = addresses.map(address =>
+        address.startsWith(`${place}/p2p/`) && !address.endsWith(this.#needs.self) ? (place ?? address) : address
+      )
+      const peer = await this.dial(undefined, toAny, present, signal, failures)
       this.entrances.answered(url)
       this.obstacles.set(url, undefined)
       return peer
@@ -168,6 +176,15 @@ export class Dialler {
     )
   }
 
+  /** The addresses of the URLs behind which an edge peer stands. */
+  #places(): readonly string[] {
+    return [...this.webSocketPaths.keys()].map(placeOf)
+  }
+
+  #isAtPlace(text: string): boolean {
+    return this.#places().some(place => text === place || text.startsWith(`${place}/`))
+  }
+
   #allListed(): readonly string[] {
     return [...this.#listed.values()].flat()
   }
@@ -210,7 +227,7 @@ export class Dialler {
   /** A dial through a connected relay opens no new socket, so it needs no budget. */
   #mayDialAgain({ text, multiaddr, relay }: ParsedAddress): boolean {
     // Dials of an edge peer's former identity must not use up the budget of its new one.
-    if (this.#allListed().includes(text)) return true
+    if (this.#allListed().includes(text) || this.#isAtPlace(text)) return true
     if (relay !== undefined && this.#context.isConnected(relay)) return true
     const [host, port] = endpointOf(multiaddr)
     return this.#budget.take(this.#needs.options.clock.monotonicMs(), host, port, relay !== undefined)
@@ -244,9 +261,13 @@ export class Dialler {
     this.#needs.options.logger?.warn(what, { address: `${place}/p2p/${expected}`, answers: peer })
   }
 
-  /** True for an address of this process. A host name is assumed to be one. */
+  /** True for an address of this process. A host name is assumed to be one, and so is a balancer. */
   #mayBeOwn(address: ParsedAddress): boolean {
     const isName = address.text.startsWith('/dns')
-    return isName || this.#needs.ownAddresses().some(own => own.startsWith(address.text))
+    return isName || this.#isAtPlace(address.text) || this.#needs.ownAddresses().some(own => own.startsWith(address.text))
   }
+}
+
+function placeOf(webSocketOrigin: string): string {
+  return webSocketAddress(new URL(webSocketOrigin.replace(/^ws/, 'http')))
 }

@@ -27,12 +27,14 @@ export class PeerEntrance implements Entrance {
   /** The addresses to publish. */
   readonly announce: readonly string[]
   readonly proxies: readonly string[] | undefined
+  readonly edgeAddresses: (peer: string) => readonly string[]
   readonly #options: EntranceOptions
   readonly #strangers: Strangers
   readonly #told = new Set<string>()
   #missedUpgradeAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(options: EntranceOptions, strangers: Strangers) {
+  constructor(options: EntranceOptions, strangers: Strangers, edgeAddresses: (peer: string) => readonly string[]) {
+    this.edgeAddresses = edgeAddresses
     this.#options = options
     this.#strangers = strangers
     this.proxies = options.proxies

@@ -12,6 +12,7 @@ import { requiredPart, requiredParts } from './private-parts.ts'
 import { clientsBehind, type ClientOf } from './proxies.nodejs.ts'
 import type { Stranger } from './strangers.ts'
 import type { Entrance, TransportFactory } from './transport-set.ts'
+import { Tunnels } from './tunnels.nodejs.ts'
 import { endedBy } from './web-sockets.ts'
 
 /** The part of libp2p's listeners that accepts sockets. */
@@ -54,8 +55,19 @@ export function guardedWebSockets(factory: TransportFactory, entrance: Entrance)
   return withListeners(factory, created => {
     const listener = requiredPart<WebSocketListener>(requiredParts.webSocketListener, created)
     const clientOf = clientsBehind(entrance.proxies ?? [])
-    listener.server.on('connection', socket => watch(socket, entrance, clientOf))
-    guardUpgrades(listener, entrance)
+    const strangers = new WeakMap<Duplex, Stranger>()
+    const tunnels = new Tunnels(peer => entrance.edgeAddresses?.(peer) ?? [])
+    const close = created.close.bind(created)
+    created.close = () => {
+      tunnels.closeAll()
+      return close()
+    }
+    listener.server.on('connection', socket => strangers.set(socket, watch(socket, entrance, clientOf)))
+    guardUpgrades(listener, entrance, (request, socket, head) => {
+      const isPassedOn = tunnels.takes(request, socket, head)
+      if (isPassedOn) strangers.get(socket)?.left()
+      return isPassedOn
+    })
   })
 }
 
@@ -72,7 +84,7 @@ function withListeners(factory: TransportFactory, guard: (listener: Listener) =>
   }
 }
 
-function watch(socket: Socket, entrance: Entrance, clientOf?: ClientOf): void {
+function watch(socket: Socket, entrance: Entrance, clientOf?: ClientOf): Stranger {
   const host = hostText(socket.remoteAddress ?? '')
   const stranger = entrance.came(host, socket.remotePort ?? 0, () => socket.destroy())
   stranger.owesHandshake()
@@ -94,6 +106,7 @@ function watch(socket: Socket, entrance: Entrance, clientOf?: ClientOf): void {
     if (early.push(part) === 1) stranger.speaks(listen, clientOf?.(host, part))
     return true
   }
+  return stranger
 }
 
 const unwelcomeText = 'This peer serves only its own machine. Its log says why.\n'
@@ -107,7 +120,7 @@ const peerListHeaders = {
  * Rejects the requests that the entrance does not welcome. Also closes WebSockets that violate the protocol: libp2p leaves their errors
  * unhandled, which ends the process, and accepts messages of 100 MiB. Any other HTTP request gets a single response.
  */
-function guardUpgrades(listener: WebSocketListener, entrance: Entrance): void {
+function guardUpgrades(listener: WebSocketListener, entrance: Entrance, passOn: Tunnels['takes']): void {
   const { onUpgrade } = listener
   const wsServer = requiredPart<WebSocketServer>(requiredParts.webSocketServer, listener.wsServer)
   requiredPart<{ maxPayload: number }>(requiredParts.webSocketOptions, wsServer.options).maxPayload = webSocketBytesMax
@@ -133,8 +146,8 @@ function guardUpgrades(listener: WebSocketListener, entrance: Entrance): void {
       )
     })
   listener.onUpgrade = (request, socket, head) => {
-    if (entrance.isWelcome(request)) onUpgrade.call(listener, request, socket, head)
-    else socket.end(`HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n${unwelcomeText}`)
+    if (!entrance.isWelcome(request)) socket.end(`HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n${unwelcomeText}`)
+    else if (!passOn(request, socket, head)) onUpgrade.call(listener, request, socket, head)
   }
 }
 

@@ -149,7 +149,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     if (this.#handlers !== undefined) throw new StoreError('ERR_INTERNAL', 'A network is started once.')
     this.#handlers = handlers
     const { seed, relay, transports, logger, iceServers = async () => [] } = this.#options
-    const entrance = new PeerEntrance(this.#options, this.#strangers)
+    const entrance = new PeerEntrance(this.#options, this.#strangers, peer => handlers.edgeAddresses?.(peer as PeerId) ?? [])
     const connectionsMax = this.#connectionsMax
     const isCut = (): boolean => this.#isCut || hasForeignBytes()
     const isAdmitted = (peer: PeerId): boolean => this.#table.current(peer) !== undefined
@@ -470,6 +470,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       options: this.#options,
       host: () => this.#host?.libp2p,
       ownAddresses: () => this.#addresses,
+      isBehindBalancer: peer => this.#handlers?.isClient !== true && (this.#handlers?.edgeAddresses?.(peer).length ?? 0) > 0,
       isLocal: () => this.#isLocal,
       session: connectionId => this.#sessions.get(connectionId),
       reach: peer => this.#reach(peer),

@@ -18,6 +18,8 @@ export interface Entrance {
   isWelcome(request: HttpRequest): boolean
   /** The contents of `dynamesh.json`. @default not served */
   peerList?(): string
+  /** The addresses of another durable member; none for anybody else. @default none */
+  edgeAddresses?(peer: string): readonly string[]
   /** A request for a WebSocket has come without its Upgrade header. */
   missedUpgrade?(): void
   /** Addresses and networks of the proxies that are trusted to name their clients. @default none */
@@ -31,7 +33,7 @@ export interface TransportNeeds {
   readonly listen: readonly string[]
   readonly entrance: Entrance
   readonly iceServers: () => Promise<readonly IceServer[]>
-  /** The path below which a server takes WebSockets, by its origin such as `wss://shop.example`. */
+  /** The path below which a server that was joined by its URL takes WebSockets, by its origin such as `wss://shop.example`. */
   readonly webSocketPaths: ReadonlyMap<string, string>
   readonly logger: Logger | undefined
 }

@@ -24,7 +24,7 @@ interface Connecting extends Transport {
 
 const abnormal = 1006
 
-/** `paths` has the path of each origin that takes WebSockets below one. A multiaddr with a path would not pass libp2p's filters. */
+/** `paths` has the path of each origin that was joined by its URL. A multiaddr with a path would not pass libp2p's filters. */
 export function sturdyWebSockets(paths: ReadonlyMap<string, string> = new Map()): TransportFactory {
   const create = webSockets()
   return components => {
@@ -32,9 +32,14 @@ export function sturdyWebSockets(paths: ReadonlyMap<string, string> = new Map())
     transport._connect = async (address, options) => {
       const origin = multiaddrToUri(address)
       const path = paths.get(origin)
+      const peer = address.getComponents().find(({ name }) => name === 'p2p')?.value
+      // A balancer picks any edge peer, which passes the socket on to the one that is named.
+      const query = peer === undefined ? '' : `?to=${peer}`
       const atRoot = (): Promise<WebSocket> => opened(origin, options?.signal)
       // A proxy may also serve the list of peers below a path, and WebSockets at its root.
-      const socket = await (path === undefined ? atRoot() : opened(origin + path, options?.signal).catch(atRoot))
+      const socket = await (path === undefined
+        ? atRoot()
+        : opened(origin + path + query, options?.signal).catch(path === '/' ? undefined : atRoot))
       const close = socket.close.bind(socket)
       return endedBy(socket, () => close())
     }

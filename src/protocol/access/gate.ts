@@ -7,7 +7,7 @@
  */
 import { equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { clientsMax } from '../../core/limits.ts'
+import { clientsMax, forwardedClientsMax } from '../../core/limits.ts'
 import { grantsKey, grantsList, type Right } from '../../core/members/grants.ts'
 import { isGone, type MemberRecord, type MemberVerifier } from '../../core/members/member-record.ts'
 import { checkTicket, hasExpired, termsOf, type Admittance, type TicketTerms } from '../../core/members/ticket.ts'
@@ -50,6 +50,8 @@ export class Gate extends Machine<GateParts> {
   /** Connected replicas and operators. */
   readonly members: Map<PeerId, Pass> = new Map()
   readonly clients: Map<PeerId, Pass> = new Map()
+  /** Those of the clients that come through a gateway. */
+  readonly forwarded: Set<PeerId> = new Set()
   readonly #options: GateOptions
   readonly #expiry = new Timer(this.io, () => {
     for (const [peer, { terms }] of [...this.members, ...this.clients]) this.#watchExpiry(peer, terms)
@@ -63,7 +65,9 @@ export class Gate extends Machine<GateParts> {
   }
 
   /** Why a peer with a valid hello is not let in. */
-  refusal(peer: PeerId, { member: { ticket } }: Greeting, wallMs: number): Refusal | undefined {
+  refusal(peer: PeerId, { member: { ticket } }: Greeting, wallMs: number, isForwarded = false): Refusal | undefined {
+    if (isForwarded && (this.isOpen || termsOf(ticket)?.role !== 'client'))
+      return { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: only clients come through a gateway.' }
     if (this.isOpen) return undefined
     if (this.parts.revocations.has(peer)) return { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: the peer was revoked.' }
     const terms = termsOf(ticket)
@@ -71,8 +75,9 @@ export class Gate extends Machine<GateParts> {
       return { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: the ticket of the peer has expired.' }
     if (terms.role !== 'client') return undefined
     if (this.isClient) return { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: clients do not connect to each other.' }
-    if (this.clients.size < clientsMax || this.clients.has(peer)) return undefined
-    return { code: 'ERR_OVERLOADED', message: `The peer serves ${clientsMax} clients already; try again later.` }
+    const [served, most] = isForwarded ? [this.forwarded.size, forwardedClientsMax] : [this.clients.size - this.forwarded.size, clientsMax]
+    if (served < most || this.clients.has(peer)) return undefined
+    return { code: 'ERR_OVERLOADED', message: `The peer serves ${most} clients already; try again later.` }
   }
 
   /** True if the new connection is to a member. */

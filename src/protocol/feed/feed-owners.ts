@@ -30,6 +30,8 @@ export interface OwnersPage extends Omit<MessageOf<'list-page'>, 'items'> {
 export interface FeedOwnersParts {
   readonly io: Io
   readonly routing: Routing
+  readonly gate: { readonly isClient: boolean }
+  readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
   readonly rpc: Rpc
   readonly detector: Pick<FailureDetector, 'missed' | 'ping'>
   readonly wireVersions: WireVersions
@@ -49,14 +51,13 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
 
   /**
    * The owners that can be asked now. Durable ones come first, in the order in which they coordinate puts, so that a change is there
-   * before it is acknowledged. Among its equals, this peer takes itself.
+   * before it is acknowledged. Among its equals, this peer takes itself, and a client its gateway.
    */
   inOrder(preferred?: PeerId): readonly PeerId[] {
-    const { routing } = this.parts
+    const { routing, gate, neighbourhood } = this.parts
+    const isFar = (peer: PeerId): boolean => (gate.isClient ? neighbourhood.isBehindGateway(peer) : peer !== routing.self)
     const rank = (peer: PeerId): number =>
-      peer === preferred
-        ? 0
-        : 1 + 4 * Number(routing.isJoining(peer)) + 2 * Number(!routing.isDurable(peer)) + Number(peer !== routing.self)
+      peer === preferred ? 0 : 1 + 4 * Number(routing.isJoining(peer)) + 2 * Number(!routing.isDurable(peer)) + Number(isFar(peer))
     this.#dialDistant()
     return this.#reachable()
       .filter(peer => this.#versionOf(peer) >= feedVersion)

@@ -34,7 +34,7 @@ interface Health {
 }
 
 export interface FailureDetectorParts {
-  readonly neighbourhood: { isDistant(peer: PeerId): boolean }
+  readonly neighbourhood: { isDistant(peer: PeerId): boolean; isBehindGateway(peer: PeerId): boolean }
   reachabilityChanged(peer: PeerId, reachable: boolean): void
 }
 
@@ -186,6 +186,7 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
     if (!health.connected && !this.parts.neighbourhood.isDistant(peer)) return
     this.ping(peer)
     health.timer.after(health.probeAfterMs)
-    health.probeAfterMs = Math.min(health.probeAfterMs * 2, health.connected ? probeMs.longest : probeMs.longestDistant)
+    const isCheap = health.connected || this.parts.neighbourhood.isBehindGateway(peer)
+    health.probeAfterMs = Math.min(health.probeAfterMs * 2, isCheap ? probeMs.longest : probeMs.longestDistant)
   }
 }

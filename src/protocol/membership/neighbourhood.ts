@@ -36,6 +36,8 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
   #view: MembershipView
   #rings: Rings
   #neighbours: ReadonlySet<PeerId>
+  /** The neighbours of a client while it has gateways. */
+  #gateways: readonly PeerId[] = []
   /** False until the network has been told the neighbours for the first time. */
   #isWanted = false
   #concerned: { readonly ring: Ring; readonly peers: readonly PeerId[] } | undefined
@@ -107,7 +109,7 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
   }
 
   get #hasDistant(): boolean {
-    return this.#view.present.length - 1 > this.#neighbours.size
+    return this.#gateways.length > 0 || this.#view.present.length - 1 > this.#neighbours.size
   }
 
   #ownersWithAndWithout(): readonly PeerId[] {
@@ -121,10 +123,22 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
     return [...found]
   }
 
+  /** True for a member that this client reaches only through a gateway. */
+  isBehindGateway(peer: PeerId): boolean {
+    return this.#gateways.length > 0 && !this.#gateways.includes(peer)
+  }
+
+  /** A client with gateways keeps no connection to other members. Without any, it has the neighbours that every peer has. */
+  useGateways(gateways: readonly PeerId[]): void {
+    this.#gateways = gateways
+    if (this.#meet()) this.#want()
+  }
+
   /** Recomputes the neighbours. True when they changed. */
   #meet(): boolean {
     const before = this.#neighbours
-    const present = neighboursOf(this.#view, this.#ring, this.#self, this.#neighboursMax)
+    const present =
+      this.#gateways.length > 0 ? new Set(this.#gateways) : neighboursOf(this.#view, this.#ring, this.#self, this.#neighboursMax)
     if (before.size === present.size && [...before].every(peer => present.has(peer))) return false
     this.#neighbours = present
     return true

@@ -17,6 +17,7 @@ import type { PutAnswer, PutCoordinatorParts } from './put-coordinator.ts'
 
 export interface PutRequestParts extends PutCoordinatorParts {
   readonly settling: { readonly isUnderWay: boolean }
+  readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
   /** The open puts of this peer's callers, by the number of the call. */
   readonly puts: InFlightMap<number, PutRequest>
   /** Only at a peer that is not durable. */
@@ -123,8 +124,14 @@ export class PutRequest extends Machine<PutRequestParts> {
     if (other !== undefined && (routing.isClosed() || routing.isDurable(other) || !routing.isDurable(routing.self))) return other
     // A settling device is in no preference list, and must still take writes while it is offline.
     const isLastResort = this.parts.settling.isUnderWay && this.put.sloppy && !this.#tried.has(routing.self)
-    const preferred = affinity?.preferred(this.nowMs, this.put.key, puts.size > 1)
+    const preferred = affinity?.preferred(this.nowMs, this.put.key, puts.size > 1) ?? this.#gatewayAmong(routing.ring().owners(partition))
     return nextCoordinator(routing, partition, !this.put.sloppy, this.#tried, preferred) ?? (isLastResort ? routing.self : undefined)
+  }
+
+  /** A client saves a hop if its gateway is an owner. */
+  #gatewayAmong(owners: readonly PeerId[]): PeerId | undefined {
+    const { gate, neighbourhood } = this.parts
+    return gate.isClient ? owners.find(owner => !neighbourhood.isBehindGateway(owner)) : undefined
   }
 
   #exhausted(): void {

@@ -14,8 +14,11 @@ export const protocolVersions = { min: 1, max: 2 } as const
 
 /** The negotiated version of each connected peer. */
 export class WireVersions extends Map<PeerId, number> {
+  /** The version of a peer that is not connected yet, where the way to it tells. */
+  assumed: (peer: PeerId) => number | undefined = () => undefined
+
   /** A message that waits for a connection is written in the oldest version, which every admitted peer reads. */
   with(peer: PeerId): number {
-    return this.get(peer) ?? protocolVersions.min
+    return this.get(peer) ?? this.assumed(peer) ?? protocolVersions.min
   }
 }

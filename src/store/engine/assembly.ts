@@ -13,9 +13,10 @@ import { RingPeer, type RingPeerOptions } from '../../protocol/ring-peer.ts'
 import type { TicketHolder } from '../access/ticket-holder.ts'
 import { expiryMark } from '../../protocol/replica/tombstone-index.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
-import type { Inspection, JoiningNetwork, Platform } from '../runtime/platform.ts'
+import type { Inspection, Platform } from '../runtime/platform.ts'
 import { utf8 } from '../runtime/text.ts'
 import { ownTicket, type StorageState } from '../disk/storage-state.ts'
+import { ForwardingNetwork } from './forwarding/forwarding-network.ts'
 import { freshIceServers } from './fresh-ice-servers.ts'
 import type { Run } from './run.ts'
 
@@ -81,8 +82,8 @@ export function createNetwork(
   { platform, options, metrics, ringPeer }: Pick<Run, 'platform' | 'options' | 'metrics' | 'ringPeer'>,
   seed: Uint8Array,
   join: readonly string[]
-): JoiningNetwork {
-  return platform.network({
+): ForwardingNetwork {
+  const network = platform.network({
     seed,
     peerId: ringPeer.self,
     cluster: options.cluster,
@@ -97,6 +98,7 @@ export function createNetwork(
     logger: options.logger,
     metrics
   })
+  return new ForwardingNetwork({ network, ringPeer, clock: platform.clock, random: platform.random })
 }
 
 /** Contexts are sealed with the oldest secret, which all peers know. During a rotation the other secrets are accepted too. */

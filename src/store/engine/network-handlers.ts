@@ -3,31 +3,41 @@ import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { greetedPeersMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
-import type { Admission, NetworkHandlers } from '../../ports/network.ts'
+import type { Admission } from '../../ports/network.ts'
 import { encodeHello, judgeHello, type ClusterConfiguration, type Greeting } from '../../protocol/membership/hello.ts'
+import type { PeerHandlers } from './forwarding/parts.ts'
 import type { HelloSeal } from './hello-seal.ts'
 import type { Run } from './run.ts'
 
 /** The handlers of one run of a peer. */
-export function handlers(run: Omit<Run, 'seal'>, configuration: ClusterConfiguration, seal: HelloSeal): NetworkHandlers {
+export function handlers(run: Omit<Run, 'seal'>, configuration: ClusterConfiguration, seal: HelloSeal): PeerHandlers {
   const { platform, ringPeer, protocol, network, driver, events, metrics, options, connectivity, tickets } = run
   // Bounded, because a peer that disconnects during the handshake leaves its greeting here.
   const admitted = new RecentMap<PeerId, Greeting>(greetedPeersMax)
+  /** Sessions through a gateway are no connections to an application. */
+  const announced = new Set<PeerId>()
+  const admit = (peer: PeerId, hello: Uint8Array, isForwarded: boolean): Admission => {
+    // A visitor's clock may be far behind, so it checks only the expiry, in its gate.
+    const nowMs = ringPeer.gate.isClient ? 0 : platform.clock.wallMs()
+    const judged = judgeHello(configuration, peer, () => seal.open(peer, hello), platform.verifier, nowMs)
+    if ('refusal' in judged) return { admit: false, ...judged.refusal }
+    const refusal = ringPeer.gate.refusal(peer, judged.greeting, platform.clock.wallMs(), isForwarded)
+    if (refusal !== undefined) return { admit: false, ...refusal }
+    admitted.set(peer, judged.greeting)
+    return { admit: true }
+  }
   return {
     hello: () => {
       const [member, time] = [ringPeer.membership.record, ringPeer.time]
       if (member === undefined) throw new StoreError('ERR_INTERNAL', 'The peer was asked for its hello before it started.')
       return seal.close(ringPeer.self, encodeHello(configuration, { member, timeMs: time.latestMs }))
     },
-    admit: (peer, hello): Admission => {
-      // A visitor's clock may be far behind, so it checks only the expiry, in its gate.
-      const nowMs = ringPeer.gate.isClient ? 0 : platform.clock.wallMs()
-      const judged = judgeHello(configuration, peer, () => seal.open(peer, hello), platform.verifier, nowMs)
-      if ('refusal' in judged) return { admit: false, ...judged.refusal }
-      const refusal = ringPeer.gate.refusal(peer, judged.greeting, platform.clock.wallMs())
-      if (refusal !== undefined) return { admit: false, ...refusal }
-      admitted.set(peer, judged.greeting)
-      return { admit: true }
+    admit: (peer, hello) => admit(peer, hello, false),
+    admitForwarded: (peer, hello) => admit(peer, hello, true),
+    heard: peer => driver.step(() => ringPeer.detector.heard(peer)),
+    step: step => {
+      driver.step(step)
+      connectivity.changed()
     },
     frame: (peer, _lane, frame) => driver.frame(peer, frame),
     partMoved: peer => driver.step(() => ringPeer.gate.isMember(peer) && ringPeer.detector.partMoved(peer)),
@@ -35,13 +45,15 @@ export function handlers(run: Omit<Run, 'seal'>, configuration: ClusterConfigura
       connectivity.connected()
       const greeting = admitted.take(peer)
       driver.step(() => ringPeer.connected(peer, greeting))
-      const connection = network.connections().find(candidate => candidate.peer === peer)
-      if (connection !== undefined) events.emit('connection:opened', connection)
+      const connection = ringPeer.gate.forwarded.has(peer) ? undefined : network.connections().find(candidate => candidate.peer === peer)
+      if (connection === undefined) return
+      announced.add(peer)
+      events.emit('connection:opened', connection)
     },
     disconnected: peer => {
       connectivity.disconnected()
       driver.step(() => ringPeer.disconnected(peer))
-      events.emit('connection:closed', { peer })
+      if (announced.delete(peer)) events.emit('connection:closed', { peer })
     },
     refused: (peer, refusal) => {
       metrics.count('hello.refused')
@@ -53,6 +65,7 @@ export function handlers(run: Omit<Run, 'seal'>, configuration: ClusterConfigura
       options.logger.warn('a peer was refused', { peer, code, message })
       events.emit('peer:refused', { peer, code, message })
     },
+    edgeAddresses: peer => (peer !== ringPeer.self && ringPeer.isDurable(peer) ? (ringPeer.view.get(peer)?.addresses ?? []) : []),
     clients: ringPeer.gate.clients,
     isClient: ringPeer.gate.isClient,
     distant: peer => (ringPeer.neighbourhood.isDistant(peer) ? ringPeer.view.get(peer)?.addresses : undefined),

@@ -164,7 +164,10 @@ async function startOn(
   // A new peer should say how many keys it holds, but a large store is not waited for.
   let hasIndexed = (): void => undefined
   const indexed = within(platform.clock, indexWaitMs, done => (hasIndexed = done))
-  const report = (event: ProtocolEvent): void => (event.type === 'indexed' ? hasIndexed() : tell(event))
+  const report = (event: ProtocolEvent): void => {
+    if (event.type === 'reachability') network.reachabilityChanged(event.peer, event.reachable)
+    return event.type === 'indexed' ? hasIndexed() : tell(event)
+  }
   const threw = (error: StoreError): void => {
     inspection?.threw(error)
     logger.warn('something inside dynamesh failed', {

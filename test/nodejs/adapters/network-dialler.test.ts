@@ -32,6 +32,7 @@ describe('an address that answers late', () => {
       options: { transports: nodejsTransports, clock },
       host: () => ({ dial }) as unknown as Libp2p,
       ownAddresses: () => [],
+      isBehindBalancer: () => false,
       isLocal: () => true,
       session: () => ({ peer: somebody }) as Session,
       reach: () => 'not',

@@ -43,6 +43,7 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'clientTicketMsMax',
     'clockSkewMsMax',
     'clientsMax',
+    'forwardedClientsMax',
     'revocationsMax',
     'clusterKeysMax',
     'secretLengthMax'

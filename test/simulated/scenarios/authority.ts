@@ -51,10 +51,18 @@ export class GuardedCluster extends Cluster {
     return ringPeer
   }
 
+  /** A client keeps no connection to most members, but may dial any. */
+  async connect(client: PeerId, member: PeerId): Promise<void> {
+    if (this.network.isConnected(client, member)) return
+    this.network.want(client, [...this.network.connectionsOf(client), member])
+    await this.runUntil(() => this.network.isConnected(client, member))
+  }
+
   /** Sends messages past the sender's own code. Returns the replies with their ids. */
   async raw(from: PeerId, to: PeerId, ...messages: readonly Message[]): Promise<readonly Message[]> {
     const ids = new Set(messages.flatMap(message => ('id' in message ? [message.id] : [])))
     const replies: Message[] = []
+    await this.connect(from, to)
     this.observer = {
       sent: (_by, receiver, reply) => void (receiver === from && 'id' in reply && ids.has(reply.id) && replies.push(reply))
     }

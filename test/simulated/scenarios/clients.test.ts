@@ -80,6 +80,7 @@ test('clients are in no view, learn nothing of each other, and leave nothing beh
   expect(cluster.inside(first).status).toBe('up')
   expect(cluster.inside(second).view.get(first)).toBeUndefined()
   expect(cluster.peer(second).admit(first, cluster.peer(first).hello())).toBe(false)
+  for (const client of [first, second]) await cluster.code(client, peer => peer.get(client === first ? 'a' : 'b', { r: 3 }))
   expect(cluster.inside(ada).gate.clients.size).toBe(2)
   for (const client of [first, second]) await cluster.stop(client)
   await cluster.run(100)
@@ -139,6 +140,7 @@ test('a client does not conflict with itself at a coordinator that missed its la
   const { context } = await cluster.ask(client, peer => peer.put('k', null, 'old'))
   cluster.withholds = ({ message }) => message.type === 'handoff'
   cluster.heal()
+  await cluster.connect(client, first)
   await cluster.run(1000)
   expect(cluster.copy(first, 'k')).toBeUndefined()
   expect(await cluster.ask(client, peer => peer.put('k', context, 'new'))).toMatchObject({ coordinator: first })
@@ -194,7 +196,8 @@ test('an expired ticket ends connections and requests, not membership', async ()
   const replica = cluster.admit(() => (isDown ? unreachable() : { role: 'replica', lifetimeMs: 10_000 }))
   const client = await cluster.client(() => (isDown ? unreachable() : { ...own('k'), lifetimeMs: 10_000 }))
   await cluster.run(30_000)
-  expect(cluster.network.connectionsOf(ada)).toHaveLength(4)
+  const isBack = (): boolean => cluster.network.isConnected(ada, replica) && cluster.network.connectionsOf(client).length > 0
+  expect(isBack()).toBe(true)
   const { digest } = cluster.inside(ada).ring()
   isDown = true
   await cluster.run(10_100)
@@ -205,7 +208,7 @@ test('an expired ticket ends connections and requests, not membership', async ()
   const newcomer = await cluster.client({})
   for (const peer of [ada, newcomer]) expect(cluster.inside(peer).ring().digest).toBe(digest)
   isDown = false
-  expect(await cluster.runUntil(() => cluster.network.isConnected(ada, replica) && cluster.network.isConnected(ada, client))).toBe(true)
+  expect(await cluster.runUntil(isBack)).toBe(true)
 })
 
 test('replicas take the contexts of each other, and none that a client could have made', async () => {

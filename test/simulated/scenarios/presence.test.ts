@@ -170,7 +170,8 @@ describe('visitors that disagree about the host', () => {
     expect(guests.map(names)).toEqual(['A', 'B'])
     cluster.heal()
     cluster.partition([first], others)
-    await cluster.run(3000)
+    // A client probes a suspect every four seconds, through its gateway and by a dial in turn.
+    await cluster.run(10_000)
     expect(guests.map(names)).toEqual(['A,B', 'A,B'])
   })
 

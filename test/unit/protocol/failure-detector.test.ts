@@ -16,7 +16,7 @@ let io = new Io(0)
 
 function detectorWith(isDistant: boolean, reachabilityChanged: (peer: PeerId, reachable: boolean) => void): FailureDetector {
   io = new Io(0)
-  return new FailureDetector({ io, neighbourhood: { isDistant: () => isDistant }, reachabilityChanged })
+  return new FailureDetector({ io, neighbourhood: { isBehindGateway: () => false, isDistant: () => isDistant }, reachabilityChanged })
 }
 
 function at(ms: number): Instant {

@@ -1,0 +1,59 @@
+/** A gateway's role: it passes envelopes between its own clients and other members, and tells each side when the other has gone. */
+import type { PeerId } from '../../../core/identifiers.ts'
+import type { Lane } from '../../../ports/network.ts'
+import { envelopeVersion, type Envelope } from '../../../protocol/wire/envelope.ts'
+import { noBytes, post, type ForwardingParts } from './parts.ts'
+
+export class Gateway {
+  readonly #parts: ForwardingParts
+  /** For each client, its session with each member. */
+  readonly #sessions = new Map<PeerId, Map<PeerId, number>>()
+
+  constructor(parts: ForwardingParts) {
+    this.#parts = parts
+  }
+
+  /** The member checks the client's ticket and grants, as it does for a client of its own. */
+  fromClient(client: PeerId, envelope: Envelope): void {
+    const { ringPeer, direct } = this.#parts
+    const { peer: member, kind, session } = envelope
+    const sessions = this.#sessions.get(client) ?? new Map<PeerId, number>()
+    const isThere = direct.has(member) && ringPeer.gate.members.has(member) && ringPeer.wireVersions.with(member) >= envelopeVersion
+    if (!isThere) {
+      // In a large cluster it may only be distant. A ping has it dialled for the client's next attempt.
+      if (ringPeer.neighbourhood.isDistant(member) && kind === 'hello') this.#parts.handlers.step(() => ringPeer.detector.ping(member))
+      return kind === 'closed' ? undefined : this.#close(client, member, session, true)
+    }
+    if (kind === 'hello') this.#sessions.set(client, sessions.set(member, session))
+    else if (kind === 'closed' && sessions.get(member) === session) sessions.delete(member)
+    post(this.#parts, member, 'request', { ...envelope, peer: client, isForClient: false })
+  }
+
+  fromMember(member: PeerId, lane: Lane, envelope: Envelope): void {
+    const { peer: client, kind, session } = envelope
+    const sessions = this.#sessions.get(client)
+    if (sessions?.get(member) !== session) {
+      if (kind === 'closed') this.#close(client, member, session, true)
+      else this.#close(member, client, session, false)
+      return
+    }
+    if (kind === 'closed') sessions.delete(member)
+    post(this.#parts, client, lane, { ...envelope, peer: member })
+  }
+
+  disconnected(peer: PeerId, wasClient: boolean): void {
+    for (const [member, session] of this.#sessions.get(peer) ?? []) this.#close(member, peer, session, false)
+    this.#sessions.delete(peer)
+    if (wasClient) return
+    for (const [client, sessions] of this.#sessions) {
+      const session = sessions.get(peer)
+      if (session !== undefined) this.#close(client, peer, session, true)
+      sessions.delete(peer)
+    }
+  }
+
+  #close(to: PeerId, peer: PeerId, session: number, isForClient: boolean): void {
+    if (isForClient === this.#parts.ringPeer.gate.clients.has(to))
+      post(this.#parts, to, 'request', { kind: 'closed', peer, session, isForClient, bytes: noBytes })
+  }
+}

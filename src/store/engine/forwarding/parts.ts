@@ -1,0 +1,42 @@
+/** What the three roles of forwarding have in common. */
+import { Writer } from '../../../core/codec.ts'
+import type { PeerId } from '../../../core/identifiers.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { Admission, Lane, NetworkHandlers } from '../../../ports/network.ts'
+import type { Random } from '../../../ports/random.ts'
+import type { RingPeer } from '../../../protocol/ring-peer.ts'
+import { writeEnvelope, type Envelope } from '../../../protocol/wire/envelope.ts'
+import type { JoiningNetwork } from '../../runtime/platform.ts'
+
+export interface PeerHandlers extends NetworkHandlers {
+  /** Like `admit`, for a hello that a gateway has forwarded. */
+  admitForwarded(peer: PeerId, hello: Uint8Array): Admission
+  /** Something has come from this member that the protocol does not see. */
+  heard(peer: PeerId): void
+  /** Runs a step of the protocol that may change whom it reaches. */
+  step(step: () => void): void
+}
+
+export interface ForwardingParts {
+  /** The real network. */
+  readonly network: JoiningNetwork
+  /** The peers that it is connected to. */
+  readonly direct: ReadonlySet<PeerId>
+  readonly handlers: PeerHandlers
+  readonly ringPeer: RingPeer
+  readonly clock: Clock
+  readonly random: Random
+}
+
+export const noBytes: Uint8Array = new Uint8Array(0)
+
+/** Sends only on an open connection: an envelope is never worth a dial. */
+export function post({ network, direct }: ForwardingParts, to: PeerId, lane: Lane, envelope: Envelope): boolean {
+  return direct.has(to) && network.send(to, lane, out => writeEnvelope(out, envelope))
+}
+
+export function encoded(encode: (out: Writer) => void): Uint8Array {
+  const out = new Writer()
+  encode(out)
+  return out.view()
+}
