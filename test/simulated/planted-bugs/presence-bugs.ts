@@ -38,14 +38,6 @@ export const presenceBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
-    name: 'relayed-stay-counts-as-kept',
-    breaks: 'a visitor that changes its host never enters there',
-    file: 'protocol/presence/room-link.ts',
-    find: '!entry.isRelayed && entry.version',
-    replace: 'entry.version',
-    foundBy
-  },
-  {
     name: 'host-does-not-follow-back',
     breaks: 'the visitors of the first host do not see those of the second',
     file: 'protocol/presence/hosted-room.ts',

@@ -43,7 +43,7 @@ test('a client learns of a new member within seconds without gossip, although th
   await cluster.run(5000)
   cluster.withholds = ({ to }) => to === client
   cluster.admit(() => ({ role: 'replica' }))
-  await cluster.run(1000)
+  await cluster.run(1500)
   expect(knowsAll(cluster, client)).toBe(false)
   cluster.withholds = () => false
   await cluster.run(5000)

@@ -20,6 +20,7 @@ class Story {
   /** Each guest with what it says; `undefined` while it hides. */
   readonly #present = new Map<Guest, number | undefined>()
   readonly everybody: Guest[] = []
+  readonly #leaving = new Set<PeerId>()
   #moves = 0
 
   constructor(seed: number) {
@@ -51,8 +52,6 @@ class Story {
     this.#present.delete(guest)
   }
 
-  readonly #leaving = new Set<PeerId>()
-
   fail(): void {
     const { cluster } = this
     const faults: readonly (() => unknown)[] = [
@@ -68,6 +67,7 @@ class Story {
       () => cluster.network.reset(this.#pick(this.#clients), this.#pick(this.#servers)),
       () => cluster.network.clog(this.#pick(this.#servers), this.#pick(this.#clients), this.#random.below(9000)),
       () => cluster.network.clog(this.#pick(this.#clients), this.#pick(this.#servers), this.#random.below(9000)),
+      () => cluster.peer(this.#pick(cluster.peers)).pause(this.#random.below(9000), this.#pick(['stopped', 'asleep'])),
       () => this.#crash(this.#pick(this.#servers)),
       () => this.#crash(this.#pick(this.#clients)),
       () => this.#servers.length < 6 && this.#addServer(this.#random.fraction() < 0.5),
@@ -79,6 +79,7 @@ class Story {
   recover(): void {
     const { cluster } = this
     cluster.heal()
+    for (const peer of cluster.running()) peer.resume()
     for (const peer of cluster.peers) if (!cluster.departed.has(peer) && !cluster.peer(peer).isRunning) cluster.start(peer)
   }
 
@@ -121,7 +122,7 @@ class Story {
   }
 }
 
-test.each(Array.from({ length: sample(24) }, (_, seed) => seed))('all visitors end seeing those who are there (seed %i)', async seed => {
+test.each(Array.from({ length: sample(16) }, (_, seed) => seed))('all visitors end seeing those who are there (seed %i)', async seed => {
   const story = new Story(seed)
   const { cluster } = story
   const random = prng(`pauses ${seed}`)

@@ -79,17 +79,15 @@ describe('the cost of a room', () => {
     expect(stateOf(b, 'A')).toEqual([389, 'x'.repeat(900)])
   })
 
-  test('a lost batch and a lost change are made up for', async () => {
-    const { cluster, guests } = await party('A', 'B', 'C')
-    const [a, b, c] = guests
-    cluster.withholds = ({ to }, from) => to === b.at || from === c.at
+  test.each(['batch', 'change'])('a lost %s is made up for, although nothing follows it', async lost => {
+    const { cluster, guests } = await party('A', 'B')
+    const [a, b] = guests
+    cluster.withholds = ({ to }, from) => (lost === 'batch' ? to === b.at : from === a.at)
     a.room.set({ name: 'A', state: 1 })
-    c.room.set({ name: 'C', state: 1 })
     await cluster.run(200)
     cluster.withholds = () => false
-    a.room.set({ name: 'A', state: 1 })
-    await cluster.run(4000)
-    expect([stateOf(b, 'A'), stateOf(b, 'C')]).toEqual([1, 1])
+    await cluster.run(3000)
+    expect(stateOf(b, 'A')).toBe(1)
   })
 
   test('a visitor that has missed more goodbyes than the host remembers is sent the whole room', () => {
@@ -105,14 +103,13 @@ describe('the cost of a room', () => {
     expect(log.since(early)).toMatchObject({ from: 0, changes: { entries: [{ version: 1, who: { peer: ada } }] } })
   })
 
-  test('a visitor whose lease has run out on an open connection enters again', async () => {
+  test('a visitor that has slept beyond its lease enters again, on the same connection', async () => {
     const { cluster, guests } = await party('A', 'B')
     const [a, b] = guests
-    cluster.withholds = ({ message }, from) => from === a.at && message.type === 'visit'
-    await cluster.run(7200)
+    cluster.peer(a.at).pause(10_000, 'asleep')
+    await cluster.run(9000)
     expect(names(b)).toBe('B')
-    cluster.withholds = () => false
-    await cluster.run(2000)
+    await cluster.run(4000)
     expect(guests.map(names)).toEqual(['A,B', 'A,B'])
   })
 
@@ -135,6 +132,7 @@ describe('nobody blinks out', () => {
     'the host crashes': (cluster, host) => cluster.crash(host),
     'the host restarts': (cluster, host) => cluster.restart(host),
     'the host falls silent with its connections open': (cluster, host) => (cluster.withholds = (_, from) => from === host),
+    'the host stands still for longer than a lease': (cluster, host) => cluster.peer(host).pause(9000),
     'the host leaves the ring': (cluster, host) => void cluster.peer(host).call(peer => peer.leave()),
     'new servers take the room over': async (cluster, host) => {
       while (hostsOf(cluster)[0] === host) {
