@@ -43,7 +43,7 @@ export interface DataTypeCollectionOptions<Value> {
   readonly schema?: StandardSchemaV1 | undefined
   /** Stored with each entry. It never goes down when an older client edits the entry. @default 1 */
   readonly version?: number | undefined
-  /** Fills in an entry of an older version when it is read. Equal results on several devices count once; different counts add up. */
+  /** Fills in an entry of an older version when it is read. If several devices upgrade an entry, only one of the results counts. */
   readonly upgrade?: ((value: NoInfer<Value>, version: number) => NoInfer<Value>) | undefined
 }
 
@@ -223,7 +223,7 @@ export interface DataTypeCollection<Value> extends Omit<Collection<Value>, 'in' 
    */
   in(group: string): DataTypeCollection<Value>
   /**
-   * Creates the entry, or edits the fields that differ. Offline, it is merged later with an entry that this device has never read.
+   * States the whole value, also the fields that look unchanged. Offline, it is merged later with an entry that this device has never read.
    *
    * @example await items.put('milk', { title: 'Milk', done: false })
    */

@@ -25,6 +25,95 @@ export interface PlantedBug {
 export const plantedBugs: readonly PlantedBug[] = [
   ...editBugs,
   ...presenceBugs,
+  // Data types and expiry.
+  {
+    name: 'upgrades-add-up',
+    breaks: 'two upgrades of one entry both count',
+    file: 'store/collections/data-types/upgrades.ts',
+    find: 'if (upgrades.length < 2) return store',
+    replace: 'if (upgrades.length < 99) return store',
+    foundBy: 'simulated/scenarios/merges.test.ts'
+  },
+  {
+    name: 'upgrade-undoes-removal',
+    breaks: "one device's upgrade brings back what a user removed after another",
+    file: 'store/collections/data-types/merge.ts',
+    find: '< removedAt',
+    replace: '< removedAt * 0',
+    foundBy: 'unit/store/data-types/upgrades.test.ts'
+  },
+  {
+    name: 'remover-counts-inside-entry',
+    breaks: 'an edit that wins over the removal of a key loses elements that its writer saw',
+    file: 'store/collections/data-types/merge.ts',
+    find: 'removedInside(side.node, upgraders) ?? side.seen',
+    replace: 'side.seen',
+    foundBy: 'unit/store/data-types/histories.test.ts'
+  },
+  {
+    name: 'recounted-key-replaces-count',
+    breaks: 'a key that is added again replaces the count that a concurrent editor saw',
+    file: 'store/collections/data-types/data-types.ts',
+    find: 'edit.counter - 1',
+    replace: '0',
+    foundBy: 'unit/store/data-types/histories.test.ts'
+  },
+  {
+    name: 'put-skips-unchanged',
+    breaks: 'a later put loses a field that looked unchanged',
+    file: 'store/collections/data-types/data-types.ts',
+    find: "!isChanged && !edit.isNew && edit.kind !== 'put'",
+    replace: '!isChanged && !edit.isNew',
+    foundBy: 'simulated/scenarios/merges.test.ts'
+  },
+  {
+    name: 'actor-goes-on-blindly',
+    breaks: 'an edit of a stale value overwrites the last count of its actor',
+    file: 'store/collections/data-types/actors.ts',
+    find: 'seen.get(actor) !== counter',
+    replace: 'counter < 0',
+    foundBy: 'simulated/scenarios/collections.test.ts'
+  },
+  {
+    name: 'retired-while-offline',
+    breaks: 'a restored device retires the actors of its other life',
+    file: 'store/collections/formats.ts',
+    find: 'siblings.every(isAtOwners)',
+    replace: 'siblings.every(() => isAtOwners)',
+    foundBy: 'unit/store/data-types/histories.test.ts'
+  },
+  {
+    name: 'summed-counts-stay',
+    breaks: 'a retired actor counts twice beside a stale sibling',
+    file: 'store/collections/data-types/retirement.ts',
+    find: '!isSummed(spans[index] as Span)',
+    replace: 'index >= 0 || !isSummed',
+    foundBy: 'unit/store/data-types/histories.test.ts'
+  },
+  {
+    name: 'overdue-value-shown',
+    breaks: 'an offline edit of an overdue value is acknowledged and then deleted',
+    file: 'core/versions/overdue.ts',
+    find: 'if (!siblings.some(sibling => isDue(sibling, wallMs))) return record',
+    replace: 'if (siblings.length > 0) return record',
+    foundBy: 'simulated/scenarios/expiry.test.ts'
+  },
+  {
+    name: 'overdue-sibling-revived',
+    breaks: 'a late edit brings an overdue value back into a new one',
+    file: 'core/versions/overdue.ts',
+    find: 'Math.min(lastWriteMs, wallMs)',
+    replace: 'Math.min(lastWriteMs, 0)',
+    foundBy: 'simulated/scenarios/expiry.test.ts'
+  },
+  {
+    name: 'own-clock-trusted',
+    breaks: 'a device with a wrong date replaces a value that is alive',
+    file: 'protocol/membership/server-clocks.ts',
+    find: 'return this.#leadMs ?? 0',
+    replace: 'return 0',
+    foundBy: 'simulated/scenarios/expiry.test.ts'
+  },
   // Members that lie.
   {
     name: 'forged-stamps-kept',
