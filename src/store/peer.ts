@@ -36,7 +36,7 @@ import type {
   WatchRangeOptions
 } from './api/requests.ts'
 import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from './api/status.ts'
-import type { SyncScope, SyncState } from './api/sync.ts'
+import type { RefusedWrite, SyncScope, SyncState, UnsentWrite } from './api/sync.ts'
 import type { BackupSource, ForgetOptions, ForgetResult, ImportOptions, ImportResult } from './api/device.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from './api/members.ts'
 import { planChange } from './cluster/change-plan.ts'
@@ -53,6 +53,7 @@ import { checkJoinList, checkRange, checkRequestOptions, type CheckedRequestOpti
 import { checkRangeWatch } from './input/watch-input.ts'
 import { Mirrors } from './mirror/mirrors.ts'
 import { watchKey, watchRange } from './mirror/raw-watches.ts'
+import { refusedWrites } from './outbox/refused-writes.ts'
 import type { PlannedWrite, UpdateRound } from './requests/update.ts'
 import type { Live } from './runtime/live.ts'
 import { kindOf } from './runtime/text.ts'
@@ -62,6 +63,7 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #link: Link
   readonly #mirrors: Mirrors
   readonly #collections: Collections
+  #refused: Live<readonly RefusedWrite[]> | undefined
 
   constructor(link: Link) {
     super()
@@ -170,8 +172,6 @@ export class PublicPeer extends EventTarget implements Peer {
   collection<Value>(name: string, options: DataTypeCollectionOptions<Value>): DataTypeCollection<Value>
   collection<Value>(name: string, options: CollectionOptions<Value>): Collection<Value>
   collection<Value>(name: string, options: CollectionOptions<Value>): unknown {
-    // Writes are followed from the first sync state on, and a collection may be asked for its state later.
-    this.#link.sync({})
     return this.#collections.open(name, options)
   }
 
@@ -182,6 +182,17 @@ export class PublicPeer extends EventTarget implements Peer {
 
   sync(scope?: SyncScope): Live<SyncState> {
     return this.#link.sync(checkScope(scope))
+  }
+
+  outbox(): Promise<readonly UnsentWrite[]> {
+    return rejecting(() => this.#link.call('outbox', {}))
+  }
+
+  refused(): Live<readonly RefusedWrite[]> {
+    return (this.#refused ??= refusedWrites({
+      follow: back => rejecting(() => this.#link.call('refused', { back })),
+      decide: (id, decision) => rejecting(() => this.#link.call('decideRefused', {}, id, decision))
+    }))
   }
 
   members(): readonly MemberInfo[] {

@@ -17,7 +17,8 @@ const tones: Readonly<Record<SyncState, string>> = {
   saving: 'busy',
   'saved here': 'busy',
   'waiting for the network': 'suspect',
-  'on the server': 'good'
+  'on the server': 'good',
+  refused: 'suspect'
 }
 
 export function SharedList() {

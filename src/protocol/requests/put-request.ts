@@ -7,7 +7,6 @@
 import type { PeerId } from '../../core/identifiers.ts'
 import type { InFlightMap } from '../../core/in-flight-map.ts'
 import type { Affinity } from './affinity.ts'
-import { putOffline } from './offline-put.ts'
 import type { PutOutcome } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { nextCoordinator, ownersOf, partitionOfKey, waits } from '../partition/routing.ts'
@@ -92,7 +91,7 @@ export class PutRequest extends Machine<PutRequestParts> {
   #next(): void {
     if (this.#state !== 'waiting') return
     const { routing, coordinator } = this.parts
-    const chosen = this.#chooseCoordinator() ?? (this.#staysHere() ? routing.self : undefined)
+    const chosen = this.#chooseCoordinator()
     if (chosen === undefined) return this.#exhausted()
     this.#tried.add(chosen)
     if (chosen !== routing.self) return this.#forward(chosen)
@@ -102,17 +101,7 @@ export class PutRequest extends Machine<PutRequestParts> {
       this.#state = 'waiting'
       this.#answered(chosen, answer)
     }
-    if (this.parts.gate.isClient) putOffline(this.parts, this.put, answered)
-    else coordinator.start(chosen, { ...this.put, timeoutMs: Math.max(Math.round(this.#deadlineMs - this.nowMs), 1) }, answered)
-  }
-
-  /** True for a client's write that nobody has answered. */
-  #staysHere(): boolean {
-    const { gate, routing } = this.parts
-    const { w, sloppy, timeoutMs } = this.put
-    // A connection may be about to open.
-    const waitsOn = w > 1 && this.#forwards.length === 0 && timeoutMs > waits.replyMs && this.nowMs < this.#startedMs + waits.replyMs
-    return gate.isClient && sloppy && !waitsOn && this.#refusal === 'quorum' && !this.#tried.has(routing.self)
+    coordinator.start(chosen, { ...this.put, timeoutMs: Math.max(Math.round(this.#deadlineMs - this.nowMs), 1) }, answered)
   }
 
   /** A peer that doubts its copies prefers any other coordinator. A peer whose disk hangs prefers any other that is as durable. */

@@ -32,11 +32,11 @@ import type {
   Collection,
   CodecCollection
 } from './collections.ts'
-import type { SyncState, SyncScope } from './sync.ts'
+import type { OutboxCalls, SyncState, SyncScope } from './sync.ts'
 import type { Presence } from './presence.ts'
 
 /** A member of the ring: a running store with its own identity, storage and network. */
-export interface Peer extends EventTarget, DeviceCalls {
+export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
   readonly peerId: string
   readonly replicaId: string
   readonly cluster: string

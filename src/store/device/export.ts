@@ -1,10 +1,14 @@
 /** Writes a backup. It holds records, graves and revocations, and nothing of the peer's own state, so no restore can reuse an identity or a counter. */
-import { equalBytes } from '../../core/bytes.ts'
+import { equalBytes, toHex } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
+import { sha256 } from '../../core/hash.ts'
+import { identifierBytes, type Actor } from '../../core/identifiers.ts'
 import { backupBlockBytes, backupBlockCopiesMax } from '../../core/limits.ts'
+import { nextStamp } from '../../core/versions/causal-context.ts'
+import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import { missingParts } from '../../core/versions/record-parts.ts'
 import { recordBytesGuess } from '../../core/versions/record-codec.ts'
-import { emptyRecord, type StoredRecord } from '../../core/versions/record.ts'
+import { emptyRecord, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
 import { decodeRow, keyOfRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { valueRowsOf, withStoredValues } from '../../protocol/replica/value-rows.ts'
 import { intactRows } from '../disk/intact-rows.ts'
@@ -15,19 +19,22 @@ import type { Run } from '../engine/run.ts'
 import { pause } from '../runtime/wait.ts'
 import type { KeptCopies } from '../local/kept-copies.ts'
 import { mayBeUnsent } from '../local/unsent.ts'
+import type { Entries } from '../outbox/entries.ts'
+import { Receipt, type Entry } from '../outbox/entry.ts'
+import { utf8 } from '../runtime/text.ts'
 
-export async function* exportBackup(run: Run, kept: KeptCopies): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+export async function* exportBackup(run: Run, kept: KeptCopies, outbox: Entries): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
   const { protocol, options, clock, events } = run
   const writer = new BackupWriter()
   await kept.load()
-  const copies = protocol.keys + kept.size
+  const copies = protocol.keys + kept.size + outbox.undelivered().length
   // A closed peer has missed deletes already, so its backup is stale from the start.
   const clusterMs = protocol.isClosed ? 0 : protocol.clusterMs
   yield writer.head({ cluster: options.cluster, wallMs: Math.max(Math.floor(clock.wallMs()), 0), clusterMs, copies })
   yield* stateBlocks(run.storage, writer)
   let [copiesDone, bytes] = [0, 0]
   const block: BackupEntry[] = []
-  for await (const entry of entriesOf(run, kept)) {
+  for await (const entry of entriesOf(run, kept, outbox)) {
     copiesDone += copiesIn([entry])
     bytes += recordBytesGuess(entry.record)
     if (block.push(entry) < backupBlockCopiesMax && bytes < backupBlockBytes) continue
@@ -43,12 +50,14 @@ export async function* exportBackup(run: Run, kept: KeptCopies): AsyncGenerator<
 }
 
 /** A damaged replica fails the export: a backup must not lack a key in silence. */
-async function* entriesOf(run: Run, kept: KeptCopies): AsyncGenerator<BackupEntry> {
+async function* entriesOf(run: Run, kept: KeptCopies, outbox: Entries): AsyncGenerator<BackupEntry> {
   const { storage, protocol } = run
   const damaged = (key: Uint8Array): never => {
     protocol.damaged(key)
     throw damagedCopy()
   }
+  // The outbox goes first, so a write that is delivered meanwhile is not missed.
+  for (const entry of outbox.undelivered()) yield* partsOf(run, entry.key, recordOf(entry), 'unsent')
   for await (const { key, value } of intactRows(storage, { prefix: prefixes.row }, damaged))
     yield* replicaEntries(run, keyOfRow(key), value)
   await kept.written()
@@ -56,6 +65,17 @@ async function* entriesOf(run: Run, kept: KeptCopies): AsyncGenerator<BackupEntr
     const record = decodeKept(value)?.record ?? emptyRecord
     if (record.siblings.length > 0) yield* partsOf(run, keyOfRow(key), record, 'kept')
   }
+}
+
+/**
+ * A write that no owner has yet gets a dot that follows from its request id, so every backup has the same one. If the write is also
+ * delivered, it is like one that two coordinators have made: it is shown once.
+ */
+function recordOf(entry: Entry): WholeRecord {
+  const actor = toHex(sha256(utf8(`dynamesh backup ${entry.request}`)).subarray(0, identifierBytes.actor)) as Actor
+  return entry.recordWith(
+    entry.receipt ?? new Receipt({ actor, counter: 1 }, nextStamp(entry.seen.context), hybridTime(entry.madeAtMs, []))
+  )
 }
 
 /** A large value may be superseded before it is read. Then the newer copy follows. */

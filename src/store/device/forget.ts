@@ -4,6 +4,7 @@
  * A connected peer first leaves, which hands everything over. That may not finish in time, and a device may be offline. So what decides is
  * the count of unsent keys, taken when the run has ended and no write can follow.
  */
+import { counted } from '../../core/counted.ts'
 import { StoreError } from '../../core/errors.ts'
 import { scanPageRows } from '../../core/limits.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
@@ -13,6 +14,7 @@ import type { ForgetResult } from '../api/device.ts'
 import type { Run } from '../engine/run.ts'
 import { pause } from '../runtime/wait.ts'
 import { unsentKeys } from '../local/unsent.ts'
+import type { Outbox } from '../outbox/outbox.ts'
 import type { CheckedForgetting } from '../input/call-input.ts'
 
 const lookEveryMs = 50
@@ -26,18 +28,16 @@ export interface Forgetting {
   end(decide: () => Promise<void>): Promise<void>
 }
 
-export async function forgetDevice(run: Run, peer: Forgetting, checked: CheckedForgetting): Promise<ForgetResult> {
+export async function forgetDevice(run: Run, outbox: Outbox, peer: Forgetting, checked: CheckedForgetting): Promise<ForgetResult> {
   const { storage } = run
   const { timeoutMs = run.options.timeoutMs, isForced } = checked
   let givenUp = 0
   const check = (): void => {
-    givenUp = unsentKeys(run)
-    if (givenUp === 0 || isForced) return
-    const message = `Nothing was deleted: this device may have the only copy of some keys (${givenUp}). Try again when it is online, save them with export(), or give them up with force: true.`
-    throw new StoreError('ERR_UNSENT_WRITES', message, { details: { keys: givenUp } })
+    givenUp = keysAtRisk(run, outbox)
+    if (givenUp > 0 && !isForced) throw unsentWrites(run, outbox, givenUp)
   }
   // A peer that has not begun to leave can go on without a restart.
-  if (!(await handOver(run, peer, timeoutMs))) check()
+  if (!(await handOver(run, outbox, peer, { timeoutMs, isForced }))) check()
   peer.mustRun()
   await peer.end(async () => {
     check()
@@ -46,16 +46,40 @@ export async function forgetDevice(run: Run, peer: Forgetting, checked: CheckedF
   return { givenUp }
 }
 
+function keysAtRisk(run: Run, outbox: Outbox): number {
+  const names = new Set(outbox.entries.undelivered().map(({ name }) => name))
+  return names.size + unsentKeys(run, names)
+}
+
+/** Names what is in the way, because each kind needs another remedy. */
+function unsentWrites({ connectivity }: Run, outbox: Outbox, keys: number): StoreError {
+  const { refused } = outbox.entries.at
+  const refusedKeys = new Set([...refused.entries.values()].map(({ name }) => name)).size
+  const ofRefused = `The owners have refused ${counted(refused.size, 'write')}, and waiting does not help: retry or discard those (peer.refused()).`
+  const ofOthers = connectivity.isReaching
+    ? 'No server has taken the unsent ones yet, although this device is connected: try again with a longer timeoutMs.'
+    : 'No server can be reached: try again when this device is online.'
+  const reasons = [...(refused.size > 0 ? [ofRefused] : []), ...(keys > refusedKeys || !outbox.isDelivered ? [ofOthers] : [])]
+  const message = `Nothing was deleted: this device may have the only copy of some keys (${keys}). ${reasons.join(' ')} You can also save them with export(), or give them up with force: true.`
+  return new StoreError('ERR_UNSENT_WRITES', message, { details: { keys, refused: refused.size } })
+}
+
 /** True if the peer began to leave. */
-async function handOver(run: Run, peer: Forgetting, timeoutMs: number): Promise<boolean> {
+async function handOver(
+  run: Run,
+  outbox: Outbox,
+  peer: Forgetting,
+  { timeoutMs, isForced }: { readonly timeoutMs: number; readonly isForced: boolean }
+): Promise<boolean> {
   const { protocol, clock, connectivity } = run
   const untilMs = clock.monotonicMs() + timeoutMs
   const until = async (isSo: () => boolean): Promise<void> => {
     for (peer.mustRun(); !isSo() && clock.monotonicMs() < untilMs; peer.mustRun()) await pause(clock, lookEveryMs)
   }
   const isOnline = (): boolean => connectivity.isOnline && protocol.knowsMembers
-  await until(() => isOnline() || (connectivity.isOnItsOwn && unsentKeys(run) === 0))
-  if (!isOnline()) return false
+  await until(() => outbox.isDelivered && (isOnline() || (connectivity.isOnItsOwn && unsentKeys(run) === 0)))
+  // Leaving cannot deliver the outbox, so the peer stays if that will stop the call anyway.
+  if (!isOnline() || (!isForced && outbox.entries.undelivered().length > 0)) return false
   let isOver = false
   const over = (): boolean => (isOver = true)
   void peer.leave().then(over, over)

@@ -84,12 +84,12 @@ export class Connectivity {
     return state === 'offline' || state === 'refused'
   }
 
-  /** True while a request would get to a member: another one that answers, or this peer if it expects no other. */
+  /** True while a request would get to a member: a connected one that answers, or this peer if it expects no other. */
   get isReaching(): boolean {
     const { ringPeer } = this.#parts
     const hasMetNobody = ringPeer.status === 'joining' && ringPeer.view.size <= 1
     const isAlone = (): boolean => !ringPeer.gate.isClient && ringPeer.ring().members.every(({ peerId }) => peerId === ringPeer.self)
-    return !hasMetNobody && (this.#isReaching ??= isAlone() || (this.isOnline && !this.isIsolated))
+    return !hasMetNobody && (this.#isReaching ??= isAlone() || ringPeer.detector.connectedPeers().some(peer => ringPeer.isReachable(peer)))
   }
 
   /**

@@ -1,19 +1,20 @@
-/** Which writes are only on this device, as the protocol's hints and transfers show it. `sync`, `forget` and `export` ask here. */
+/**
+ * Which copies in this device's replica are only there, as the protocol's hints and transfers show it. A member has such copies where it has
+ * coordinated a write or stood in for an owner. `sync`, `forget` and `export` ask here, and then the outbox.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
-import type { StoredRecord } from '../../core/versions/record.ts'
 import { isInCharge, otherMembers, ownersOf, partitionOfKey } from '../../protocol/partition/routing.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { SyncState } from '../api/sync.ts'
 import { peerState } from '../cluster/peer-view.ts'
 import type { Run } from '../engine/run.ts'
 import { presencePrefix } from '../input/key-input.ts'
-import { within } from '../runtime/wait.ts'
 
 /**
- * Whether the stored writes of the keys in `scope` have reached a server. A key has not while the device holds a hint for each of its
+ * Whether the copies of the keys in `scope` have reached a server. A key has not while the device holds a hint for each of its
  * durable owners. Hints are on disk, so the answer is also right after a reload.
  */
-export function whereWritesAre({ ringPeer, options, connectivity }: Run, scope: (name: string) => boolean): SyncState {
+export function whereCopiesAre({ ringPeer, options, connectivity }: Run, scope: (name: string) => boolean): SyncState {
   if (options.durable) return 'on the server'
   const servers = ringPeer
     .rings()
@@ -38,40 +39,14 @@ function holdsUnhinted({ settling, transfer }: RingPeer): boolean {
   return settling.isUnderWay && [...transfer.pass.owed.values()].some(({ sums }) => sums.length === 0)
 }
 
-/** Stores hints for a write that no durable peer has acknowledged. `undefined` if there is nothing to store. */
-export function takeOnHandoff(
-  { ringPeer, driver, clock, options }: Run,
-  key: Uint8Array,
-  written: StoredRecord
-): Promise<void> | undefined {
-  const { self, hints, operations } = ringPeer
-  const owners = ownersOf(ringPeer, key)
-  const servers = owners.filter(owner => owner !== self && ringPeer.isDurable(owner))
-  // Owners take from a client only what it has minted, and that has its hints.
-  if (servers.length === 0 || ringPeer.gate.isClient) return undefined
-  const targets = owners.includes(self) ? servers : owners
-  // The write is acknowledged, even if the disk here fails or hangs.
-  return within(clock, options.timeoutMs, ended => {
-    const done = (): void => ended()
-    const merge = (): void =>
-      operations.merge({ peer: self, as: 'relayed' }, key, written, {
-        hints: record => hints.store(targets, key, record),
-        refused: done,
-        settled: done,
-        fail: done
-      })
-    driver.begin(merge, done)
-  })
-}
-
 /** True for a copy in the replica that a backup must not lose, however old the backup gets. */
 export function mayBeUnsent({ ringPeer, options }: Pick<Run, 'ringPeer' | 'options'>, key: Uint8Array): boolean {
   const isLoneDevice = !options.durable && otherMembers(ringPeer).length === 0
   return ringPeer.hints.holds(key) || !isInCharge(ringPeer, key) || isLoneDevice
 }
 
-/** Keys with writes that no other owner is known to have. In doubt a key counts. */
-export function unsentKeys({ ringPeer }: Pick<Run, 'ringPeer'>): number {
+/** Keys with writes that no other owner is known to have. In doubt a key counts. Those that are named in `counted` do not. */
+export function unsentKeys({ ringPeer }: Pick<Run, 'ringPeer'>, counted: ReadonlySet<string> = new Set()): number {
   const { index, hints, coordinator } = ringPeer
   const ring = ringPeer.ring()
   const holders = Array.from({ length: ring.partitions }, (_, partition) => holdersOf(ringPeer, partition))
@@ -83,7 +58,9 @@ export function unsentKeys({ ringPeer }: Pick<Run, 'ringPeer'>): number {
     return others.length > 0 && (others.every(isOwed) || !ring.owners(partition).some(isOwed))
   }
   const hinted = new Map([...hints.targets.values()].flatMap(target => [...target.hints]))
-  let count = coordinator.open.size + [...hinted].filter(([name, { key }]) => !name.startsWith(presencePrefix) && isOnlyHere(key)).length
+  let count =
+    coordinator.open.size +
+    [...hinted].filter(([name, { key }]) => !name.startsWith(presencePrefix) && !counted.has(name) && isOnlyHere(key)).length
   for (const [partition, others] of holders.entries())
     if (others.length === 0 && !index.isSurelyEmpty(partition)) count += Math.max(index.sizeOf(partition), 1)
   return count

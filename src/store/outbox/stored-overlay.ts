@@ -14,3 +14,12 @@ export async function storedOverlay(rows: Pick<Storage, 'scan'>): Promise<OwnWri
   }
   return entries
 }
+
+/** True if an entry waits for a server. */
+export async function hasUnsentEntries(rows: Pick<Storage, 'scan'>): Promise<boolean> {
+  for await (const row of rows.scan({ prefix: prefixes.outbox })) {
+    const stage = decodeEntry(row)?.stage
+    if (stage === 'waiting' || stage === 'held') return true
+  }
+  return false
+}

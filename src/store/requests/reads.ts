@@ -12,8 +12,6 @@ import type { GetOutcome } from '../../protocol/machine/effect.ts'
 import { aborted } from '../engine/calls.ts'
 import { checkRequestOptions, mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { Answer, LocalView } from '../local/local-view.ts'
-import type { RecentOverlay } from '../local/recent-overlay.ts'
-import type { OwnWrite } from '../local/recent-writes.ts'
 import type { Run } from '../engine/run.ts'
 
 type ReadParts = Pick<Run, 'protocol' | 'calls' | 'metrics' | 'connectivity' | 'tickets' | 'options'>
@@ -90,13 +88,6 @@ export class Reads {
   /** The source to report. An owner that is cut off from the other owners may be stale. */
   sourceOf(key: Uint8Array): Reading['from'] {
     return !this.#parts.connectivity.isOnline && this.#parts.protocol.countedOwners(key).length > 1 ? 'kept' : 'owners'
-  }
-
-  wrote(written: OwnWrite): void {
-    const overlay = this.#view.overlay as RecentOverlay
-    overlay.note(written)
-    void this.#view.confirm(written.key, written.record)
-    this.#view.changed(written.key)
   }
 
   /** Called when the local replica stores a change of the key. */

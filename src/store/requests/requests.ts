@@ -5,9 +5,11 @@ import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from '../inp
 import { Ranges } from './ranges.ts'
 import type { Reads } from './reads.ts'
 import { rangeError } from './results.ts'
-import type { SyncStates } from '../local/sync-state.ts'
+import type { Outbox } from '../outbox/outbox.ts'
+import type { SyncStates } from '../outbox/sync-state.ts'
+import { EditBasis } from './edit-basis.ts'
 import { withRetryId } from './retries.ts'
-import { Turns } from './turns.ts'
+import { Turns, type Turn } from './turns.ts'
 import type { Run } from '../engine/run.ts'
 import type { LocalView } from '../local/local-view.ts'
 import { rangeChange, readResult, writeResult } from './sealed-results.ts'
@@ -19,8 +21,9 @@ export interface RequestParts {
   readonly run: Run
   readonly view: LocalView
   readonly reads: Reads
+  readonly outbox: Outbox
   readonly sync: SyncStates
-  /** A write was acknowledged. */
+  /** Called for each write whose call resolves. */
   readonly wrote: (key: Uint8Array) => void
   /** Throws while the peer does not run. */
   readonly mustRun: () => void
@@ -28,6 +31,7 @@ export interface RequestParts {
 
 export class Requests {
   readonly #run: Run
+  readonly #outbox: Outbox
   readonly #sync: SyncStates
   readonly #mustRun: () => void
   readonly #turns: Turns
@@ -37,15 +41,17 @@ export class Requests {
   readonly #updates: Updates
   #hasWarnedOfGap = false
 
-  constructor({ run, view, reads, sync, wrote, mustRun }: RequestParts) {
+  constructor({ run, view, reads, outbox, sync, wrote, mustRun }: RequestParts) {
+    const parts = { run, reads, outbox, wrote, basis: new EditBasis(run, reads, view, outbox) }
     this.#run = run
+    this.#outbox = outbox
     this.#sync = sync
     this.#mustRun = mustRun
     this.#turns = new Turns(run.clock)
     this.#reads = reads
     this.#ranges = new Ranges(run, view, reads)
-    this.#writes = new Writes(run, reads, sync, wrote)
-    this.#updates = new Updates(run, reads, this.#writes)
+    this.#writes = new Writes(parts)
+    this.#updates = new Updates(parts, this.#writes)
     this.#warnOfGap(run.options)
   }
 
@@ -73,45 +79,67 @@ export class Requests {
   }
 
   async put(key: Uint8Array, context: ContextToken, value: Uint8Array, request: CheckedRequestOptions): Promise<PutResult> {
-    this.#admit(request)
-    const seen = openContext(this.#run.seal, key, context)
-    this.#run.calls.began()
+    const call = this.#sync.began(key)
+    let isAdmitted = false
     try {
-      return writeResult(this.#run, key, seen, await this.#sync.during(key, this.#writes.put(key, seen, value, request)))
+      this.#admit(request)
+      const seen = openContext(this.#run.seal, key, context)
+      this.#run.calls.began()
+      isAdmitted = true
+      // The writes of a key enter the outbox in the order of their calls.
+      const written =
+        this.#turns.isTaken(key) && this.#outbox.takes(key, request)
+          ? this.#inTurn(key, request, turn => this.#writes.put(key, seen, value, request, { entered: turn.end }))
+          : this.#writes.put(key, seen, value, request)
+      return writeResult(this.#run, key, seen, await written)
+    } catch (error) {
+      this.#sync.failed(key, error)
+      throw error
     } finally {
-      this.#run.calls.ended()
+      this.#sync.ended(call)
+      if (isAdmitted) this.#run.calls.ended()
     }
   }
 
-  async delete(key: Uint8Array, context: ContextToken, request: CheckedRequestOptions): Promise<DeleteResult> {
-    this.#admit(request)
-    const seen = openContext(this.#run.seal, key, context)
-    this.#run.calls.began()
-    try {
-      const remove = (): Promise<DeleteResult> => this.#writes.delete(key, seen, context === undefined, request)
+  delete(key: Uint8Array, context: ContextToken, request: CheckedRequestOptions): Promise<DeleteResult> {
+    return this.#editing(key, request, false, () => {
+      const seen = openContext(this.#run.seal, key, context)
+      const remove = (turn?: Turn): Promise<DeleteResult> =>
+        this.#writes.delete(key, seen, context === undefined, request, turn && { entered: turn.end })
       // A forced delete removes what it reads, as an update does.
-      return await this.#sync.during(key, request.force ? this.#inTurn(key, request, remove) : remove())
-    } catch (error) {
-      throw withRetryId(error)
-    } finally {
-      this.#run.calls.ended()
-    }
+      return request.force || this.#outbox.takes(key, request) ? this.#inTurn(key, request, remove) : remove()
+    })
   }
 
-  async update(key: Uint8Array, change: Change, request: CheckedRequestOptions): Promise<PutResult> {
-    this.#admit(request, this.#turns.isTaken(key))
-    this.#run.calls.began()
+  update(key: Uint8Array, change: Change, request: CheckedRequestOptions): Promise<PutResult> {
+    const update = (turn: Turn): Promise<PutResult> => this.#updates.run(key, change, request, turn)
+    return this.#editing(key, request, this.#turns.isTaken(key), () => this.#inTurn(key, request, update))
+  }
+
+  /** Counts a call that reads and then writes, and tells the sync state of it. */
+  async #editing<Result>(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    wouldWait: boolean,
+    edit: () => Promise<Result>
+  ): Promise<Result> {
+    const call = this.#sync.began(key)
+    let isAdmitted = false
     try {
-      const updated = this.#inTurn(key, request, () => this.#updates.run(key, change, request))
-      return await this.#sync.during(key, updated)
+      this.#admit(request, wouldWait)
+      this.#run.calls.began()
+      isAdmitted = true
+      return await edit()
     } catch (error) {
+      this.#sync.failed(key, error)
       throw withRetryId(error)
     } finally {
-      this.#run.calls.ended()
+      this.#sync.ended(call)
+      if (isAdmitted) this.#run.calls.ended()
     }
   }
 
-  #inTurn<Result>(key: Uint8Array, request: CheckedRequestOptions, action: () => Promise<Result>): Promise<Result> {
+  #inTurn<Result>(key: Uint8Array, request: CheckedRequestOptions, action: (turn: Turn) => Promise<Result>): Promise<Result> {
     return this.#turns.run(key, waitOf(request), action)
   }
 

@@ -14,6 +14,14 @@ export interface WaitLimits {
   readonly timeoutMs: number | undefined
 }
 
+/** The right to write a key. It ends with the action at the latest. */
+export interface Turn {
+  /** Lets the next action begin. */
+  readonly end: () => void
+  /** Waits for a new turn if this one has ended. True if it had. */
+  takeAgain(): Promise<boolean>
+}
+
 /** Maps each queued update's resolve function to its reject function. */
 type Queue = Map<() => void, (error: StoreError) => void>
 
@@ -27,25 +35,43 @@ export class Turns {
   }
 
   /**
-   * Runs `action` once all earlier actions for the same key have settled.
+   * Runs `action` once all earlier actions for the same key have ended their turns.
    *
    * @throws `ERR_ABORTED`, or `ERR_OVERLOADED` when the turn did not come in time; then `action` was not begun
    */
-  async run<Result>(key: Uint8Array, limits: WaitLimits, action: () => Promise<Result>): Promise<Result> {
+  async run<Result>(key: Uint8Array, limits: WaitLimits, action: (turn: Turn) => Promise<Result>): Promise<Result> {
     const mapKey = toMapKey(key)
-    const queue = this.#queues.get(mapKey)
-    if (queue === undefined) this.#queues.set(mapKey, new Map())
-    else await this.#turn(queue, limits)
+    let isHeld = false
+    const take = (): Promise<void> | undefined => {
+      const queue = this.#queues.get(mapKey)
+      if (queue !== undefined) return this.#turn(queue, limits)
+      this.#queues.set(mapKey, new Map())
+      return undefined
+    }
+    const turn: Turn = {
+      end: () => {
+        if (isHeld) this.#end(mapKey)
+        isHeld = false
+      },
+      takeAgain: async () => {
+        if (isHeld) return false
+        await take()
+        return (isHeld = true)
+      }
+    }
+    const waiting = take()
+    if (waiting !== undefined) await waiting
+    isHeld = true
     try {
-      return await action()
+      return await action(turn)
     } finally {
-      this.#end(mapKey)
+      turn.end()
     }
   }
 
   /** True while an update of the key would have to wait. */
   isTaken(key: Uint8Array): boolean {
-    return this.#queues.has(toMapKey(key))
+    return this.#queues.size > 0 && this.#queues.has(toMapKey(key))
   }
 
   /** Refuses the first update that waits; false when none does. */

@@ -4,20 +4,25 @@
  * The caller gets a plan for the write and answers with the whole write. So a tab whose leader went away can give the next one the same
  * write again, and its change counts once.
  */
-import { isStoreError } from '../../core/errors.ts'
-import type { RequestId } from '../../core/identifiers.ts'
-import { retryIdOf } from '../../core/request-names.ts'
-import { seenWritesMax } from '../../core/limits.ts'
+import { toMapKey } from '../../core/bytes.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import { withoutValue, type RequestId } from '../../core/identifiers.ts'
+import { RecentMap } from '../../core/recent-map.ts'
+import { folded, retryIdOf } from '../../core/request-names.ts'
+import { indeterminateEditsMax, seenWritesMax } from '../../core/limits.ts'
 import { compareDots } from '../../core/versions/dot.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
-import { nothingSeen, seenOf, type Seen } from '../../core/versions/record.ts'
+import { maximalSiblings, nothingSeen, seenOf, type Seen } from '../../core/versions/record.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
-import type { Reads } from './reads.ts'
+import type { Outbox } from '../outbox/outbox.ts'
+import type { EditBasis } from './edit-basis.ts'
+import type { Reading, Reads } from './reads.ts'
 import { earlierUpdate } from './retries.ts'
 import type { Run } from '../engine/run.ts'
 import { readResult, resultOf, writeResult } from './sealed-results.ts'
-import { isRepetition, type Writes } from './write.ts'
+import type { Turn } from './turns.ts'
+import { isRepetition, type WriteParts, type Writes } from './write.ts'
 
 /** Times that `update` reads and merges again while other writers keep adding siblings. */
 const updateRoundsMax = 8
@@ -49,23 +54,34 @@ export interface Change {
 export class Updates {
   readonly #run: Run
   readonly #reads: Reads
+  readonly #basis: EditBasis
+  readonly #outbox: Outbox
   readonly #writes: Writes
+  /** Direct writes that may have been stored. They never entered the outbox, and a retry must still send the same bytes. */
+  readonly #inDoubt = new RecentMap<string, PlannedWrite>(indeterminateEditsMax)
 
-  constructor(run: Run, reads: Reads, writes: Writes) {
+  constructor({ run, reads, basis, outbox }: WriteParts, writes: Writes) {
     this.#run = run
     this.#reads = reads
+    this.#basis = basis
+    this.#outbox = outbox
     this.#writes = writes
   }
 
-  /** Calls for one key must not overlap. */
-  async run(key: Uint8Array, change: Change, request: CheckedRequestOptions): Promise<PutResult> {
-    const repeated = await this.#repeated(key, request)
+  /** Runs in the key's turn. On a device that ends when the write is in the outbox, so typing does not wait for round trips. */
+  async run(key: Uint8Array, change: Change, request: CheckedRequestOptions, turn: Turn): Promise<PutResult> {
+    const unsent = this.#repeatedInOutbox(key, request, turn)
+    if (unsent !== undefined) return unsent
+    const reading = await this.#basis.read(key, request, change.mayBeBlind ? 'if-known' : 'always')
+    const repeated = this.#repeated(key, reading, request, turn)
     if (repeated !== undefined) return repeated
-    let written = await this.#round(key, change, request)
+    let written = await this.#round(key, reading, change, request, turn)
     for (let round = 2; written.siblings > 1 && round <= updateRoundsMax; round++) {
       this.#run.metrics.count('update.conflict')
       try {
-        written = await this.#round(key, change, { ...request, requestId: undefined, expiresAtMs: undefined })
+        const merged = await this.#merge(key, change, { ...request, requestId: undefined, expiresAtMs: undefined }, turn)
+        if (merged === undefined) return written
+        written = merged
       } catch (error) {
         // The change itself was acknowledged. The next reader merges the remaining siblings.
         if (isStoreError(error)) return written
@@ -75,39 +91,88 @@ export class Updates {
     return written
   }
 
+  /** `undefined` if a later write has merged the siblings already. */
+  async #merge(key: Uint8Array, change: Change, request: CheckedRequestOptions, turn: Turn): Promise<PutResult | undefined> {
+    const wasPassedOn = await turn.takeAgain()
+    const reading = await this.#reads.read(key, request)
+    return wasPassedOn && maximalSiblings(reading.record).length < 2 ? undefined : this.#round(key, reading, change, request, turn)
+  }
+
+  /** A retry of a write that the outbox has. Running the change again would count it twice. */
+  #repeatedInOutbox(key: Uint8Array, request: CheckedRequestOptions, turn: Turn): Promise<PutResult> | undefined {
+    const { requestId } = request
+    if (requestId === undefined || !this.#outbox.takes(key, request)) return undefined
+    const name = withoutValue(folded(requestId))
+    const outcome = this.#outbox.repeat(key, stored => stored === requestId || withoutValue(stored) === name, request)
+    if (outcome === undefined) return undefined
+    turn.end()
+    return this.#writes.answer(key, outcome, request).then(written => writeResult(this.#run, key, nothingSeen, written))
+  }
+
   /**
    * Handles a retried update that was already applied, perhaps as part of a later value. That value is rewritten unchanged to reach the
    * quorum.
    */
-  async #repeated(key: Uint8Array, request: CheckedRequestOptions): Promise<PutResult | undefined> {
+  #repeated(key: Uint8Array, { record }: Reading, request: CheckedRequestOptions, turn: Turn): Promise<PutResult> | undefined {
     if (request.requestId === undefined) return undefined
-    const outcome = await this.#reads.read(key, request)
-    const earlier = earlierUpdate(outcome.record, request.requestId, this.#run.protocol.members)
-    if (earlier?.current === undefined) return undefined
+    const earlier = earlierUpdate(record, request.requestId, this.#run.protocol.members)
+    if (earlier?.current === undefined) {
+      const inDoubt = this.#inDoubt.get(nameOf(key, request.requestId))
+      return inDoubt && this.#write(key, inDoubt, request, request.requestId, turn)
+    }
     const { current, dot } = earlier
     // At a coordinator that lacks this write, it must supersede only what its original writer had seen.
     const seen = { ...nothingSeen, writes: current.superseded.slice(0, seenWritesMax) }
     const again = { ...request, requestId: retryIdOf(current.request), expiresAtMs: current.expiresAtMs }
-    const written = await this.#writes.put(key, seen, current.value, again)
     const own = current.superseded.find(write => compareDots(write.dot, dot) === 0)
     // The caller has not seen a later value: its context covers its own write only.
-    return own === undefined ? writeResult(this.#run, key, seen, written) : writeResult(this.#run, key, nothingSeen, { ...written, ...own })
+    return this.#writes
+      .put(key, seen, current.value, again, { entered: turn.end })
+      .then(written => writeResult(this.#run, key, own === undefined ? seen : nothingSeen, { ...written, ...own }))
   }
 
-  async #round(key: Uint8Array, { decide, mayBeBlind }: Change, request: CheckedRequestOptions): Promise<PutResult> {
-    const reading = await this.#reads.read(key, request)
-    const isBlind = mayBeBlind && reading.status === 'quorum' && !mustBeMet(request, 'r')
+  async #round(key: Uint8Array, reading: Reading, change: Change, request: CheckedRequestOptions, turn: Turn): Promise<PutResult> {
+    const isBlind = change.mayBeBlind && reading.status === 'quorum' && !mustBeMet(request, 'r')
     const { siblings } = isBlind ? resultOf(this.#run, key, reading) : readResult(this.#run, key, reading, request)
     const plan: WritePlan = {
       seen: seenOf(reading.record),
       requestId: request.requestId ?? this.#writes.nextRequest(),
       expiresAtMs: request.expiresAtMs ?? keptExpiryMs(siblings)
     }
-    const { seen, value, requestId, expiresAtMs } = await decide({ siblings, plan })
+    const unsent = this.#outbox.entries.ofKey(key).filter(({ stage }) => stage === 'waiting')
+    const write = await change.decide({ siblings, plan })
+    if (unsent.some(({ stage }) => stage === 'refused')) throw madeToRefused()
     // Another id than the plan's is that of an earlier attempt, which makes this write a retry.
-    const retryId = requestId === plan.requestId ? request.requestId : requestId
-    const options = { ...request, requestId: retryId, expiresAtMs: value === undefined ? 0 : expiresAtMs }
-    const written = await this.#writes.put(key, seen, value, options, request.requestId !== undefined, requestId)
-    return writeResult(this.#run, key, isRepetition(request, written) ? nothingSeen : seen, written)
+    return this.#write(key, write, request, write.requestId === plan.requestId ? request.requestId : write.requestId, turn)
   }
+
+  async #write(
+    key: Uint8Array,
+    write: PlannedWrite,
+    request: CheckedRequestOptions,
+    retryId: RequestId | undefined,
+    turn: Turn
+  ): Promise<PutResult> {
+    const { seen, value, requestId, expiresAtMs } = write
+    const options = { ...request, requestId: retryId, expiresAtMs: value === undefined ? 0 : expiresAtMs }
+    const origin = { isEdit: true, isUpdate: request.requestId !== undefined, firstId: requestId, entered: turn.end }
+    try {
+      const written = await this.#writes.put(key, seen, value, options, origin)
+      return writeResult(this.#run, key, isRepetition(request, written) ? nothingSeen : seen, written)
+    } catch (error) {
+      if (isStoreError(error) && error.outcome !== 'none') this.#inDoubt.set(nameOf(key, requestId), write)
+      throw error
+    }
+  }
+}
+
+function nameOf(key: Uint8Array, id: RequestId): string {
+  return folded(id) + toMapKey(key)
+}
+
+function madeToRefused(): StoreError {
+  return new StoreError(
+    'ERR_CONFLICT',
+    'This edit was made on top of an earlier one, which has just failed. Nothing was written; try again.'
+  )
 }

@@ -1,39 +1,62 @@
-/** Puts and deletes: which quorum a write needs, and what this device remembers of one that was acknowledged. */
-import { afterPut, descends } from '../../core/versions/causal-context.ts'
+/** Puts and deletes. A device's go through its outbox. Those of other peers, and those that name a `w`, go directly to the owners. */
+import { descends } from '../../core/versions/causal-context.ts'
 import { StoreError } from '../../core/errors.ts'
 import { toHex, toMapKey } from '../../core/bytes.ts'
 import type { RequestId } from '../../core/identifiers.ts'
 import { numberedRequest, storedRequest } from '../../core/request-names.ts'
-import { hybridTime } from '../../core/versions/hybrid-clock.ts'
-import { expiring, nothingSeen, seenOf, valueBytes as valueBytesOf, writeOf, type Seen } from '../../core/versions/record.ts'
+import { nothingSeen, seenOf, writeOf, type Seen } from '../../core/versions/record.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import { waits } from '../../protocol/partition/routing.ts'
-import type { PutCall } from '../../protocol/wire/messages.ts'
 import type { DeleteResult } from '../api/requests.ts'
-import type { BeginCall } from '../engine/calls.ts'
+import { aborted, type BeginCall } from '../engine/calls.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
+import type { Entry, Write } from '../outbox/entry.ts'
+import type { Outbox } from '../outbox/outbox.ts'
+import type { EditBasis } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
-import { OwnWrite } from '../local/recent-writes.ts'
 import { getError, putError } from './results.ts'
-import type { SyncStates } from '../local/sync-state.ts'
 import { deleteRequest } from './retries.ts'
 import type { Run } from '../engine/run.ts'
 import { resultOf, writeResult } from './sealed-results.ts'
 
+export interface WriteParts {
+  readonly run: Run
+  readonly reads: Reads
+  readonly basis: EditBasis
+  readonly outbox: Outbox
+  /** Called for each write whose call resolves. */
+  readonly wrote: (key: Uint8Array) => void
+}
+
+/** How a write came about, if not by a plain put. */
+export interface Origin {
+  /** It is the write of an update, which was made to a fresh read. */
+  readonly isEdit?: boolean
+  /** It counts once even if a retry has another value. */
+  readonly isUpdate?: boolean
+  /** The id for a request that has none and is no retry. */
+  readonly firstId?: RequestId
+  /** Called if the write has entered the outbox, so that the next write of its key can begin. */
+  readonly entered?: () => void
+}
+
+const plain: Origin = {}
+
 export class Writes {
   readonly #run: Run
   readonly #reads: Reads
-  readonly #sync: SyncStates
+  readonly #basis: EditBasis
+  readonly #outbox: Outbox
   readonly #wrote: (key: Uint8Array) => void
   /** Reads under way for callers whose writes were refused, by key. */
   readonly #readsToMerge = new Map<string, Promise<Reading>>()
   #count: number
 
-  /** `wrote` is called for each write that was acknowledged. */
-  constructor(run: Run, reads: Reads, sync: SyncStates, wrote: (key: Uint8Array) => void) {
+  constructor({ run, reads, basis, outbox, wrote }: WriteParts) {
     this.#run = run
     this.#reads = reads
-    this.#sync = sync
+    this.#basis = basis
+    this.#outbox = outbox
     this.#wrote = wrote
     this.#count = Number.parseInt(toHex(run.random.bytes(4)), 16)
   }
@@ -45,38 +68,33 @@ export class Writes {
   }
 
   /**
-   * Writes a value, or a delete, and resolves when it is acknowledged. `firstId` is the id for a request that has none and is no retry.
+   * Writes a value, or a delete. It resolves when that is acknowledged, or on a device when it is stored and no owner answers.
    *
-   * Does no work until the call leaves the queue, and is not async: under overload most calls are refused, which must be cheap.
+   * It is not async: under overload most calls are refused, which must be cheap.
    */
-  put(
-    key: Uint8Array,
-    seen: Seen,
-    value: Uint8Array | undefined,
-    options: CheckedRequestOptions,
-    isUpdate = false,
-    firstId?: RequestId
-  ): Promise<PutOutcome> {
-    const { calls, protocol, metrics, connectivity } = this.#run
-    const { timeoutMs, sloppy, signal } = options
+  put(key: Uint8Array, seen: Seen, value: Uint8Array | undefined, options: CheckedRequestOptions, origin = plain): Promise<PutOutcome> {
+    const { signal, requestId, expiresAtMs = 0 } = options
     this.#run.tickets?.mustGrant('write', key)
-    let put: PutCall
-    let counted: number
-    const begin: BeginCall = (call, failed, leftMs) => {
-      counted = mustBeMet(options, 'w') ? options.w : protocol.writeQuorum(key, options.w)
-      const w = this.#mayStandAlone(options) && connectivity.isOnItsOwn ? 1 : counted
-      const request = storedRequest(options.requestId ?? firstId ?? this.nextRequest(), value)
-      put = { key, seen, value, request, w, sloppy, timeoutMs: leftMs, isUpdate, expiresAtMs: options.expiresAtMs ?? 0, madeAtMs: 0 }
-      protocol.put(call, put, failed)
+    const finished = (): Write => {
+      const request = storedRequest(requestId ?? origin.firstId ?? this.nextRequest(), value)
+      return { key, seen, value, request, isUpdate: origin.isUpdate === true, expiresAtMs }
     }
-    metrics.count('put.started')
-    const subject = { kind: 'write', request: () => put.request, signal, bytes: key.length + (value?.length ?? 0), timeoutMs } as const
-    return calls.run(subject, begin).then(outcome => this.#acknowledged(put, outcome as PutOutcome, counted, options))
+    if (!this.#outbox.takes(key, options)) return this.#direct(key, value?.length ?? 0, finished, options)
+    if (signal?.aborted === true) throw aborted(undefined, signal)
+    const outcome = this.#outbox.put(finished(), options, origin.isEdit === true)
+    origin.entered?.()
+    return this.answer(key, outcome, options)
+  }
+
+  /** What the caller learns of the outcome that the outbox gives. */
+  answer(key: Uint8Array, outcome: Promise<PutOutcome>, options: CheckedRequestOptions): Promise<PutOutcome> {
+    return outcome.then(told => (told.status === 'ok' ? this.#succeeded(key, told, options) : this.#failed(key, told, options)))
   }
 
   /** Deletes what the caller has `seen`. With `isBlind` the caller gave no context. */
-  async delete(key: Uint8Array, seen: Seen, isBlind: boolean, request: CheckedRequestOptions): Promise<DeleteResult> {
-    const current = await this.#reads.read(key, request)
+  async delete(key: Uint8Array, seen: Seen, isBlind: boolean, request: CheckedRequestOptions, origin = plain): Promise<DeleteResult> {
+    // With a context, the read only tells whether there is anything to delete.
+    const current = await this.#basis.read(key, request, isBlind || request.force ? 'always' : 'never')
     const found = resultOf(this.#run, key, current)
     const { record, status, from } = current
     // The values that the caller read existed. They are gone only if the replies cover its whole context and have no value.
@@ -89,54 +107,59 @@ export class Writes {
     if (isBlind && !request.force && !isRepeated) throw contextRequired()
     // A retry must not supersede writes made since the first attempt.
     const covered = request.force && !isRepeated ? seenOf(record, seen) : seen
-    const written = await this.put(key, covered, undefined, { ...request, requestId })
+    const written = await this.put(key, covered, undefined, { ...request, requestId }, origin)
     const { durable, context } = writeResult(this.#run, key, isRepetition(request, written) ? seen : covered, written)
     return { existed: true, durable, context }
   }
 
-  /** A device that is not durable accepts its user's writes even when the other peers are unreachable. */
-  #mayStandAlone(options: CheckedRequestOptions): boolean {
-    return !this.#run.options.durable && !mustBeMet(options, 'w')
-  }
-
-  /** Returns the outcome of an acknowledged put, with `counted` as its W. Otherwise throws the put's error. */
-  #acknowledged(put: PutCall, outcome: PutOutcome, counted: number, options: CheckedRequestOptions): PutOutcome | Promise<PutOutcome> {
-    const { status, acknowledged, n } = outcome
-    if (status === 'ok' || (status === 'quorum' && acknowledged.length > 0 && this.#mayStandAlone(options))) {
-      const owing = isRepetition(options, outcome) ? this.#readBack(put.key, outcome, options) : this.#noteWrite(put, outcome)
-      const w = Math.min(counted, Math.max(n, 1))
-      const result: PutOutcome = status === 'ok' && w === outcome.w ? outcome : { ...outcome, status: 'ok', w }
-      return owing?.then(() => result) ?? result
+  /** Does no work until the call leaves the queue. */
+  #direct(key: Uint8Array, valueBytes: number, finished: () => Write, options: CheckedRequestOptions): Promise<PutOutcome> {
+    const { calls, protocol, metrics, connectivity } = this.#run
+    const { timeoutMs, sloppy, signal } = options
+    // A device that is not durable accepts its user's writes even when the other peers are unreachable.
+    const mayStandAlone = !this.#run.options.durable && !mustBeMet(options, 'w')
+    let entry: Entry
+    let counted: number
+    // Such a write stays in the outbox if only tabs acknowledge it.
+    if (this.#outbox.entries.at.held.size > 0) this.#outbox.mustHaveRoom(key.length + valueBytes)
+    const begin: BeginCall = (call, failed, leftMs) => {
+      counted = mustBeMet(options, 'w') ? options.w : protocol.writeQuorum(key, options.w)
+      const w = mayStandAlone && connectivity.isOnItsOwn ? 1 : counted
+      entry = this.#outbox.entryOf(finished())
+      const { told: seen, value, request, isUpdate, expiresAtMs } = entry
+      protocol.put(call, { key, seen, value, request, w, sloppy, timeoutMs: leftMs, isUpdate, expiresAtMs, madeAtMs: 0 }, failed)
     }
-    this.#run.metrics.count(`put.refused.${status}`)
-    if (status !== 'too-many-siblings') throw putError(outcome)
-    return this.#toMerge(put.key, options).then(details => Promise.reject(putError(outcome, details)))
+    const ended = (outcome: PutOutcome): PutOutcome | Promise<PutOutcome> => {
+      const { status, acknowledged, n, request } = outcome
+      if (status !== 'ok' && !(status === 'quorum' && acknowledged.length > 0 && mayStandAlone)) return this.#failed(key, outcome, options)
+      const isRetry = isRepetition(options, outcome)
+      if (this.#run.platform.inspection?.hides(request) !== true) this.#outbox.acknowledged(entry, outcome, !isRetry)
+      const w = Math.min(counted, Math.max(n, 1))
+      return this.#succeeded(key, status === 'ok' && w === outcome.w ? outcome : { ...outcome, status: 'ok', w }, options)
+    }
+    metrics.count('put.started')
+    const subject = { kind: 'write', request: () => entry.request, signal, bytes: key.length + valueBytes, timeoutMs } as const
+    return calls.run(subject, begin).then(outcome => ended(outcome as PutOutcome))
   }
 
-  #noteWrite({ key, seen, value, expiresAtMs }: PutCall, outcome: PutOutcome): Promise<void> | undefined {
-    const { dot, stamp, request, wallTime: told } = outcome
-    if (dot === undefined || this.#run.platform.inspection?.hides(request) === true) return undefined
-    const wallTime = told > 0 ? told : hybridTime(this.#run.clock.wallMs(), [])
-    // Holding on to the dot or the outcome would make V8 allocate those of all puts in the old generation.
-    const { actor, counter } = dot
-    const written = new OwnWrite(key, value?.length ?? 0, () => ({
-      context: afterPut(seen.context, { actor, counter }, stamp),
-      siblings: [{ dot: { actor, counter }, request, wallTime, clusterMs: 0, value, superseded: seen.writes, ...expiring(expiresAtMs) }]
-    }))
-    this.#reads.wrote(written)
+  #succeeded(key: Uint8Array, outcome: PutOutcome, options: CheckedRequestOptions): PutOutcome | Promise<PutOutcome> {
     this.#wrote(key)
-    return outcome.durable ? undefined : this.#sync.owe(key, written.record)
+    return isRepetition(options, outcome) ? this.#readBack(key, outcome, options).then(() => outcome) : outcome
+  }
+
+  #failed(key: Uint8Array, outcome: PutOutcome, options: CheckedRequestOptions): Promise<never> {
+    this.#run.metrics.count(`put.refused.${outcome.status}`)
+    if (outcome.status !== 'too-many-siblings') throw putError(outcome)
+    return this.#toMerge(key, options).then(details => Promise.reject(putError(outcome, details)))
   }
 
   /** Only the owners know what the first attempt of a retry superseded, and whether its write is still current. */
-  async #readBack(key: Uint8Array, { acknowledged, n, durable }: PutOutcome, options: CheckedRequestOptions): Promise<void> {
+  async #readBack(key: Uint8Array, { acknowledged, n, request }: PutOutcome, options: CheckedRequestOptions): Promise<void> {
     const timeoutMs = Math.min(options.timeoutMs, waits.replyMs)
     // Enough replies to include a peer that has acknowledged.
     const r = Math.max(options.r, n - acknowledged.length + 1)
     const found = await this.#reads.read(key, { ...options, r, timeoutMs }).catch(() => undefined)
-    if (found?.status !== 'ok' || found.from !== 'owners') return
-    this.#reads.wrote(new OwnWrite(key, valueBytesOf(found.confirmed), found.confirmed))
-    if (!durable) await this.#sync.owe(key, found.confirmed)
+    if (found?.status === 'ok' && found.from === 'owners') this.#outbox.readBack(key, request, found.confirmed)
   }
 
   /** Reads the values to merge for a key with too many siblings. Writes that are refused together share one read. */

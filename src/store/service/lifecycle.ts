@@ -1,7 +1,8 @@
 /** A peer from its start to its end: one run after the other, for as long as a lost storage can be reopened. */
 import { StoreError } from '../../core/errors.ts'
 import type { PeerStatus } from '../api/status.ts'
-import { SyncStates } from '../local/sync-state.ts'
+import type { Outbox } from '../outbox/outbox.ts'
+import { SyncStates } from '../outbox/sync-state.ts'
 import { depart, type Departure } from '../cluster/departure.ts'
 import type { ForgetResult } from '../api/device.ts'
 import { forgetDevice, type Forgetting } from '../device/forget.ts'
@@ -27,6 +28,7 @@ const [reopenMsMin, reopenMsMax] = [250, 10_000]
 export interface Started {
   readonly run: Run
   readonly view: LocalView
+  readonly outbox: Outbox
   readonly reads: Reads
   readonly watchers: Watchers
   /** Releases listeners and timers outside the driver. */
@@ -50,7 +52,7 @@ interface Origin {
 }
 
 export class Lifecycle {
-  readonly sync = new SyncStates(() => this.run)
+  readonly sync: SyncStates = new SyncStates(this)
   readonly persistence = new Persistence(() => this.run)
   readonly #origin: Origin
   #started: Started
@@ -86,6 +88,10 @@ export class Lifecycle {
 
   get view(): LocalView {
     return this.#started.view
+  }
+
+  get outbox(): Outbox {
+    return this.#started.outbox
   }
 
   get reads(): Reads {
@@ -138,9 +144,18 @@ export class Lifecycle {
   async leave(signal: AbortSignal | undefined): Promise<void> {
     this.mustRun()
     if (signal?.aborted === true) throw new StoreError('ERR_ABORTED', 'Leaving was given up before it began.', { cause: signal.reason })
+    if (this.outbox.entries.at.waiting.size > 0) await this.#deliver(signal)
     this.#departure ??= depart(this.run)
     await this.#departure.left(signal)
     await this.stop()
+  }
+
+  /** A peer that has left can send nothing more. */
+  async #deliver(signal: AbortSignal | undefined): Promise<void> {
+    await this.sync.sent([signal, this.stopped])
+    this.mustRun()
+    if (signal?.aborted === true)
+      throw new StoreError('ERR_ABORTED', 'Leaving was given up while unsent writes waited for a server.', { cause: signal.reason })
   }
 
   /** Calls take turns: one that follows a failure tries again, and one that follows a success gets its result. */
@@ -151,7 +166,7 @@ export class Lifecycle {
         leave: () => (this.#departure ??= depart(this.run)).left(undefined),
         end: erase => this.#endForGood(erase)
       }
-      return forgetDevice(this.run, peer, options)
+      return forgetDevice(this.run, this.outbox, peer, options)
     }
     this.#forgetting = this.#forgetting?.catch(forget) ?? forget()
     return this.#forgetting
@@ -176,11 +191,13 @@ export class Lifecycle {
     return this.#stopping
   }
 
-  #begin({ run, view, reads, storageGone }: Started): Requests {
+  #begin({ run, view, outbox, reads, storageGone }: Started): Requests {
+    outbox.onNews = this.sync.news
+    this.sync.news()
     void storageGone.then(error => {
       if (this.#phase === 'running') this.#returning = this.#return(error)
     })
-    return new Requests({ run, view, reads, sync: this.sync, wrote: this.persistence.wrote, mustRun: () => this.mustRun() })
+    return new Requests({ run, view, outbox, reads, sync: this.sync, wrote: this.persistence.wrote, mustRun: () => this.mustRun() })
   }
 
   /**
@@ -238,14 +255,16 @@ export class Lifecycle {
   async #end(reason: StoreError, lastWrite = (): Promise<void> => this.#leaveMintingId()): Promise<void> {
     this.#departure?.close()
     this.#departure = undefined
-    const { run, view, release } = this.#started
+    const { run, view, outbox, release } = this.#started
     const { calls, clock, network, protocol, storage } = run
     await atMost(clock, drainTimeoutMs, calls.idle())
+    const outboxStopped = outbox.stop(reason)
     calls.close(reason)
     release()
     protocol.releaseSpares()
     await network.stop()
     await protocol.stop()
+    await outboxStopped
     await view.kept.written()
     try {
       await lastWrite()

@@ -15,6 +15,7 @@ import type { Run } from '../engine/run.ts'
 import type { CheckedForgetting, CheckedListing, CheckedScope, ContextToken } from '../input/call-input.ts'
 import type { CheckedChanges } from '../input/changes-input.ts'
 import { checkJoin, sortAddresses, type CheckedRange, type CheckedRequestOptions as Request } from '../input/options.ts'
+import { refusalNews, refusedEntry, unsentWrites, type RefusalNews } from '../outbox/refusals.ts'
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
 import { untilAborted } from '../runtime/wait.ts'
 import type { RangePatch } from '../watch/patches.ts'
@@ -81,9 +82,20 @@ export function serviceOf(peer: Lifecycle) {
         return () => peer.run.events.removeEventListener(name, listener)
       }),
     sync: (caller: AskedCaller<SyncState>, scope: CheckedScope) => notifying(caller, peer.sync.live(scope).subscribe),
+    outbox: async (_caller: Caller) => {
+      peer.mustRun()
+      return unsentWrites(peer.outbox.entries)
+    },
+    refused: (caller: AskedCaller<RefusalNews>) =>
+      notifying(caller, tell => peer.sync.onNews(refusalNews(() => peer.outbox.entries, tell))),
+    decideRefused: async (_caller: Caller, id: string, decision: 'retry' | 'discard') => {
+      peer.mustRun()
+      const entry = refusedEntry(peer.outbox.entries, id)
+      if (entry !== undefined) await peer.outbox[decision](entry)
+    },
     async *export(_caller: Caller) {
       const mustRun = peer.thisRun()
-      for await (const chunk of exportBackup(peer.run, peer.kept)) {
+      for await (const chunk of exportBackup(peer.run, peer.kept, peer.outbox.entries)) {
         mustRun()
         yield chunk
       }

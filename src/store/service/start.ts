@@ -16,7 +16,8 @@ import { helloSeal } from '../engine/hello-seal.ts'
 import { handlers } from '../engine/network-handlers.ts'
 import { KeptCopies } from '../local/kept-copies.ts'
 import { LocalView } from '../local/local-view.ts'
-import { RecentOverlay } from '../local/recent-overlay.ts'
+import { adoptEarlierWrites } from '../outbox/earlier-writes.ts'
+import { Outbox } from '../outbox/outbox.ts'
 import { Lifecycle, type Started } from './lifecycle.ts'
 import { checkPeerOptions, sortAddresses, type CheckedPeerOptions } from '../input/options.ts'
 import { PeerEventEmitter } from '../engine/peer-events.ts'
@@ -78,7 +79,12 @@ export async function startPeer(platform: Platform, options: unknown, { waitsFor
   else if (checked.join.length > 0 && protocol.isOnlyOwner) await connectivity.firstMet()
   // The storage may have been lost and reopened meanwhile.
   const { refusal } = started.run.connectivity
-  if (!isNewcomer || refusal === undefined || (await someRows(storage, prefixes.row)) > 0) {
+  if (
+    !isNewcomer ||
+    refusal === undefined ||
+    started.outbox.entries.undelivered().length > 0 ||
+    (await someRows(storage, prefixes.row)) > 0
+  ) {
     connectivity.started()
     return new DirectLink(peer)
   }
@@ -209,7 +215,9 @@ async function startOn(
     connectivity,
     tickets
   }
-  const view = new LocalView(parts, kept, new RecentOverlay(parts))
+  const outbox = new Outbox(parts, kept.makingRoom())
+  const view = new LocalView(parts, kept, outbox)
+  outbox.view = view
   const reads = new Reads(parts, view)
   const expiry = new Expiry(parts)
   const tell = reporter(parts, { watchers, reclaimer, expiry, copies: reads, describe: describer(parts) })
@@ -220,6 +228,7 @@ async function startOn(
     renewed: ticket => {
       protocol.present(ticket)
       network.redial?.()
+      outbox.ticketChanged()
     },
     failed: ({ message }) => {
       logger.warn('the ticket could not be renewed', { message })
@@ -228,6 +237,7 @@ async function startOn(
   })
   try {
     await network.start(handlers(parts, configuration, helloSeal(issuers, random)))
+    await outbox.open()
   } catch (error) {
     hasIndexed()
     connectivity.stop()
@@ -238,11 +248,14 @@ async function startOn(
     throw error
   }
   connectivity.dialling()
+  // What is not taken over stays as hints, until the next start.
+  adoptEarlierWrites(parts, outbox, key => view.stored.replica(key)).catch(() => undefined)
   if (state.hasExpiries) expiry.resume()
   protocol.announce(network.addresses())
   return {
     run: { ...parts, seal: hasAuthority ? contextSeal(cluster, tickets?.held?.contextKey) : sealOf(cluster, issuers) },
     view,
+    outbox,
     reads,
     watchers,
     seed: state.seed,

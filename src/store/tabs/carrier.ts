@@ -202,6 +202,8 @@ function others(tab: Tab): Careful {
       tab.direct.call('join', caller, addresses)
       remember()
     },
+    // Each leader begins with all refused writes.
+    refused: ({ back, signal }) => tab.calls.run('refused', [], { signal, attempt: () => back }),
     leave: async ({ signal }) => {
       await tab.calls.run('leave', [], { signal })
       await tab.stop()

@@ -7,6 +7,7 @@ import type { Storage } from '../../ports/storage.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import type { Peer } from '../api/peer.ts'
 import { someRows } from '../disk/storage-state.ts'
+import { hasUnsentEntries } from '../outbox/stored-overlay.ts'
 import { pause } from '../runtime/wait.ts'
 
 /** Polling interval for a connection and for the end of the handoff. */
@@ -37,11 +38,11 @@ export async function sendForClosedTabs(peer: Pick<Peer, 'status'>, tabs: Closed
   }
 }
 
-/** True if the storage has writes to hand off: hints, or writes made before the tab met any peer. */
+/** True if the storage has writes to hand off: entries of its outbox, hints, or writes made before the tab met any peer. */
 async function isOwing(storage: Storage): Promise<boolean> {
   await storage.open()
   try {
-    if ((await someRows(storage, prefixes.hint)) > 0) return true
+    if ((await hasUnsentEntries(storage)) || (await someRows(storage, prefixes.hint)) > 0) return true
     return (await someRows(storage, prefixes.row)) > 0 && (await someRows(storage, prefixes.member)) < 2
   } finally {
     await storage.close()
@@ -51,8 +52,9 @@ async function isOwing(storage: Storage): Promise<boolean> {
 /** A peer that owns nothing holds a copy until the owners have it. Check the disk, because a busy peer counts its keys only later. */
 async function sendAll(peer: Pick<Peer, 'stop'>, storage: Storage, mayGoOn: () => boolean, clock: Clock): Promise<void> {
   const untilMs = clock.monotonicMs() + timeoutMs
+  const hasWrites = async (): Promise<boolean> => (await someRows(storage, prefixes.row)) > 0 || hasUnsentEntries(storage)
   try {
-    while (mayGoOn() && clock.monotonicMs() < untilMs && (await someRows(storage, prefixes.row)) > 0) await pause(clock, lookEveryMs)
+    while (mayGoOn() && clock.monotonicMs() < untilMs && (await hasWrites())) await pause(clock, lookEveryMs)
   } finally {
     await peer.stop()
   }

@@ -113,7 +113,9 @@ test.each([1, 2, 3])(
     expect(await cluster.texts(ada, 'u:edited')).toEqual(['old'])
     login = working
     cluster.network.quality = { ...cluster.network.quality, lossPerMille: 50, duplicatePerMille: 50 }
-    expect(await cluster.runUntil(() => hintsLeft(cluster) === 0)).toBe(true)
+    const sync = await cluster.ask(client, async peer => peer.sync({ key: 'u:edited' }))
+    expect(await cluster.runUntil(() => sync.snapshot() === 'on the server' && hintsLeft(cluster) === 0)).toBe(true)
+    await cluster.run(30_000)
     for (const [key, values] of Object.entries({ 'u:edited': [large], 'u:deleted': [], 'u:both': ['here', 'there'] }))
       for (const owner of cluster.owners(key)) expect(cluster.copyValues(owner, key)).toEqual(values)
   }
@@ -129,7 +131,8 @@ test('a device that has never had a ticket takes writes, and delivers those that
   expect(await cluster.texts(client, 'mine')).toEqual(['early'])
   login = () => own('mine')
   await cluster.run(60_000)
-  expect([cluster.keys(ada), cluster.keys(client)]).toEqual([['mine'], ['theirs']])
+  expect(cluster.keys(ada)).toEqual(['mine'])
+  expect(await cluster.ask(client, peer => peer.outbox())).toMatchObject([{ item: 'theirs', state: 'refused' }])
 })
 
 test('a client does not conflict with itself at a coordinator that missed its last write', async () => {

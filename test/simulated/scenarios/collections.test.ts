@@ -250,7 +250,7 @@ test.each([1, 2, 3, 4])('the sync state of tab %i says "on the server" only when
   await cluster.run(6000)
   expect(await states()).toEqual([waiting, waiting, waiting, 'on the server'])
   for (const other of cluster.peers) if (other !== ada && other !== tab) cluster.crash(other)
-  cluster.withholds = ({ message }) => message.type === 'handoff'
+  cluster.withholds = ({ message }) => ['handoff', 'replicate', 'forward-put'].includes(message.type)
   await heal(cluster)
   expect((await states())[0]).toBe('saved here')
   cluster.withholds = () => false

@@ -1,0 +1,163 @@
+/** Keeps the rows of the outbox in step with its entries. One commit is under way at a time, and all changes meanwhile share the next. */
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import { InFlightMap } from '../../core/in-flight-map.ts'
+import { commitBytesMax } from '../../core/limits.ts'
+import type { Storage, StorageOperation } from '../../ports/storage.ts'
+import { prefixes } from '../../protocol/machine/storage-layout.ts'
+import { intactRows } from '../disk/intact-rows.ts'
+import { decodeEntry, encodeEntry, entryKey } from './entry-row.ts'
+import type { Entry } from './entry.ts'
+
+interface RowParts {
+  readonly storage: Storage
+  /** False for an entry whose row is to be deleted. */
+  needsRow(entry: Entry): boolean
+  /** The row of an entry was written or deleted, or with `failure` was not. */
+  written(entry: Entry, failure: StoreError | undefined): void
+  /** The storage is full. Returns entries that no longer need their rows. */
+  makeRoom(): readonly Entry[]
+}
+
+/** The operations that bring one entry's rows up to date. They succeed or fail together. */
+interface Change {
+  readonly entry: Entry
+  readonly hasRow: boolean
+  readonly replaced: readonly Entry[]
+  readonly operations: readonly StorageOperation[]
+}
+
+export class OutboxRows {
+  readonly #parts: RowParts
+  readonly #changed = new InFlightMap<number, Entry>()
+  readonly #writing = new Set<number>()
+  /** The numbers of the rows on the disk. */
+  readonly #stored = new Set<number>()
+  /** By entry: those whose place it takes. Their rows go in the commit that writes its own. */
+  readonly #replaced = new Map<number, readonly Entry[]>()
+  #waiting: { readonly entry: Entry; readonly resolve: () => void }[] = []
+  #flushing: Promise<void> | undefined
+
+  constructor(parts: RowParts) {
+    this.#parts = parts
+  }
+
+  /** The entries of earlier runs. A row that cannot be read is reported to `damaged`. */
+  async *load(damaged: (row: Uint8Array) => void): AsyncGenerator<Entry> {
+    for await (const row of intactRows(this.#parts.storage, { prefix: prefixes.outbox }, damaged)) {
+      const entry = decodeEntry(row)
+      if (entry === undefined) damaged(row.key.slice())
+      else {
+        this.#stored.add(entry.number)
+        yield entry
+      }
+    }
+  }
+
+  /** True if the entry has a row, perhaps an outdated one. */
+  isStored({ number }: Entry): boolean {
+    return this.#stored.has(number)
+  }
+
+  /** True if the disk has, or is getting, something of this entry or of one that it replaces. */
+  isKnown({ number }: Entry): boolean {
+    return this.#stored.has(number) || this.#writing.has(number) || this.#replaced.has(number)
+  }
+
+  /** Writes or deletes the entry's row, as it needs. */
+  update(entry: Entry): void {
+    if (!this.#parts.needsRow(entry) && !this.isKnown(entry)) return void this.#changed.delete(entry.number)
+    this.#changed.set(entry.number, entry)
+    this.#flushing ??= this.#flush()
+  }
+
+  /** Like {@link update}. Resolves when the row is as it should be, or the storage has failed. */
+  save(entry: Entry): Promise<void> {
+    this.update(entry)
+    return this.#flushing === undefined ? Promise.resolve() : new Promise(resolve => this.#waiting.push({ entry, resolve }))
+  }
+
+  /** The row of `earlier` stays until that of `later` is written. */
+  replace(earlier: Entry, later: Entry): void {
+    const isOnDisk = this.#stored.has(earlier.number) || this.#writing.has(earlier.number)
+    const all = [...this.takeReplaced(later), ...this.takeReplaced(earlier), ...(isOnDisk ? [earlier] : [])]
+    this.#changed.delete(earlier.number)
+    if (all.length > 0) this.#replaced.set(later.number, all)
+  }
+
+  /** The entries that this one was to replace. They keep their rows, if they have any. */
+  takeReplaced({ number }: Entry): readonly Entry[] {
+    const replaced = this.#replaced.get(number) ?? []
+    this.#replaced.delete(number)
+    return replaced
+  }
+
+  /** Resolves when all changes so far have been written, or have failed. */
+  async flushed(): Promise<void> {
+    await this.#flushing
+  }
+
+  async #flush(): Promise<void> {
+    // The changes of one step share a commit.
+    await Promise.resolve()
+    while (this.#changed.size + this.#waiting.length > 0) {
+      const changes = this.#nextChanges()
+      const failure = changes.length === 0 ? undefined : await this.#write(changes)
+      const failures = failure === undefined ? [] : await this.#writeEach(changes, failure)
+      this.#writing.clear()
+      for (const [index, { entry }] of changes.entries()) this.#parts.written(entry, failures[index])
+      const waiting = this.#waiting
+      this.#waiting = waiting.filter(({ entry }) => this.#changed.get(entry.number) !== undefined)
+      for (const { entry, resolve } of waiting) if (this.#changed.get(entry.number) === undefined) resolve()
+    }
+    this.#flushing = undefined
+  }
+
+  #nextChanges(): readonly Change[] {
+    const changes: Change[] = []
+    let bytes = 0
+    for (const entry of this.#changed.values()) {
+      if (bytes >= commitBytesMax || changes.length >= changesMax) break
+      bytes += entry.bytes
+      changes.push(this.#changeOf(entry))
+    }
+    return changes
+  }
+
+  #changeOf(entry: Entry): Change {
+    this.#changed.delete(entry.number)
+    this.#writing.add(entry.number)
+    const [hasRow, replaced] = [this.#parts.needsRow(entry), this.#replaced.get(entry.number) ?? []]
+    const own: StorageOperation = hasRow ? { type: 'put', key: entryKey(entry), value: encodeEntry(entry) } : deletion(entry)
+    return { entry, hasRow, replaced, operations: [own, ...replaced.map(deletion)] }
+  }
+
+  /** One large entry that finds no room must not fail the others, and neither must writes that are only kept as spares. */
+  async #writeEach(changes: readonly Change[], failure: StoreError): Promise<readonly (StoreError | undefined)[]> {
+    const spare = failure.code === 'ERR_QUOTA' ? this.#parts.makeRoom().filter(entry => this.isStored(entry)) : []
+    if (spare.length === 0 && changes.length === 1) return [failure]
+    if (spare.length > 0) await this.#write(spare.map(entry => this.#changeOf(entry)))
+    return Promise.all(changes.map(change => this.#write([change])))
+  }
+
+  async #write(changes: readonly Change[]): Promise<StoreError | undefined> {
+    try {
+      await this.#parts.storage.write(changes.flatMap(({ operations }) => operations))
+    } catch (cause) {
+      return isStoreError(cause) ? cause : new StoreError('ERR_IO', 'The write could not be stored on this device. Try again.', { cause })
+    }
+    for (const { entry, hasRow, replaced } of changes) {
+      if (hasRow) this.#stored.add(entry.number)
+      else this.#stored.delete(entry.number)
+      for (const { number } of replaced) this.#stored.delete(number)
+      this.#replaced.delete(entry.number)
+    }
+    return undefined
+  }
+}
+
+/** Encoding this many rows takes a few milliseconds. */
+const changesMax = 1024
+
+function deletion(entry: Entry): StorageOperation {
+  return { type: 'delete', key: entryKey(entry) }
+}

@@ -1,0 +1,557 @@
+/**
+ * This peer's own writes, from the call until they are safe. The local view shows them on top of what the owners have confirmed.
+ *
+ * A device puts each write here first, stores it, and sends it when it can. Other peers write directly, and their writes come here when
+ * they are acknowledged, so that a stale replica cannot hide them. `docs/design/outbox.md` has the life of an entry.
+ */
+import { StoreError } from '../../core/errors.ts'
+import type { RequestId } from '../../core/identifiers.ts'
+import {
+  keptWriteBytesMax,
+  keptWritesMax,
+  outboxBytesMax,
+  outboxWritesMax,
+  recentWriteBytesMax,
+  recentWritesMax,
+  seenWritesMax,
+  siblingsMax,
+  supersededWritesMax,
+  tombstoneGraceMsMin
+} from '../../core/limits.ts'
+import { covers } from '../../core/versions/causal-context.ts'
+import { hybridTime } from '../../core/versions/hybrid-clock.ts'
+import { isDeleted, nothingSeen, type WholeRecord } from '../../core/versions/record.ts'
+import type { Storage } from '../../ports/storage.ts'
+import type { PutOutcome } from '../../protocol/machine/effect.ts'
+import { nothingWritten } from '../../protocol/wire/refusals.ts'
+import { hasServers } from '../engine/servers.ts'
+import { presencePrefix } from '../input/key-input.ts'
+import type { CheckedRequestOptions } from '../input/options.ts'
+import type { Overlay } from '../local/overlay.ts'
+import { Callers, type Caller } from './callers.ts'
+import { Entries } from './entries.ts'
+import { Entry, Receipt, type RefusalReason, type Write } from './entry.ts'
+import { OutboxRows } from './outbox-rows.ts'
+import { isProvisional, provisionalDot, withoutDots, withoutProvisional } from './provisional.ts'
+import { idOf, outboxFull, reasonOf } from './refusals.ts'
+import { Sender, type Dispatch, type SenderParts } from './sender.ts'
+
+/** How long every acknowledged write is shown. No tombstone can be reaped in that time. */
+const recentMs = tombstoneGraceMsMin / 2
+
+/** What the outbox tells the local view. */
+export interface OutboxView {
+  /** What `onTop` gives for the key has changed. */
+  changed(key: Uint8Array): void
+  /** The owners have acknowledged the write in this record. */
+  confirm(key: Uint8Array, record: WholeRecord): unknown
+}
+
+export class Outbox implements Overlay, Dispatch {
+  readonly entries = new Entries(entry => this.#isOutlived(entry))
+  /** True for a peer that takes its user's writes while it reaches nobody. One of weight 0 that is no client only passes them on. */
+  readonly isDevice: boolean
+  view: OutboxView | undefined
+  /** Called when the refused entries have changed, and when one has moved on and none is waiting any more. */
+  onNews: (() => void) | undefined
+  readonly #parts: SenderParts
+  readonly #rows: OutboxRows
+  readonly #callers: Callers
+  readonly #sender: Sender
+  /** Delivered entries that the owners have acknowledged without writing them, because they knew them already. */
+  readonly #repeated = new WeakSet<Entry>()
+  #last = 0
+  #stopped: StoreError | undefined
+
+  /** `storage` makes room when it is full. */
+  constructor(parts: SenderParts, storage: Storage) {
+    const { options, protocol } = parts
+    this.#parts = parts
+    this.isDevice = !options.durable && (protocol.isClient || options.weight > 0)
+    this.#rows = new OutboxRows({
+      storage,
+      needsRow: entry => this.entries.contains(entry) && (entry.stage !== 'delivered' || entry.isKept),
+      written: (entry, failure) => this.#written(entry, failure),
+      makeRoom: () => {
+        const kept = [...this.entries.at.delivered.entries.values()].filter(({ isKept }) => isKept)
+        for (const entry of kept) entry.isKept = false
+        return kept
+      }
+    })
+    this.#callers = new Callers(parts, {
+      storedHere: caller => this.#storedHere(caller),
+      failed: (entry, failure) => this.#notStored(entry, failure)
+    })
+    this.#sender = new Sender(parts, this)
+  }
+
+  /** Takes up the entries of earlier runs. No other call may come before this has ended. */
+  async open(): Promise<void> {
+    const { protocol, connectivity } = this.#parts
+    for await (const entry of this.#rows.load(row => protocol.damaged(row))) {
+      this.#last = Math.max(this.#last, entry.number)
+      this.entries.add(entry)
+    }
+    for (const entry of [...this.entries.at.delivered.entries.values()]) if (this.#isOutlived(entry)) this.#remove(entry)
+    this.ticketChanged()
+    connectivity.onChange(() => {
+      this.#sender.restart()
+      this.#callers.lookAtAll()
+    })
+  }
+
+  /** Ends the run. Resolves when all rows are written. */
+  async stop(reason: StoreError): Promise<void> {
+    this.#stopped = reason
+    this.#sender.stop()
+    await this.#rows.flushed()
+    this.#callers.stop(reason)
+    this.onNews?.()
+  }
+
+  // The overlay of the local view.
+
+  async load(): Promise<void> {
+    // A run begins only when `open` has ended.
+  }
+
+  onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
+    return this.entries.onTop(key, confirmed)
+  }
+
+  has(key: Uint8Array): boolean {
+    return this.entries.has(key)
+  }
+
+  keys(list: Uint8Array): Iterable<Uint8Array> {
+    return this.entries.keys(list)
+  }
+
+  confirmed(key: Uint8Array, record: WholeRecord): void {
+    for (const entry of this.entries.ofKey(key)) {
+      if (entry.stage !== 'delivered') continue
+      if (this.#isOutlived(entry)) this.#remove(entry)
+      else if (!entry.isKept && !this.#repeated.has(entry)) continue
+      else if (!entry.isIn(record)) this.#sender.doubt(entry)
+      else this.#echoed(entry, record)
+    }
+  }
+
+  /** The owners' record has a delivered entry, or a write that has superseded it. */
+  #echoed(entry: Entry, record: WholeRecord): void {
+    const wasRepeated = this.#repeated.delete(entry)
+    this.#sender.trust(entry)
+    if (record.siblings.some(({ request }) => request === entry.request)) {
+      if (wasRepeated && entry.receipt !== undefined) this.view?.confirm(entry.key, entry.recordWith(entry.receipt))
+      return
+    }
+    // This device no longer has the last copy of anything. A repeated write may be of any age, so its delete may be reaped at any time.
+    entry.isKept = false
+    if (wasRepeated && isDeleted(record)) this.#remove(entry)
+    else this.#rows.update(entry)
+  }
+
+  // Writes.
+
+  /** True for a write that goes through the outbox. A client has no replica, so it needs the outbox even for `w: 1`. */
+  takes(key: Uint8Array, { named, sloppy, w }: CheckedRequestOptions): boolean {
+    if (!this.isDevice || !sloppy) return false
+    const { protocol, connectivity } = this.#parts
+    if (named.includes('w')) return w === 1 && protocol.isClient && !isPresence(key)
+    // The replica of a peer that is the whole cluster is all the disk that a write needs.
+    const isWholeCluster = !protocol.isClient && protocol.isOnlyOwner && connectivity.isReaching
+    return !isWholeCluster || this.entries.ofKey(key).some(({ stage }) => stage === 'waiting')
+  }
+
+  /**
+   * Enters a write at once, and resolves as `callers.ts` says. `isEdit` is true if it was made to a fresh read.
+   *
+   * @throws `ERR_HINTS_FULL` if the outbox is full
+   */
+  put(write: Write, options: CheckedRequestOptions, isEdit: boolean): Promise<PutOutcome> {
+    if (this.#stopped !== undefined) throw this.#stopped
+    const entry = this.entryOf(write)
+    const others = this.entries.of(entry.name)
+    const earlier = others.find(({ request, follows }) => request === write.request || follows.includes(write.request))
+    if (earlier !== undefined && !this.#mayAskOwners(earlier, write.request)) return this.#again(earlier, write.request, options)
+    // Owners may take a write with a caller's id for a retry, and drop it. So it must not stand for other writes.
+    const mayReplace = !options.named.includes('requestId')
+    const replaced = others.filter(other => mayReplace && other.stage === 'waiting' && !other.mayBeStored && entry.hasSeen(other))
+    if (others.filter(other => other.stage === 'waiting' && !entry.hasSeen(other)).length >= siblingsMax)
+      return Promise.resolve(this.#failure(entry, 'too-many-siblings'))
+    this.mustHaveRoom(entry.bytes, replaced)
+    this.entries.add(entry)
+    for (const other of replaced) this.#replace(other, entry)
+    const outcome = this.#callers.wait(entry, entry.request, options, isEdit)
+    this.#rows.update(entry)
+    this.view?.changed(entry.key)
+    this.#sender.wake(entry.name, true)
+    return outcome
+  }
+
+  /** Answers the retry of an update, if an entry has a write that `isMeant`. For an acknowledged one the owners know best. */
+  repeat(key: Uint8Array, isMeant: (request: RequestId) => boolean, options: CheckedRequestOptions): Promise<PutOutcome> | undefined {
+    for (const entry of this.entries.ofKey(key)) {
+      const request = [entry.request, ...entry.follows].find(isMeant)
+      if (request !== undefined) return this.#mayAskOwners(entry, request) ? undefined : this.#again(entry, request, options)
+    }
+    return undefined
+  }
+
+  #mayAskOwners(entry: Entry, request: RequestId): boolean {
+    return entry.request === request && entry.receipt !== undefined && this.#parts.connectivity.isReaching
+  }
+
+  /** Answers the retry of a write that `entry` has. It is the same write, so it counts once. */
+  #again(entry: Entry, request: RequestId, options: CheckedRequestOptions): Promise<PutOutcome> {
+    if (entry.receipt !== undefined) return Promise.resolve(this.#storedHere({ entry, request, options }))
+    const outcome = this.#callers.wait(entry, request, options, false)
+    if (entry.stage === 'refused') this.#takeUp(entry)
+    this.#rows.update(entry)
+    this.#sender.wake(entry.name, true)
+    return outcome
+  }
+
+  /** A read has shown what the first attempt of a retried write has superseded. */
+  readBack(key: Uint8Array, request: RequestId, record: WholeRecord): void {
+    const entry = this.entries.ofKey(key).find(each => each.request === request && each.receipt !== undefined)
+    const own = record.siblings.find(sibling => sibling.request === request)
+    if (entry === undefined || own === undefined) return
+    const current = record.siblings.map(({ dot }) => dot)
+    entry.seen = { context: withoutDots(record.context, current), writes: own.superseded.slice(0, seenWritesMax) }
+    this.#rows.update(entry)
+  }
+
+  /** An entry that is not in the outbox yet. Provisional dots in what its writer has seen become the writes that they stand for. */
+  entryOf(write: Write, madeAtMs = Math.max(Math.floor(this.#parts.clock.wallMs()), 1)): Entry {
+    const entry = new Entry(++this.#last, write, madeAtMs)
+    entry.seen = withoutProvisional(write.seen)
+    if (entry.seen === write.seen) return entry
+    const named = write.seen.writes.flatMap(({ request, dot }) => (isProvisional(dot) ? [request] : []))
+    const isSeen = ({ request }: Entry): boolean => named.includes(request) || covers(write.seen.context, provisionalDot(request))
+    const seen = this.entries.of(entry.name).filter(other => other.request !== write.request && isSeen(other))
+    for (const other of seen) entry.inherit(other)
+    const undotted = seen.flatMap(({ request, receipt }) => (receipt === undefined ? [request] : [])).reverse()
+    const follows = new Set([...undotted, ...named, ...seen.flatMap(other => other.follows)])
+    follows.delete(write.request)
+    entry.follows = [...follows].slice(0, Math.max(undotted.length, supersededWritesMax))
+    return entry
+  }
+
+  /** @throws `ERR_HINTS_FULL` unless there is room for a write of `moreBytes` in place of `replaced` */
+  mustHaveRoom(moreBytes: number, replaced: readonly Entry[] = []): void {
+    const { waiting, held, refused } = this.entries.at
+    const count = waiting.size + held.size + refused.size - replaced.length
+    const bytes = waiting.bytes + held.bytes + refused.bytes - replaced.reduce((sum, other) => sum + other.bytes, 0)
+    if (count >= outboxWritesMax || bytes + moreBytes > outboxBytesMax) throw outboxFull(count, bytes, refused.size)
+  }
+
+  /** True while an edit of the key waits for its acknowledgement. The view is then as fresh as the read that it was made to. */
+  isBeingEdited(key: Uint8Array): boolean {
+    return this.entries.ofKey(key).some(entry => this.#callers.of(entry).some(({ isEdit }) => isEdit))
+  }
+
+  /** Takes over a write that was accepted, and perhaps sent, by other means. Resolves to true once it is on the disk. */
+  async adopt(write: Write, madeAtMs: number): Promise<boolean> {
+    const known = this.entries.ofKey(write.key).find(({ request }) => request === write.request)
+    const entry = known ?? this.entryOf(write, madeAtMs)
+    if (known === undefined) {
+      entry.isAccepted = true
+      entry.mayBeStored = true
+      this.entries.add(entry)
+      this.view?.changed(entry.key)
+    }
+    await this.#rows.save(entry)
+    this.#sender.wake(entry.name, false)
+    return this.#rows.isStored(entry) || entry.receipt !== undefined
+  }
+
+  /** True if no write waits for a server. Refused ones wait for the application. */
+  get isDelivered(): boolean {
+    return this.entries.at.waiting.size + this.entries.at.held.size === 0
+  }
+
+  // Refusals.
+
+  /** Sends a refused entry again, with the same bytes and id. Resolves when that is on the disk. */
+  async retry(entry: Entry): Promise<void> {
+    this.#takeUp(entry)
+    const saved = this.#rows.save(entry)
+    this.#sender.wake(entry.name, false)
+    await saved
+  }
+
+  async discard(entry: Entry): Promise<void> {
+    this.#remove(entry)
+    this.onNews?.()
+    await this.#rows.save(entry)
+  }
+
+  /** What was refused for want of a grant goes again as soon as the ticket has one. It keeps its context, so it overwrites nothing newer. */
+  ticketChanged(): void {
+    for (const entry of [...this.entries.at.refused.entries.values()])
+      if (entry.reason === 'forbidden' && this.#parts.tickets?.grants('write', entry.key) === true) void this.retry(entry)
+  }
+
+  // What the sender asks and tells.
+
+  optionsOf(entry: Entry): CheckedRequestOptions | undefined {
+    return this.#callers.of(entry).at(-1)?.options
+  }
+
+  markSent(entry: Entry): Promise<void> | undefined {
+    entry.mayBeStored = true
+    // The first row of a new entry will have the mark, so disk and network can work side by side.
+    return this.#rows.isKnown(entry) ? this.#rows.save(entry) : undefined
+  }
+
+  /** Also for a write that was made directly. */
+  acknowledged(entry: Entry, outcome: PutOutcome, wasSent: boolean): void {
+    const { protocol, clock } = this.#parts
+    const { dot, stamp, wallTime, durable, acknowledged } = outcome
+    if (dot === undefined) return
+    const isRepeated = wallTime === 0
+    // A caller's retry may have a newer context than the attempt that was written.
+    if (isRepeated && !wasSent) [entry.seen, entry.follows] = [nothingSeen, []]
+    const receipt = new Receipt(dot, stamp, isRepeated ? hybridTime(entry.madeAtMs, []) : wallTime)
+    receipt.atMs = clock.monotonicMs()
+    receipt.absences = protocol.absences
+    const isHere = protocol.holds(entry.key)
+    entry.receipt = receipt
+    entry.isKept = this.isDevice && !(isHere && acknowledged.includes(protocol.peerId)) && !isPresence(entry.key)
+    if (entry.isKept) this.#date(receipt)
+    const isHeld = !this.#parts.options.durable && !durable && hasServers(this.#parts) && !isPresence(entry.key)
+    if (this.entries.contains(entry)) this.entries.move(entry, isHeld ? 'held' : 'delivered')
+    else {
+      entry.stage = isHeld ? 'held' : 'delivered'
+      this.entries.add(entry)
+    }
+    const w = Math.min(outcome.w, Math.max(outcome.n, 1))
+    const told: PutOutcome = this.isDevice ? { ...outcome, status: 'ok', w, wallTime: wasSent ? receipt.wallTime : wallTime } : outcome
+    if (this.isDevice) this.#callers.acknowledged(entry, told)
+    // The owners know such a write only as one that another has superseded.
+    if (isProvisional(dot)) return this.#remove(entry)
+    this.#passOn(entry, told)
+    if (!isRepeated && (entry.isKept || !isHere)) this.view?.confirm(entry.key, entry.recordWith(receipt))
+    if (isRepeated) this.#repeated.add(entry)
+    if (isRepeated && this.isDevice && !isHeld) this.#sender.doubt(entry)
+    if (isHeld) this.#sender.wake(entry.name, false)
+    this.#changed(entry)
+    this.#trim()
+  }
+
+  /** A value contains the edits before it. So the entries that have seen a refused one are refused too, and stand for it from now on. */
+  refused(entry: Entry, reason: RefusalReason, outcome: PutOutcome | undefined): void {
+    if (!this.entries.contains(entry) || entry.stage !== 'waiting') return
+    const later = this.#followersOf(entry)
+    for (const follower of later) {
+      follower.mayBeStored ||= entry.mayBeStored
+      follower.isAccepted ||= entry.isAccepted
+    }
+    const [heir] = later
+    if (heir !== undefined) {
+      this.#replace(entry, heir)
+      for (const follower of later) this.refused(follower, reason, outcome)
+      return
+    }
+    const failure = outcome ?? this.#failure(entry, reason)
+    if (!entry.isAccepted) return this.#withdraw(entry, failure)
+    entry.reason = reason
+    this.entries.move(entry, 'refused')
+    this.#changed(entry)
+    // These callers' writes are kept with the accepted ones, and may be retried with them.
+    for (const { request, resolve } of this.#callers.take(entry)) resolve({ ...failure, request, mayHaveHappened: true })
+    const { events, options, metrics } = this.#parts
+    const error = reasonOf(entry)
+    metrics.count('outbox.refused')
+    options.logger.warn('a write was refused after its call had resolved: see peer.refused()', { code: error.code })
+    events.emit('write:refused', { id: idOf(entry), key: entry.key.slice(), ...error })
+    this.onNews?.()
+  }
+
+  postponed(entry: Entry, outcome: PutOutcome | undefined): void {
+    if (!this.entries.contains(entry) || entry.stage !== 'waiting') return
+    // While only its own callers rely on a write, they learn of a full or broken server as they would without an outbox.
+    const isAnswer = outcome !== undefined && outcome.status !== 'quorum' && outcome.status !== 'overloaded'
+    if (isAnswer && outcome.status !== 'forbidden' && !entry.isAccepted && this.#followersOf(entry).length === 0)
+      return this.#withdraw(entry, outcome)
+    if (isAnswer)
+      this.#parts.options.logger.warn('the owners cannot take a write at the moment; it is tried again', { status: outcome.status })
+    for (const each of this.entries.of(entry.name)) this.#callers.letDown(each)
+  }
+
+  delivered(entry: Entry): void {
+    this.entries.move(entry, 'delivered')
+    this.#changed(entry)
+    this.#trim()
+  }
+
+  found(entry: Entry, record: WholeRecord): void {
+    if (entry.stage === 'delivered') this.#echoed(entry, record)
+  }
+
+  missing(entry: Entry): void {
+    // Owners that knew the write when it was repeated have not lost it. It was deleted, and its tombstone was reaped.
+    if (entry.stage === 'delivered' && (this.#repeated.has(entry) || this.#isOutlived(entry))) return this.#remove(entry)
+    this.#parts.metrics.count('outbox.resent')
+    entry.receipt = undefined
+    entry.mayBeStored = true
+    entry.isAccepted = true
+    this.entries.move(entry, 'waiting')
+    this.#changed(entry)
+  }
+
+  /** Gives an acknowledged write's dot to the entries that have seen it, and lets go of those that it has seen. */
+  #passOn(entry: Entry, outcome: PutOutcome): void {
+    const others = this.entries.of(entry.name)
+    if (others.length === 1) return
+    for (const other of others) {
+      if (other === entry) continue
+      if (other.stage === 'waiting' && other.number > entry.number && other.hasSeen(entry)) {
+        other.inherit(entry)
+        other.follows = other.follows.filter(request => request !== entry.request)
+        this.#rows.update(other)
+      } else if (other.stage !== 'refused' && (other.request === entry.request || entry.hasSeen(other))) {
+        this.#replace(other, entry)
+        this.#callers.acknowledged(entry, outcome)
+      }
+    }
+    // Owners keep no more siblings than this, so others have superseded the oldest.
+    const delivered = this.entries.of(entry.name).filter(({ stage }) => stage === 'delivered')
+    for (const oldest of delivered.slice(0, -siblingsMax)) this.#remove(oldest)
+  }
+
+  /** `later` has seen `earlier`, and takes its place. It has its own request id, so it is never taken for a retry of `earlier`. */
+  #replace(earlier: Entry, later: Entry): void {
+    if (earlier.receipt === undefined) later.isAccepted ||= earlier.isAccepted
+    this.entries.remove(earlier)
+    this.#rows.replace(earlier, later)
+    this.#callers.pass(earlier, later)
+  }
+
+  #followersOf(entry: Entry): readonly Entry[] {
+    return this.entries.of(entry.name).filter(other => other.stage === 'waiting' && other.number > entry.number && other.hasSeen(entry))
+  }
+
+  /** Takes out a write that nobody relies on. Its callers hear of the failure only when no reload can send it any more. */
+  #withdraw(entry: Entry, failure: PutOutcome): void {
+    const callers = this.#callers.take(entry)
+    this.#remove(entry)
+    entry.stage = 'refused'
+    void this.#rows.save(entry).then(() => {
+      const mayHaveHappened = entry.mayBeStored || this.#rows.isKnown(entry)
+      for (const { request, resolve } of callers) resolve({ ...failure, request, mayHaveHappened })
+    })
+  }
+
+  /** Neither the disk nor the network has taken an entry. Those that it was to replace take their place again. */
+  #notStored(entry: Entry, { code, message }: StoreError): void {
+    const isInDoubt = entry.mayBeStored || this.#followersOf(entry).length > 0
+    const restored = this.#rows.takeReplaced(entry).filter(earlier => this.#rows.isStored(earlier))
+    for (const caller of this.#callers.take(entry)) {
+      const details = { requestId: caller.request }
+      if (caller.stored === true) caller.resolve(this.#storedHere(caller))
+      else caller.reject(new StoreError(code, message, { outcome: isInDoubt ? 'indeterminate' : 'none', details }))
+    }
+    if (this.#rows.isStored(entry)) return
+    for (const earlier of restored) {
+      earlier.isAccepted = true
+      this.entries.add(earlier)
+    }
+    this.#remove(entry)
+    entry.stage = 'refused'
+    this.#sender.wake(entry.name, false)
+  }
+
+  #takeUp(entry: Entry): void {
+    entry.reason = undefined
+    this.entries.move(entry, 'waiting')
+    this.view?.changed(entry.key)
+    this.onNews?.()
+  }
+
+  #remove(entry: Entry): void {
+    this.entries.remove(entry)
+    this.#changed(entry)
+  }
+
+  #changed(entry: Entry): void {
+    this.#rows.update(entry)
+    this.view?.changed(entry.key)
+    if (!this.#parts.options.durable && this.entries.at.waiting.size === 0) this.onNews?.()
+  }
+
+  #written(entry: Entry, failure: StoreError | undefined): void {
+    const { driver, events } = this.#parts
+    if (failure !== undefined) driver.checkGone(failure)
+    if (failure?.code === 'ERR_QUOTA' && entry.stage === 'waiting')
+      events.emit('storage:full', { message: 'The storage is full: writes are refused until something is deleted.' })
+    this.#callers.stored(entry, this.#rows.isStored(entry) ? undefined : failure)
+  }
+
+  /** Forgets the oldest delivered writes, a sixteenth at a time: a `Map` finds its oldest entry more slowly after each deletion. */
+  #trim(): void {
+    const { delivered } = this.entries.at
+    const [countMax, bytesMax] = this.isDevice ? [keptWritesMax, keptWriteBytesMax] : [recentWritesMax, recentWriteBytesMax]
+    const isWithin = (share: number): boolean => delivered.size <= countMax * share && delivered.bytes <= bytesMax * share
+    if (isWithin(1)) return
+    for (const oldest of delivered.entries.values()) {
+      if (isWithin(15 / 16)) return
+      this.entries.remove(oldest)
+      this.#rows.update(oldest)
+    }
+  }
+
+  #date(receipt: Receipt): void {
+    receipt.wallMs = Math.max(Math.floor(this.#parts.clock.wallMs()), 1)
+    receipt.clusterMs = this.#parts.protocol.clusterMs
+  }
+
+  /**
+   * True for a delivered write that may have been deleted and reaped since. For half a grace period that cannot have happened. The wall
+   * clock may be set, and cluster time stands still on a device that is away, so both must agree that the write is young.
+   */
+  #isOutlived({ receipt, isKept }: Entry): boolean {
+    if (receipt === undefined) return false
+    const { clock, protocol } = this.#parts
+    if (clock.monotonicMs() - receipt.atMs < recentMs && receipt.absences === protocol.absences) return false
+    const ageMs = Math.max(Math.abs(clock.wallMs() - receipt.wallMs), protocol.clusterMs - receipt.clusterMs)
+    return !isKept || ageMs >= protocol.tombstoneGraceMs / 2
+  }
+
+  #storedHere({ entry, request, options }: Pick<Caller, 'entry' | 'request' | 'options'>): PutOutcome {
+    const { protocol } = this.#parts
+    const { key, name, receipt } = entry
+    const [self, owners] = [protocol.peerId, protocol.owners(key)]
+    const isOwn = request === entry.request
+    const others = this.entries.of(name).filter(other => other !== entry && other.stage === 'waiting')
+    return {
+      ...this.#failure(entry, 'ok'),
+      mayHaveHappened: true,
+      request,
+      dot: (isOwn ? receipt?.dot : undefined) ?? provisionalDot(request),
+      stamp: receipt?.stamp ?? 1,
+      wallTime: hybridTime(entry.madeAtMs, []),
+      coordinator: self,
+      acknowledged: [self],
+      hinted: owners.includes(self) ? [] : [self],
+      durable: entry.stage === 'delivered' && hasServers(this.#parts),
+      siblings: 1 + others.filter(other => !entry.hasSeen(other) && !other.hasSeen(entry)).length,
+      w: Math.min(protocol.writeQuorum(key, options.w), Math.max(owners.length, 1))
+    }
+  }
+
+  /** The outcome of a write that no peer was asked to take. */
+  #failure({ key, request }: Entry, status: PutOutcome['status']): PutOutcome {
+    const { protocol, options } = this.#parts
+    const outcome = { kind: 'put', status, mayHaveHappened: false, coordinator: undefined, durable: false, request, w: options.w } as const
+    return { ...nothingWritten, ...outcome, n: protocol.owners(key).length }
+  }
+}
+
+/** Rooms of 817c4ac write their heartbeats to keys. Those are worth nothing a moment later. */
+export function isPresence(key: Uint8Array): boolean {
+  return key.length >= presencePrefix.length && presenceBytes.every((byte, at) => key[at] === byte)
+}
+
+const presenceBytes = Uint8Array.from(presencePrefix, letter => letter.charCodeAt(0))

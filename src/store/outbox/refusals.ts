@@ -1,0 +1,101 @@
+/** Entries of the outbox as applications see them, and what the outbox tells an application's author. All of it can cross to another tab. */
+import { counted } from '../../core/counted.ts'
+import { StoreError, type ErrorCode, type WriteOutcome } from '../../core/errors.ts'
+import { outboxBytesMax, outboxWritesMax } from '../../core/limits.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
+import type { OutboxWrite, UnsentWrite } from '../api/sync.ts'
+import { textOf } from '../runtime/text.ts'
+import type { Entries } from './entries.ts'
+import type { Entry, RefusalReason } from './entry.ts'
+
+/** A `StoreError` as plain data. */
+interface Reason {
+  readonly code: ErrorCode
+  readonly message: string
+  readonly outcome: WriteOutcome
+}
+
+export interface Refusal extends OutboxWrite {
+  readonly error: Reason
+  readonly requestId: string
+}
+
+/** What has changed among the refused writes. With `isFirst`, `added` has them all. */
+export interface RefusalNews {
+  readonly isFirst: boolean
+  readonly added: readonly Refusal[]
+  /** The ids of those that were retried or discarded. */
+  readonly removed: readonly string[]
+}
+
+const reasons: { readonly [Each in RefusalReason]: readonly [code: ErrorCode, message: string] } = {
+  forbidden: [
+    'ERR_FORBIDDEN',
+    'The ticket of this device has no grant to write this key. The write is kept, and is sent when a ticket has the grant. Call discard() to give it up.'
+  ],
+  'max-keys': [
+    'ERR_MAX_KEYS',
+    'The servers hold as many keys as they may (keysMax). The write is kept: call retry() when they have room, or discard() to give it up.'
+  ],
+  'too-many-siblings': [
+    'ERR_TOO_MANY_SIBLINGS',
+    'The key has as many concurrent values as it may. The write is kept: merge them with an update and call retry(), or call discard() to give it up.'
+  ]
+}
+
+/** The number alone would not do, because a later run may give it to another entry. */
+export function idOf({ request, number }: Entry): string {
+  return `${request}-${number}`
+}
+
+export function reasonOf({ reason = 'forbidden', mayBeStored }: Entry): Reason {
+  const [code, message] = reasons[reason]
+  return { code, message, outcome: mayBeStored ? 'indeterminate' : 'none' }
+}
+
+/** The refused entry with this id. Another tab may have retried or discarded it already. */
+export function refusedEntry({ at }: Entries, id: string): Entry | undefined {
+  const entry = at.refused.entries.get(Number(id.slice(id.indexOf('-') + 1)))
+  return entry !== undefined && idOf(entry) === id ? entry : undefined
+}
+
+export function unsentWrites(entries: Entries): readonly UnsentWrite[] {
+  return entries.undelivered().map(entry => ({ ...described(entry), state: entry.stage as UnsentWrite['state'] }))
+}
+
+/** Returns a function that tells what has changed since it was last called. */
+export function refusalNews(entries: () => Entries, tell: (news: RefusalNews) => void): () => void {
+  let told: ReadonlySet<string> | undefined
+  return () => {
+    const before = told
+    const refused = [...entries().at.refused.entries.values()].sort((a, b) => a.number - b.number)
+    const now = (told = new Set(refused.map(idOf)))
+    const added = refused.filter(entry => before?.has(idOf(entry)) !== true)
+    const removed = [...(before ?? [])].filter(id => !now.has(id))
+    if (before !== undefined && added.length + removed.length === 0) return
+    const refusalOf = (entry: Entry): Refusal => ({ ...described(entry), error: reasonOf(entry), requestId: entry.request })
+    tell({ isFirst: before === undefined, added: added.map(refusalOf), removed })
+  }
+}
+
+export function outboxFull(writes: number, bytes: number, refused: number): StoreError {
+  const advice =
+    refused > 0
+      ? `The owners have refused ${refused} of them: retry or discard those (peer.refused()).`
+      : 'They are sent when a server can be reached, which makes room. Until then, ask the user to go online.'
+  const message = `This write was not saved, because the outbox of this device is full: it has ${counted(writes, 'unsent write')} of ${bytes} bytes, and holds ${outboxWritesMax} writes or ${outboxBytesMax} bytes. ${advice} peer.outbox() lists them.`
+  return new StoreError('ERR_HINTS_FULL', message, { details: { writes, bytes, refused } })
+}
+
+function described(entry: Entry): OutboxWrite {
+  const { key, value, madeAtMs } = entry
+  const [list, item = key] = partsOf(key) ?? []
+  return {
+    id: idOf(entry),
+    keys: [key.slice()],
+    values: [value?.slice()],
+    list: list && textOf(list),
+    item: textOf(item),
+    madeAt: madeAtMs
+  }
+}

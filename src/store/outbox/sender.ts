@@ -1,0 +1,272 @@
+/**
+ * Sends the entries of the outbox as ordinary puts, and asks after those that may not be safe.
+ *
+ * Each key has one request under way, so its entries arrive in order. Different keys go side by side, and a key that fails waits by itself.
+ */
+import { isStoreError } from '../../core/errors.ts'
+import { contextActorsMax, outboxBytesInFlightMax, outboxInFlightMax, timeoutMsMax } from '../../core/limits.ts'
+import type { WholeRecord } from '../../core/versions/record.ts'
+import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
+import type { Run } from '../engine/run.ts'
+import { hasServers, reachableServers, serverCopies } from '../engine/servers.ts'
+import type { CheckedRequestOptions } from '../input/options.ts'
+import type { Entries } from './entries.ts'
+import { refusalReasons, type Entry, type RefusalReason } from './entry.ts'
+
+/** The pause before keys that have failed are tried again. It doubles, because a full disk stays full. */
+const pauseMs = { first: 250, longest: 15_000 } as const
+/** The slowest link that a large value is given time for. */
+const bytesPerMsMin = 2
+
+/** What the sender asks of the outbox, and tells it. */
+export interface Dispatch {
+  readonly entries: Entries
+  /** The options of a call that waits for the entry. */
+  optionsOf(entry: Entry): CheckedRequestOptions | undefined
+  /** Notes that the entry may be stored elsewhere from now on. If its row says otherwise, it returns a promise for the new row. */
+  markSent(entry: Entry): Promise<void> | undefined
+  /** `wasSent` is true if an earlier attempt may have been stored. */
+  acknowledged(entry: Entry, outcome: PutOutcome, wasSent: boolean): void
+  refused(entry: Entry, reason: RefusalReason, outcome: PutOutcome | undefined): void
+  /** An attempt has failed for a reason that may pass. Without an outcome, it never left this peer. */
+  postponed(entry: Entry, outcome: PutOutcome | undefined): void
+  /** A durable peer has the entry. */
+  delivered(entry: Entry): void
+  /** A fresh read of the owners has the acknowledged entry. */
+  found(entry: Entry, record: WholeRecord): void
+  /** A fresh read of the owners lacks the acknowledged entry. */
+  missing(entry: Entry): void
+}
+
+export type SenderParts = Omit<Run, 'seal'>
+
+export class Sender {
+  readonly #parts: SenderParts
+  readonly #outbox: Dispatch
+  /** Keys that may have something to do. Those whose callers wait do not queue behind a week of offline work. */
+  readonly #urgent = new Queue()
+  readonly #backlog = new Queue()
+  readonly #busy = new Set<string>()
+  readonly #paused = new Set<string>()
+  /** Failed attempts in a row, by key. */
+  readonly #failures = new Map<string, number>()
+  /** Delivered entries that an answer of the owners has lacked. */
+  readonly #doubted = new WeakSet<Entry>()
+  #bytes = 0
+  #pauseMs: number = pauseMs.first
+  #cancel: (() => void) | undefined
+  #isStopped = false
+
+  constructor(parts: SenderParts, outbox: Dispatch) {
+    this.#parts = parts
+    this.#outbox = outbox
+  }
+
+  /** The key has something new to do. */
+  wake(name: string, isUrgent: boolean): void {
+    // While nobody is reached, the queues stay empty. `restart` finds all that there is to do.
+    if (!this.#parts.connectivity.isReaching) return
+    ;(isUrgent ? this.#urgent : this.#backlog).push(name)
+    this.#pump()
+  }
+
+  /** Asks the owners soon whether they have this delivered entry. The answer that lacked it may only have been stale. */
+  doubt(entry: Entry): void {
+    if (!this.#isGranted('read', entry)) return
+    this.#doubted.add(entry)
+    this.#pause(entry.name)
+  }
+
+  trust(entry: Entry): void {
+    this.#doubted.delete(entry)
+  }
+
+  /** Another peer has become reachable, so everything is tried at once. */
+  restart(): void {
+    if (this.#isStopped || !this.#parts.connectivity.isReaching) return
+    const { waiting, held } = this.#outbox.entries.at
+    this.#urgent.clear()
+    this.#backlog.clear()
+    for (const entry of [...waiting.entries.values(), ...held.entries.values()])
+      (this.#outbox.optionsOf(entry) === undefined ? this.#backlog : this.#urgent).push(entry.name)
+    this.#pauseMs = pauseMs.first
+    this.#resume()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#cancel?.()
+  }
+
+  #pump(): void {
+    while (!this.#isStopped && this.#parts.connectivity.isReaching) {
+      if (this.#busy.size >= outboxInFlightMax || this.#bytes >= outboxBytesInFlightMax) return
+      const name = this.#urgent.shift() ?? this.#backlog.shift()
+      if (name === undefined) return
+      const entry = this.#busy.has(name) ? undefined : this.#next(name)
+      if (entry !== undefined) void this.#work(entry)
+      else if (!this.#busy.has(name)) this.#failures.delete(name)
+    }
+  }
+
+  #next(name: string): Entry | undefined {
+    const entries = this.#outbox.entries.of(name)
+    const mayAsk = ({ key }: Entry): boolean => !hasServers(this.#parts) || reachableServers(this.#parts, key).length > 0
+    return (
+      entries.find(({ stage }) => stage === 'waiting') ??
+      entries.find(entry => (entry.stage === 'held' ? mayAsk(entry) : entry.stage === 'delivered' && this.#doubted.has(entry)))
+    )
+  }
+
+  async #work(entry: Entry): Promise<void> {
+    const { name, bytes } = entry
+    this.#busy.add(name)
+    this.#bytes += bytes
+    let isDone = false
+    try {
+      isDone = await (entry.stage === 'waiting' ? this.#send(entry) : this.#askAfter(entry))
+    } catch (error) {
+      if (!isStoreError(error) || error.code === 'ERR_INTERNAL') this.#report(error)
+      if (entry.stage === 'waiting' && !this.#isStopped) this.#outbox.postponed(entry, undefined)
+    }
+    this.#busy.delete(name)
+    this.#bytes -= bytes
+    if (isDone) {
+      this.#failures.delete(name)
+      const next = this.#next(name)
+      if (next !== undefined) (this.#outbox.optionsOf(next) === undefined ? this.#backlog : this.#urgent).push(name)
+    } else {
+      this.#failures.set(name, (this.#failures.get(name) ?? 0) + 1)
+      this.#pause(name)
+    }
+    if (this.#failures.size === 0) this.#pauseMs = pauseMs.first
+    this.#pump()
+  }
+
+  /** False if the entry has to be tried again. */
+  async #send(entry: Entry): Promise<boolean> {
+    const { tickets } = this.#parts
+    const [wasSent, ticket] = [entry.mayBeStored, tickets?.held]
+    if (!this.#isGranted('write', entry)) {
+      this.#outbox.refused(entry, 'forbidden', undefined)
+      return true
+    }
+    const marked = wasSent ? undefined : this.#outbox.markSent(entry)
+    if (marked !== undefined) await marked
+    const outcome = await this.#put(entry)
+    if (this.#isStopped) return true
+    const { status, acknowledged, dot, mayHaveHappened } = outcome
+    // A device accepts its user's write even if fewer than W peers have it.
+    if (status === 'ok' || (status === 'quorum' && acknowledged.length > 0 && dot !== undefined)) {
+      this.#outbox.acknowledged(entry, outcome, wasSent)
+      return true
+    }
+    entry.mayBeStored = wasSent || mayHaveHappened
+    const reason = refusalReasons.find(each => each === status)
+    // The owners may have judged by the ticket before this one.
+    const isFinal = reason !== undefined && (reason !== 'forbidden' || ticket === tickets?.held)
+    if (isFinal) this.#outbox.refused(entry, reason, outcome)
+    else this.#outbox.postponed(entry, outcome)
+    return isFinal
+  }
+
+  #put(entry: Entry): Promise<PutOutcome> {
+    const { calls, protocol, options, metrics } = this.#parts
+    const { key, value, request, isUpdate, expiresAtMs, bytes } = entry
+    const asked = this.#outbox.optionsOf(entry) ?? options
+    // A value that is too large for the link's speed gets more time at each attempt, or it would never arrive.
+    const longerMs = Math.min(asked.timeoutMs * 2 ** (this.#failures.get(entry.name) ?? 0), asked.timeoutMs + bytes / bytesPerMsMin)
+    const subject = { kind: 'write', signal: undefined, bytes, timeoutMs: Math.min(Math.floor(longerMs), timeoutMsMax) } as const
+    metrics.count('put.started')
+    const outcome = calls.run(subject, (call, failed, timeoutMs) => {
+      const [w, madeAtMs] = [protocol.writeQuorum(key, asked.w), entry.isAccepted ? entry.madeAtMs : 0]
+      protocol.put(call, { key, seen: entry.told, value, request, w, sloppy: true, timeoutMs, isUpdate, expiresAtMs, madeAtMs }, failed)
+    })
+    return outcome as Promise<PutOutcome>
+  }
+
+  /**
+   * Finds out whether an acknowledged entry is safe. It is sent again only if the owners lack it: one of them could take it for a new write
+   * if it had been superseded long ago.
+   */
+  async #askAfter(entry: Entry): Promise<boolean> {
+    const { key, name, stage } = entry
+    const isUnchanged = (): boolean => !this.#isStopped && entry.stage === stage && this.#outbox.entries.contains(entry)
+    const mayRead = this.#isGranted('read', entry)
+    if (stage === 'held' && mayRead) {
+      const isSafe = !hasServers(this.#parts) || (await serverCopies(this.#parts, key)).some(copy => entry.isIn(copy))
+      if (!isUnchanged()) return true
+      if (isSafe) this.#outbox.delivered(entry)
+      // The tabs that hold it hand it to a server as soon as they reach one.
+      if (isSafe || !this.#failures.has(name)) return isSafe
+    }
+    const read = mayRead ? await this.#read(key) : undefined
+    if (!isUnchanged()) return true
+    if (read !== undefined && read.status !== 'ok') return false
+    this.#doubted.delete(entry)
+    // A context that is full may have forgotten the write.
+    const mayHaveIt = read !== undefined && (entry.isIn(read.record) || read.record.context.vector.size >= contextActorsMax)
+    if (mayHaveIt) this.#outbox.found(entry, read.record)
+    else this.#outbox.missing(entry)
+    return !mayHaveIt || stage === 'delivered'
+  }
+
+  #read(key: Uint8Array): Promise<GetOutcome> {
+    const { calls, protocol, options } = this.#parts
+    const r = Math.max(Math.min(options.r, protocol.countedOwners(key).length), 1)
+    const outcome = calls.run({ kind: 'read', signal: undefined, bytes: 0, timeoutMs: options.timeoutMs }, (call, failed, timeoutMs) =>
+      protocol.read(call, { key, r, timeoutMs, sloppy: true, known: undefined }, failed)
+    )
+    return outcome as Promise<GetOutcome>
+  }
+
+  #isGranted(right: 'read' | 'write', { key }: Entry): boolean {
+    return this.#parts.tickets?.grants(right, key) ?? true
+  }
+
+  #pause(name: string): void {
+    if (this.#isStopped) return
+    this.#paused.add(name)
+    if (this.#cancel !== undefined || !this.#parts.connectivity.isReaching) return
+    this.#cancel = this.#parts.clock.schedule(this.#pauseMs, () => this.#resume())
+    this.#pauseMs = Math.min(this.#pauseMs * 2, pauseMs.longest)
+  }
+
+  #resume(): void {
+    this.#cancel?.()
+    this.#cancel = undefined
+    if (!this.#parts.connectivity.isReaching) return
+    for (const name of this.#paused) this.#backlog.push(name)
+    this.#paused.clear()
+    this.#pump()
+  }
+
+  #report(error: unknown): void {
+    const message = `A write of the outbox could not be sent, and is tried again: ${error instanceof Error ? error.message : 'unknown'}`
+    this.#parts.events.emit('error', { code: 'ERR_INTERNAL', message, outcome: 'indeterminate' })
+  }
+}
+
+/** First in, first out. An array's `shift` moves all other items. */
+class Queue {
+  #items: string[] = []
+  #first = 0
+
+  push(item: string): void {
+    this.#items.push(item)
+  }
+
+  shift(): string | undefined {
+    const item = this.#items[this.#first]
+    if (item !== undefined && ++this.#first * 2 >= this.#items.length) {
+      this.#items = this.#items.slice(this.#first)
+      this.#first = 0
+    }
+    return item
+  }
+
+  clear(): void {
+    this.#items = []
+    this.#first = 0
+  }
+}

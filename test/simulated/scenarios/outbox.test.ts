@@ -1,0 +1,347 @@
+/** A device's writes on their way through its outbox: offline, on silent links, over reloads, and after the owners have lost them. */
+import { describe, expect, test } from 'vitest'
+import type { PeerId } from '../../../src/core/identifiers.ts'
+import { outboxBytesMax, valueBytesMax } from '../../../src/core/limits.ts'
+import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import type { Message } from '../../../src/protocol/wire/messages.ts'
+import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
+import type { Peer } from '../../../src/store/api/peer.ts'
+import { counter, flag, record, text } from '../../../src/store/collections/data-types/data-types.ts'
+import { json } from '../../../src/store/collections/json-codec.ts'
+import { isProvisional } from '../../../src/store/outbox/provisional.ts'
+import { ada, addTab, ben, clusterOf, cutOff, hintsLeft } from '../../setup/cast.ts'
+import { long } from '../../setup/sample.ts'
+import { guardedCluster, own } from './authority.ts'
+
+interface Scene {
+  readonly cluster: Cluster
+  readonly device: PeerId
+}
+
+const kinds: Readonly<Record<string, (options?: ClusterOptions) => Promise<Scene>>> = {
+  'a client': async options => {
+    const cluster = await guardedCluster(1, options)
+    return { cluster, device: await cluster.client(own('u')) }
+  },
+  'a browser that owns nothing yet': async options => {
+    const cluster = await clusterOf(1, options)
+    const device = cluster.add({ durable: false, settleMs: 3_000_000 })
+    await cluster.run(2000)
+    return { cluster, device }
+  },
+  'a browser that owns partitions': async options => {
+    const cluster = await clusterOf(1, options)
+    return { cluster, device: await addTab(cluster, 1) }
+  }
+}
+
+const counts = (peer: Peer) => peer.collection('u', { of: counter() })
+const tasks = (peer: Peer) => peer.collection('u', { of: record({ title: text(), done: flag() }) })
+const requestId = '0123456789abcdef0123456789abcdef'
+
+async function texts(cluster: Cluster, peer: PeerId, key: string): Promise<readonly (string | undefined)[]> {
+  return (await cluster.ask(peer, it => it.get(key))).texts.toSorted()
+}
+
+function stateOf({ cluster, device }: Scene): Promise<string> {
+  return cluster.ask(device, async peer => peer.sync().snapshot())
+}
+
+/** Heals the network, and waits until the device says that the server has all its writes. */
+async function deliver(scene: Scene): Promise<void> {
+  const { cluster, device } = scene
+  const sync = await cluster.ask(device, async peer => peer.sync())
+  cluster.heal()
+  expect(await cluster.runUntil(() => sync.snapshot() === 'on the server')).toBe(true)
+}
+
+/** Virtual milliseconds that a call takes. */
+async function timeOf({ cluster, device }: Scene, call: (peer: Peer) => Promise<unknown>): Promise<number> {
+  const sinceMs = cluster.time.nowMs
+  await cluster.ask(device, call)
+  return cluster.time.nowMs - sinceMs
+}
+
+/** Records the puts that the device forwards from now on. */
+function forwards({ cluster, device }: Scene): readonly Extract<Message, { type: 'forward-put' }>[] {
+  const sent: Extract<Message, { type: 'forward-put' }>[] = []
+  cluster.observer = { sent: (from, _to, message) => void (from === device && message.type === 'forward-put' && sent.push(message)) }
+  return sent
+}
+
+/** The server goes on hearing the device, but no answer arrives. Neither notices for a minute. */
+function loseReplies({ cluster, device }: Scene): void {
+  cluster.network.clog(ada, device, 60_000)
+}
+
+describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
+  test('adds an item offline as quickly as it edits one, and delivers all of them after a reload', async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    await cutOff(cluster, device)
+    expect(await timeOf(scene, peer => counts(peer).put('new', 1))).toBeLessThan(50)
+    expect(await timeOf(scene, peer => counts(peer).put('new', 2))).toBeLessThan(50)
+    await cluster.ask(device, peer => Promise.all(Array.from({ length: 20 }, (_, index) => counts(peer).put(`item-${index}`, 1))))
+    expect(await stateOf(scene)).toBe('waiting for the network')
+    expect(await cluster.ask(device, peer => peer.outbox())).toHaveLength(21)
+    await cluster.restart(device)
+    await deliver(scene)
+    expect(await cluster.ask(ada, peer => counts(peer).keys())).toHaveLength(21)
+    expect(await cluster.ask(device, peer => peer.outbox())).toEqual([])
+  })
+
+  test('has an edit on its disk long before a silent link is noticed', async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    cluster.network.isolate(device, true)
+    await cluster.ask(device, async peer => void peer.put('u:note', null, 'typed').catch(() => undefined))
+    await cluster.run(50)
+    cluster.crash(device, 'lost')
+    cluster.network.reconnect(device)
+    await cluster.restart(device)
+    await deliver(scene)
+    expect(await texts(cluster, ada, 'u:note')).toEqual(['typed'])
+  })
+
+  test('makes an edit just after a start to what the server has', async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    for (const id of ['call', 'spam']) await cluster.ask(device, peer => tasks(peer).put(id, { title: 'one', done: false }))
+    await cluster.stop(device)
+    await cluster.ask(ada, peer => tasks(peer).update('call', task => task && { ...task, title: 'one two' }, { w: 1, r: 1 }))
+    await cluster.ask(ada, peer => tasks(peer).delete('spam', { w: 1 }))
+    cluster.partition([device], [ada])
+    await cluster.restart(device)
+    cluster.time.after(1500, () => cluster.heal())
+    await cluster.ask(device, peer =>
+      Promise.all([
+        tasks(peer).update('call', task => task && { ...task, title: `${task.title} three` }),
+        tasks(peer).update('spam', task => task && { ...task, done: true })
+      ])
+    )
+    await deliver(scene)
+    const { entries } = await cluster.ask(ada, peer => tasks(peer).entries())
+    expect(entries.map(({ value }) => value)).toEqual([{ title: 'one two three', done: false }])
+  })
+
+  test('keeps one entry for many offline edits of a key, and counts each once', async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    await cluster.ask(device, peer => counts(peer).put('n', 0))
+    await cutOff(cluster, device)
+    for (let edit = 0; edit < 50; edit++) {
+      await cluster.ask(device, peer => counts(peer).update('n', (n = 0) => n + 1))
+      if (edit % 20 === 0) await cluster.restart(device)
+    }
+    expect(await cluster.ask(device, peer => peer.outbox())).toMatchObject([{ list: 'u', item: 'n', state: 'waiting' }])
+    await deliver(scene)
+    const { value, values } = await cluster.ask(ada, peer => counts(peer).get('n'))
+    expect([value, values.length]).toEqual([50, 1])
+  })
+
+  test('loses no edit that follows one whose answer was lost', async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    await cluster.ask(device, peer => peer.put('u:note', null, 'a'))
+    const { context } = await cluster.ask(device, peer => peer.get('u:note'))
+    loseReplies(scene)
+    await cluster.ask(device, peer => peer.put('u:note', context, 'ab'))
+    expect(cluster.copyValues(ada, 'u:note')).toEqual(['ab'])
+    await cluster.restart(device)
+    // More edits than a put can name.
+    for (const letter of 'cdefghijklmn') await cluster.ask(device, peer => peer.update('u:note', (_, [last]) => `${last?.text}${letter}`))
+    await deliver(scene)
+    expect(await texts(cluster, ada, 'u:note')).toEqual(['abcdefghijklmn'])
+  })
+
+  test('counts an update once that is repeated offline, after a reload, under its request id', async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    await cluster.ask(device, peer => counts(peer).put('n', 10))
+    const add = (peer: Peer): Promise<unknown> => counts(peer).update('n', (n = 0) => n + 1, { requestId })
+    cluster.observer = { sent: (_from, _to, { type }) => (type === 'forward-put' ? loseReplies(scene) : undefined) }
+    await cluster.ask(device, add)
+    cluster.observer = {}
+    await cutOff(cluster, device)
+    await cluster.restart(device)
+    await cluster.ask(device, add)
+    await deliver(scene)
+    expect((await cluster.ask(ada, peer => counts(peer).get('n'))).value).toBe(11)
+  })
+
+  test('supersedes its offline writes with their contexts at any time, and shows no owner a provisional dot', async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    await cutOff(cluster, device)
+    const sent = forwards(scene)
+    const keys = ['u:at-once', 'u:after-reload', 'u:after-delivery', 'u:at-the-server']
+    const contexts = await cluster.ask(device, peer => Promise.all(keys.map(async key => (await peer.put(key, null, 'old')).context)))
+    for (let index = 0; index < 20; index++) await cluster.ask(device, peer => peer.put('u:many', null, `old ${index}`))
+    const many = await cluster.ask(device, peer => peer.get('u:many'))
+    expect(many.texts).toHaveLength(20)
+    const replace = (peer: PeerId, index: number) => cluster.ask(peer, it => it.put(keys[index] ?? '', contexts[index], 'new'))
+    await replace(device, 0)
+    await cluster.restart(device)
+    await replace(device, 1)
+    await cluster.ask(device, peer => peer.put('u:many', many.context, 'new'))
+    await deliver(scene)
+    await replace(device, 2)
+    await replace(cluster.peer(device).ringPeer?.gate.isClient === true ? device : ada, 3)
+    for (const key of [...keys, 'u:many']) expect(await texts(cluster, ada, key), key).toEqual(['new'])
+    expect(sent.flatMap(({ seen }) => [...seen.context.vector.keys()]).filter(actor => isProvisional({ actor }))).toEqual([])
+  })
+
+  test('keeps the date of an offline write, so that a later write wins over it', async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    const titles = (peer: Peer) => peer.collection('u', { codec: json<string>(), merge: 'last-write-wins' })
+    await cutOff(cluster, device)
+    await cluster.ask(device, peer => titles(peer).put('t', null, 'Monday'))
+    await cluster.run(10_000)
+    await cluster.ask(ada, peer => titles(peer).put('t', null, 'Tuesday', { w: 1 }))
+    await deliver(scene)
+    expect(await cluster.ask(ada, peer => titles(peer).get('t'))).toMatchObject({ value: 'Tuesday', values: { length: 2 } })
+  })
+
+  test('gives its recent writes back to a server that was restored from a snapshot', async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    const { storage } = cluster.peer(ada)
+    const snapshot = storage.snapshot()
+    for (let index = 0; index < 10; index++) await cluster.ask(device, peer => counts(peer).put(`note-${index}`, 1))
+    await cluster.ask(device, peer => counts(peer).keys())
+    await cluster.stop(device)
+    cluster.crash(ada)
+    storage.restore(snapshot)
+    await cluster.restart(ada)
+    await cluster.run(60_000)
+    await cluster.restart(device)
+    await cluster.run(5000)
+    expect(await cluster.ask(device, peer => counts(peer).keys())).toHaveLength(10)
+    await cluster.run(30_000)
+    expect(cluster.keys(ada)).toHaveLength(10)
+  })
+
+  test.each(['acknowledged', 'unanswered'])('does not bring back an %s write that somebody deleted long ago', async fate => {
+    const scene = await begin({ tombstoneGraceMs: 60_000 })
+    const { cluster, device } = scene
+    if (fate === 'unanswered') loseReplies(scene)
+    await cluster.ask(device, peer => peer.put(['u', 'note'], null, 'old'))
+    cluster.crash(device, 'kept')
+    await cluster.ask(ada, peer => peer.delete(['u', 'note'], null, { force: true, w: 1 }))
+    if (cluster.peer(ada).ringPeer?.view.get(device) !== undefined) await cluster.ask(ada, peer => peer.evict(device, { force: true }))
+    expect(await cluster.runUntil(() => cluster.keys(ada).length === 0, 900_000)).toBe(true)
+    await cluster.restart(device)
+    await deliver(scene)
+    for (const peer of [device, ada, device]) {
+      await cluster.run(10_000)
+      expect((await cluster.ask(peer, it => it.range('u'))).entries).toEqual([])
+    }
+  })
+
+  test('saves its unsent writes in a backup, which counts once beside their delivery', async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    await cluster.ask(device, peer => peer.put('u:note', null, 'old'))
+    await cutOff(cluster, device)
+    await cluster.ask(device, peer => peer.update('u:note', () => 'new'))
+    const backup: Uint8Array[] = []
+    await cluster.ask(device, async peer => {
+      for await (const chunk of peer.export()) backup.push(chunk)
+    })
+    await cluster.ask(ada, peer => peer.import(backup, { stale: 'skip' }))
+    expect(cluster.copyValues(ada, 'u:note')).toEqual(['new'])
+    await cluster.ask(device, peer => peer.update('u:note', () => 'newer'))
+    await deliver(scene)
+    await cluster.ask(ada, peer => peer.import(backup))
+    expect(await texts(cluster, ada, 'u:note')).toEqual(['newer'])
+  })
+
+  test('is told of a full disk offline, keeps what it had accepted, and still writes online', async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    const { storage } = cluster.peer(device)
+    await cutOff(cluster, device)
+    await cluster.ask(device, peer => peer.put('u:note', null, 'saved'))
+    storage.isFull = true
+    const failed = cluster.ask(device, peer => peer.update('u:note', () => 'no room'))
+    await expect(failed).rejects.toMatchObject({ code: 'ERR_QUOTA', outcome: 'none' })
+    expect([await texts(cluster, device, 'u:note'), await stateOf(scene)]).toEqual([['saved'], 'refused'])
+    cluster.heal()
+    await cluster.run(10_000)
+    expect(await cluster.ask(device, peer => peer.put('u:other', null, 'sent'))).toMatchObject({ durable: true })
+    expect([cluster.copyValues(ada, 'u:note'), await stateOf(scene)]).toEqual([['saved'], 'on the server'])
+  })
+})
+
+test('an acknowledged write stays in view while the replicas that answer lack it', async () => {
+  const cluster = await guardedCluster(3)
+  const client = await cluster.client(own('u'))
+  const snapshot = cluster.peer(ben).storage.snapshot()
+  await cluster.ask(client, peer => peer.put('u:note', null, 'mine'))
+  await cluster.stop(client)
+  for (const server of cluster.peers.slice(0, 3)) cluster.crash(server)
+  cluster.peer(ben).storage.restore(snapshot)
+  for (const peer of [ben, client]) await cluster.restart(peer)
+  await cluster.run(10_000)
+  expect((await cluster.ask(client, peer => peer.get('u:note', { r: 1 }))).texts).toEqual(['mine'])
+})
+
+test('typing is not slowed by round trips: the edits that wait share one put', async () => {
+  const scene = await (kinds['a client'] as () => Promise<Scene>)()
+  const { cluster, device } = scene
+  cluster.network.quality = { ...cluster.network.quality, delayMinMs: 150, delayMaxMs: 150 }
+  const sent = forwards(scene)
+  const results = await cluster.ask(device, peer =>
+    Promise.all(Array.from({ length: 20 }, () => counts(peer).update('n', (n = 0) => n + 1)))
+  )
+  expect(results.every(({ durable }) => durable)).toBe(true)
+  expect([sent.length, (await cluster.ask(ada, peer => counts(peer).get('n'))).value]).toEqual([2, 20])
+})
+
+test('a write that only tabs have is on the server when a server is found to have it, and is not sent twice', async () => {
+  const cluster = await clusterOf(1)
+  const [device, other] = [await addTab(cluster, 1), await addTab(cluster, 1)]
+  await cutOff(cluster, ada)
+  expect(await cluster.ask(device, peer => peer.put('note', null, 'first'))).toMatchObject({ durable: false, acknowledged: { length: 2 } })
+  await cluster.restart(device)
+  await cluster.run(5000)
+  expect(await cluster.ask(device, peer => peer.outbox())).toMatchObject([{ state: 'held' }])
+  expect(await stateOf({ cluster, device })).toBe('waiting for the network')
+  // More writes than a record names, so an owner would not know a repetition.
+  for (let index = 0; index < 40; index++) await cluster.ask(other, peer => peer.update('note', () => `later ${index}`))
+  await deliver({ cluster, device })
+  await cluster.settle()
+  expect(cluster.copyValues(ada, 'note')).toEqual(['later 39'])
+})
+
+test('tabs without a server deliver their offline writes to each other', async () => {
+  const cluster = await clusterOf(2, { profile: () => ({ durable: false }) })
+  await cutOff(cluster, ada)
+  await cluster.ask(ada, peer => peer.put('note', null, 'offline'))
+  expect(hintsLeft(cluster)).toBe(0)
+  cluster.heal()
+  await cluster.run(10_000)
+  expect([cluster.copyValues(ben, 'note'), await cluster.ask(ada, peer => peer.outbox())]).toEqual([['offline'], []])
+  expect(await stateOf({ cluster, device: ada })).toBe('saved here')
+})
+
+test('a device that is the whole cluster writes to its replica alone', async () => {
+  const cluster = await clusterOf(1, { profile: () => ({ durable: false }) })
+  await cluster.ask(ada, peer => peer.put('note', null, 'mine'))
+  expect([cluster.copyValues(ada, 'note'), cluster.peer(ada).storage.rows(prefixes.outbox)]).toEqual([['mine'], []])
+})
+
+test('a full outbox says what an application can do, and takes writes again when it has been sent', long, async () => {
+  const scene = await (kinds['a client'] as () => Promise<Scene>)()
+  const { cluster, device } = scene
+  await cutOff(cluster, device)
+  const put = (index: number) => cluster.ask(device, peer => peer.put(`u:${index}`, null, new Uint8Array(valueBytesMax - 10)))
+  const room = outboxBytesMax / valueBytesMax
+  for (let index = 0; index < room; index++) await put(index)
+  const message: unknown = expect.stringMatching(/outbox of this device is full.*go online.*peer\.outbox\(\)/)
+  await expect(put(room)).rejects.toMatchObject({ code: 'ERR_HINTS_FULL', outcome: 'none', message })
+  cluster.heal()
+  await cluster.run(30_000)
+  expect(await put(room)).toMatchObject({ durable: true })
+})

@@ -1,0 +1,223 @@
+/** Writes that the owners refuse after their calls have resolved. */
+import { expect, test } from 'vitest'
+import { encodeUtf8 } from '../../../src/core/codec.ts'
+import type { PeerId } from '../../../src/core/identifiers.ts'
+import { nothingSeen } from '../../../src/core/versions/record.ts'
+import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import type { PeerEvents } from '../../../src/store/api/events.ts'
+import type { Peer } from '../../../src/store/api/peer.ts'
+import type { RefusedWrite } from '../../../src/store/api/sync.ts'
+import { counter } from '../../../src/store/collections/data-types/data-types.ts'
+import { runOf } from '../../../src/store/service/direct-link.ts'
+import { ada, addTab, aRequest, clusterOf, cutOff } from '../../setup/cast.ts'
+import { long } from '../../setup/sample.ts'
+import { guardedCluster, type GuardedCluster } from './authority.ts'
+
+interface Scene {
+  readonly cluster: GuardedCluster
+  readonly client: PeerId
+  /** Gives the client a ticket with or without the right to write under `shared`. It may always write under `own`. */
+  readonly grant: (mayWrite: boolean) => Promise<void>
+  readonly refused: () => Promise<readonly RefusedWrite[]>
+  readonly state: () => Promise<string>
+  readonly heal: () => Promise<void>
+}
+
+async function begin(): Promise<Scene> {
+  const cluster = await guardedCluster(1)
+  let write = true
+  const client = await cluster.client(() => ({
+    grants: [
+      { prefix: 'own', read: true, write: true },
+      { prefix: 'shared', read: true, write }
+    ]
+  }))
+  return {
+    cluster,
+    client,
+    grant: async mayWrite => {
+      write = mayWrite
+      await cluster.ask(client, peer => peer.renewTicket())
+      await cluster.run(1000)
+    },
+    refused: () => cluster.ask(client, async peer => peer.refused().snapshot()),
+    state: () => cluster.ask(client, async peer => peer.sync().snapshot()),
+    heal: async () => {
+      cluster.heal()
+      await cluster.run(10_000)
+    }
+  }
+}
+
+/** The client has edited `shared:price` offline, and has lost its grant. */
+async function withRefusedEdit(): Promise<Scene> {
+  const scene = await begin()
+  const { cluster, client, grant } = scene
+  await cluster.ask(client, peer => peer.put('shared:price', null, '3.00'))
+  await cutOff(cluster, client)
+  await cluster.ask(client, peer => peer.update('shared:price', () => '0.30'))
+  await grant(false)
+  return scene
+}
+
+const counts = (peer: Peer) => peer.collection('shared', { of: counter() })
+
+test('a refused write leaves the view, is told in every way, and is kept over a reload until it is discarded', async () => {
+  const { cluster, client, refused, state, heal } = await withRefusedEdit()
+  const [events, lengths]: [PeerEvents['write:refused'][], number[]] = [[], []]
+  await cluster.ask(client, async peer => {
+    peer.addEventListener('write:refused', ({ detail }) => events.push(detail))
+    peer.refused().subscribe(({ length }) => lengths.push(length))
+  })
+  expect(await cluster.texts(client, 'shared:price')).toEqual(['0.30'])
+  await heal()
+  expect([await cluster.texts(client, 'shared:price'), await state(), lengths]).toEqual([['3.00'], 'refused', [0, 1]])
+  await cluster.restart(client)
+  const [write] = await refused()
+  expect(write).toMatchObject({ item: 'shared:price', values: [encodeUtf8('0.30')], error: { code: 'ERR_FORBIDDEN', outcome: 'none' } })
+  expect(events).toMatchObject([{ id: write?.id, code: 'ERR_FORBIDDEN' }])
+  expect(await cluster.ask(client, async peer => peer.sync({ key: 'own:note' }).snapshot())).toBe('on the server')
+  await cluster.ask(client, async () => write?.discard())
+  await cluster.restart(client)
+  await cluster.run(2000)
+  expect([await refused(), await state()]).toEqual([[], 'on the server'])
+})
+
+test('a login that has expired discards nothing, and the next login delivers the work beside what others wrote', async () => {
+  const { cluster, grant, refused, state, heal } = await withRefusedEdit()
+  await heal()
+  await cluster.ask(ada, peer => peer.update('shared:price', () => '4.00'))
+  await cluster.run(600_000)
+  expect(await refused()).toHaveLength(1)
+  await grant(true)
+  expect([await cluster.texts(ada, 'shared:price'), await refused(), await state()]).toEqual([['0.30', '4.00'], [], 'on the server'])
+})
+
+test('refused writes hold no permitted one back', async () => {
+  const { cluster, client, grant, refused, heal } = await begin()
+  await cutOff(cluster, client)
+  for (let row = 0; row < 1200; row += 20)
+    await cluster.ask(client, peer => Promise.all(Array.from({ length: 20 }, (_, at) => counts(peer).put(`row-${row + at}`, 1))))
+  await cluster.ask(client, peer => peer.put('own:note', null, 'mine'))
+  await grant(false)
+  await heal()
+  expect([cluster.keys(ada), (await refused()).length]).toEqual([['own:note'], 1200])
+})
+
+test('a refusal takes along the edits that contain it, and is in doubt if an attempt got no reply', async () => {
+  const { cluster, client, grant, refused, heal } = await begin()
+  await cluster.ask(client, peer => counts(peer).put('n', 10))
+  const { context, values } = await cluster.ask(client, peer => peer.get(['shared', 'n']))
+  cluster.network.isolate(client, true)
+  await cluster.ask(client, peer => peer.put(['shared', 'n'], context, values[0] ?? ''))
+  await cluster.run(30_000)
+  await cluster.ask(client, peer => counts(peer).update('n', (n = 0) => n + 1))
+  expect(await cluster.ask(client, peer => peer.outbox())).toHaveLength(2)
+  await grant(false)
+  cluster.network.reconnect(client)
+  await heal()
+  expect(await refused()).toMatchObject([{ error: { outcome: 'indeterminate' } }])
+  expect((await cluster.ask(client, peer => counts(peer).get('n'))).value).toBe(10)
+  await grant(true)
+  expect(await cluster.ask(ada, peer => counts(peer).get('n'))).toMatchObject({ value: 11, values: { length: 1 } })
+})
+
+test('forget says that refused writes are in the way, and works when they are discarded', async () => {
+  const { cluster, client, refused, heal } = await withRefusedEdit()
+  const forget = () => cluster.ask(client, peer => peer.forget({ timeoutMs: 1000 }))
+  await expect(forget()).rejects.toMatchObject({
+    details: { keys: 1, refused: 0 },
+    message: expect.stringContaining('is online') as unknown
+  })
+  await heal()
+  const message: unknown = expect.stringMatching(/refused 1 write, and waiting does not help[^]*\(\)\)\. You can/)
+  await expect(forget()).rejects.toMatchObject({ code: 'ERR_UNSENT_WRITES', details: { keys: 1, refused: 1 }, message })
+  const [write] = await refused()
+  await cluster.ask(client, async () => write?.discard())
+  expect(await forget()).toEqual({ givenUp: 0 })
+})
+
+test('a call that fails leaves the state at refused until the next write, and is not kept', async () => {
+  const { cluster, client, grant, refused, state } = await begin()
+  await grant(false)
+  expect(await cluster.code(client, peer => peer.put('shared:price', null, '0.30'))).toBe('ERR_FORBIDDEN')
+  expect([await state(), await refused()]).toEqual(['refused', []])
+  await cluster.ask(client, peer => peer.put('own:note', null, 'mine'))
+  expect(await state()).toBe('on the server')
+  expect(await cluster.ask(client, async peer => peer.sync({ key: 'shared:price' }).snapshot())).toBe('refused')
+})
+
+test('a write beyond keysMax is refused until it is retried, and a full disk is no refusal', async () => {
+  const cluster = await guardedCluster(0)
+  cluster.admit(() => ({ role: 'operator' }), { keysMax: 1 })
+  await cluster.comeUp()
+  const client = await cluster.client({ grants: [{ prefix: 'u', read: true, write: true }] })
+  const refused = await cluster.ask(client, async peer => peer.refused())
+  await cluster.ask(client, peer => peer.put('u:1', null, 'old'))
+  await cutOff(cluster, client)
+  await cluster.ask(client, peer => peer.update('u:1', () => 'new'))
+  await cluster.ask(client, peer => peer.put('u:2', null, 'too many'))
+  cluster.peer(ada).storage.isFull = true
+  cluster.heal()
+  await cluster.run(60_000)
+  expect(refused.snapshot()).toMatchObject([{ item: 'u:2', error: { code: 'ERR_MAX_KEYS' } }])
+  cluster.peer(ada).storage.isFull = false
+  await cluster.run(20_000)
+  expect(cluster.copyValues(ada, 'u:1')).toEqual(['new'])
+  await cluster.ask(client, async peer => {
+    await refused.snapshot()[0]?.retry()
+    expect(await peer.outbox()).toMatchObject([{ item: 'u:2' }])
+  })
+  await cluster.run(1000)
+  expect(refused.snapshot()).toMatchObject([{ item: 'u:2' }])
+})
+
+test('the offline writes that a client of 817c4ac kept as hints are delivered, or told as refused', async () => {
+  const { cluster, client, grant, refused, heal } = await begin()
+  await cutOff(cluster, client)
+  const writes = [
+    ['own:note', 'one'],
+    ['own:note', 'two'],
+    ['shared:price', '0.30']
+  ] as const
+  // That release minted a dot here, and stored the copy with a hint.
+  for (const [index, [name, value]] of writes.entries()) {
+    const { ringPeer, driver } = await cluster.ask(client, async peer => runOf(peer))
+    const key = encodeUtf8(name)
+    const write = { key, seen: nothingSeen, value: encodeUtf8(value), request: aRequest(index), w: 1, sloppy: true, timeoutMs: 1000 }
+    const ignore = (): void => undefined
+    driver.step(() =>
+      ringPeer.operations.mint(
+        client,
+        { ...write, isUpdate: false, expiresAtMs: 0, madeAtMs: 0 },
+        { hints: record => ringPeer.hints.store([ada], key, record), minted: () => [], refused: ignore, fail: ignore }
+      )
+    )
+    await cluster.run(100)
+  }
+  expect(cluster.hintCount(client)).toBe(2)
+  await grant(false)
+  await cluster.restart(client)
+  await cluster.run(1000)
+  expect([cluster.hintCount(client), cluster.peer(client).storage.rows(prefixes.row)]).toEqual([0, []])
+  expect(await cluster.texts(client, 'own:note')).toEqual(['one', 'two'])
+  await heal()
+  expect([await cluster.texts(ada, 'own:note'), await cluster.texts(client, 'shared:price')]).toEqual([['one', 'two'], []])
+  expect(await refused()).toMatchObject([{ item: 'shared:price' }])
+})
+
+test("a member's hints that an owner refuses hold no other back, and are reported", long, async () => {
+  const cluster = await clusterOf(1, { profile: () => ({ keysMax: 1 }) })
+  await cluster.put(ada, 'known', 'old')
+  const tab = await addTab(cluster, 1)
+  const errors: string[] = []
+  await cluster.ask(tab, async peer => peer.addEventListener('error', ({ detail }) => errors.push(detail.message)))
+  await cutOff(cluster, tab)
+  for (let row = 0; row < 1200; row += 20)
+    await cluster.ask(tab, peer => Promise.all(Array.from({ length: 20 }, (_, at) => peer.put(`row-${row + at}`, null, 'x', { w: 1 }))))
+  await cluster.ask(tab, peer => peer.update('known', () => 'new', { w: 1 }))
+  cluster.heal()
+  expect(await cluster.runUntil(() => cluster.copyValues(ada, 'known')[0] === 'new', 5000)).toBe(true)
+  await cluster.run(20_000)
+  expect(errors[0]).toContain('An owner refuses copies')
+})
