@@ -5,7 +5,7 @@ import { emptyNode, type DotStore } from './dot-store.ts'
 import { withRemovalsNoted } from './removals.ts'
 import { upgradersOf } from './upgrades.ts'
 
-/** The store after the write. A new one has this `version`. */
+/** The store after the write. If none is `held`, the new one has this `version`. */
 export function edited<Value>(type: DataType<Value>, held: DotStore | undefined, version: number, value: Value, writer: Writer): DotStore {
   const before = held ?? { version, seen: new Map<string, number>(), root: emptyNode }
   const dot = type.needsDots ? writer.nextDot(before.seen) : { actor: '', counter: 0 }

@@ -64,8 +64,8 @@ function holds<Value>(
       isPut: false,
       nextDot: seen => ({ actor, counter: (seen.get(actor) ?? 0) + 1 })
     })
-  const run = async (all: readonly Step[]): Promise<void> => {
-    const start = { bytes: await write([], first, 'first', 0), edits: [] as readonly Edit[] }
+  const run = (all: readonly Step[]): void => {
+    const start = { bytes: write([], first, 'first', 0), edits: [] as readonly Edit[] }
     const replicas = [start, start, start, start]
     for (const [index, step] of all.entries()) {
       const met = [replicas[step.at], replicas[step.from]].filter(each => each !== undefined)
@@ -73,7 +73,7 @@ function holds<Value>(
       const edit = { ...step, id: 10 + index, past: [...new Set(met.flatMap(({ edits }) => edits))] }
       const value = format.read(siblings).value as Value
       expect(value).toEqual(model(edit.past))
-      replicas[step.at] = { bytes: await write(siblings, change(value, edit), `r${step.at}`, step.wallMs), edits: [...edit.past, edit] }
+      replicas[step.at] = { bytes: write(siblings, change(value, edit), `r${step.at}`, step.wallMs), edits: [...edit.past, edit] }
     }
     const stores = replicas.map(({ bytes }) => decodeStore(bytes))
     const merges = orders(stores)
@@ -82,7 +82,7 @@ function holds<Value>(
     expect(new Set(merges.map(bytes => Buffer.from(bytes).toString())).size).toBe(1)
     expect(format.read(siblingsOf(merges[0])).value).toEqual(model([...new Set(replicas.flatMap(({ edits }) => edits))]))
   }
-  return fc.assert(fc.asyncProperty(steps, run), { numRuns: sample(100) })
+  fc.assert(fc.property(steps, run), { numRuns: sample(100) })
 }
 
 test('a counter is the sum of all changes', () => holds(counter(), 0, (value, { amount }) => value + amount, sum))
@@ -100,7 +100,7 @@ test('a field of a record has an edit that no other has seen, whatever the clock
   }
   const last = (edits: readonly Edit[], name: string) =>
     maximal(edits.filter(edit => edit.name === name)).sort((x, y) => timeOf(y) - timeOf(x) || y.id - x.id)[0]?.id ?? 0
-  return holds(
+  holds(
     record({ a: number(), b: number() }),
     { a: 0, b: 0 },
     (value, { name, id }) => ({ ...value, [name]: id }),

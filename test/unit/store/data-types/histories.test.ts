@@ -113,7 +113,9 @@ test.each(Object.entries(shapes))('an edit that wins over the removal of its key
     const world = new World(prng(seed))
     const pages = ['a', 'b', 'c'].map(name => world.open(name))
     const edit = (bytes: Uint8Array): Uint8Array =>
-      world.pick(pages).update(format, siblingsOf(bytes), value => ({ key: changed(inner, Object(value).key, world.random, true) }))
+      world
+        .pick(pages)
+        .update(format, siblingsOf(bytes), value => ({ key: changed(inner, (value as { key: unknown }).key, world.random, true) }))
     let common = world.open('first').put(format, [], { key: emptyValue(inner) })
     for (let step = 0; step < 8; step++) common = edit(common)
     const removed = world.open('remover').update(format, siblingsOf(common), (): Record<string, unknown> => ({}))
