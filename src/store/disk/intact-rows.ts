@@ -71,7 +71,7 @@ export async function readOrDamaged(
 }
 
 /** The value of the first of these rows that is there and undamaged. */
-export async function firstIntact(storage: Storage, keys: readonly Uint8Array[]): Promise<Uint8Array | undefined> {
+export async function firstIntact(storage: Pick<Storage, 'read'>, keys: readonly Uint8Array[]): Promise<Uint8Array | undefined> {
   return (await intactValues(storage, keys, () => undefined)).find(value => value !== undefined)
 }
 

@@ -71,7 +71,14 @@ export class LocalView {
     this.#parts = parts
     this.kept = kept
     this.overlay = overlay
-    this.stored = new StoredView({ rows: storage, unwritten: kept.unwritten, clock, own: overlay, damaged })
+    this.stored = new StoredView({
+      rows: storage,
+      unwritten: kept.unwritten,
+      clock,
+      leadMs: () => protocol.clockLeadMs,
+      own: overlay,
+      damaged
+    })
   }
 
   /** Resolves when the kept copies and the own writes of earlier runs are known. */

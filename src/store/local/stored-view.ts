@@ -29,6 +29,8 @@ export interface StoredLayers {
   /** Changes of kept copies that are on their way to the disk, by the name of their key. */
   readonly unwritten: ReadonlyMap<string, KeptRow>
   readonly clock: Clock
+  /** How far this device's clock is ahead of the servers'. A value is overdue only when its time has come by both. */
+  readonly leadMs: () => number
   readonly own: OwnWrites
   readonly damaged: (row: Uint8Array) => void
 }
@@ -70,8 +72,8 @@ export class StoredView {
 
   /** A confirmed record as callers see it: with own writes on top, and without overdue values. It must never be stored or merged. */
   shown(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
-    const { own, clock } = this.#layers
-    return withoutOverdue(own.onTop(key, confirmed), clock.wallMs())
+    const { own, clock, leadMs } = this.#layers
+    return withoutOverdue(own.onTop(key, confirmed), clock.wallMs() - leadMs())
   }
 
   /** `undefined` for a key that is not known, also because the storage fails. */

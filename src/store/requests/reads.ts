@@ -44,7 +44,10 @@ export class Reads {
     if (!(await this.canAsk(key, request.r, isFirm))) {
       const unasked = this.#unasked(key, request.r)
       const kept = isFirm ? undefined : await this.#kept(key, unasked)
-      if (kept !== undefined || this.#parts.protocol.hasMetNobody) return kept ?? { ...unasked, from: 'kept', confirmed: emptyRecord }
+      const { protocol, connectivity, options } = this.#parts
+      // A device that knows that it is offline does not keep its user waiting for a connection.
+      const isHopeless = protocol.hasMetNobody || (!options.durable && connectivity.isOffline)
+      if (kept !== undefined || isHopeless) return kept ?? { ...unasked, from: 'kept', confirmed: emptyRecord }
     }
     // Read the hinted copy first: it may be handed off and dropped here during the read, after the owner has replied without it.
     const owed = this.#parts.protocol.hasHint(key) ? await this.owed(key) : undefined

@@ -4,8 +4,9 @@ import { sealContext } from '../../core/versions/context-token.ts'
 import { emptyRecord, seenOf, type WholeRecord } from '../../core/versions/record.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { keptKey, keyOfRow } from '../../protocol/machine/storage-layout.ts'
+import { clockLeadKey, storedLeadMs } from '../../protocol/membership/server-clocks.ts'
 import type { GetResult, RangeEntry, RangeResult } from '../api/requests.ts'
-import { intactRows } from '../disk/intact-rows.ts'
+import { firstIntact, intactRows } from '../disk/intact-rows.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { markedSpans, marksOf } from '../local/kept-rows.ts'
 import type { OwnWrites } from '../local/overlay.ts'
@@ -24,7 +25,7 @@ export class EarlyReads {
   readonly run: LastRun
   readonly #rows: StoredRows
   readonly #clock: Clock
-  #own: Promise<OwnWrites> | undefined
+  #layers: Promise<readonly [own: OwnWrites, leadRow: Uint8Array | undefined]> | undefined
 
   constructor(rows: StoredRows, clock: Clock, run: LastRun) {
     this.#rows = rows
@@ -78,8 +79,10 @@ export class EarlyReads {
   }
 
   async #view(damaged: (row: Uint8Array) => void): Promise<StoredView> {
-    const own = await (this.#own ??= storedOverlay(this.#rows))
-    return new StoredView({ rows: this.#rows, unwritten: new Map(), clock: this.#clock, own, damaged })
+    this.#layers ??= Promise.all([storedOverlay(this.#rows), firstIntact(this.#rows, [clockLeadKey])])
+    const [own, leadRow] = await this.#layers
+    const lead = storedLeadMs(leadRow)
+    return new StoredView({ rows: this.#rows, unwritten: new Map(), clock: this.#clock, leadMs: () => lead, own, damaged })
   }
 
   #entry({ key, record }: StoredRange['items'][number]): RangeEntry {

@@ -6,15 +6,7 @@
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { DeadlineQueue } from '../../core/deadline-queue.ts'
-import {
-  compareRecords,
-  emptyRecord,
-  isSameWrite,
-  mergeRecords,
-  recordExpiryMs,
-  type Sibling,
-  type WholeRecord
-} from '../../core/versions/record.ts'
+import { compareRecords, emptyRecord, isSameWrite, mergeRecords, type Sibling, type WholeRecord } from '../../core/versions/record.ts'
 import { checkOf, minus, plus } from '../../protocol/feed/list-sums.ts'
 import { hasValue, type Confirmed } from '../local/stored-view.ts'
 import type { WatchedPeer } from './watched-peer.ts'
@@ -166,13 +158,25 @@ export class HeldItems {
     if (isGone && forgetAtMs <= peer.run.clock.wallMs()) {
       this.drop(name)
       if (record.siblings.length > 0) peer.view.kept.forget(key)
-    } else this.#reviewAt(item, isGone ? forgetAtMs : recordExpiryMs(shown))
+    } else this.#reviewAt(item, isGone ? forgetAtMs : this.#expiryMs(record, shown))
     if (isSameState(item.shown, shown)) return
     item.shown = shown
     changed(name, shown)
   }
 
-  #reviewAt(item: Item, atMs = Infinity): void {
+  /** When a value may next become overdue, by this device's clock. One that is hidden already comes back if that clock proves wrong. */
+  #expiryMs(record: WholeRecord, shown: WholeRecord): number {
+    const { clock, protocol } = this.#parts.peer.run
+    let nextMs = Infinity
+    for (const { value, expiresAtMs } of [...record.siblings, ...shown.siblings]) {
+      if (value === undefined || expiresAtMs === undefined) continue
+      const dueMs = expiresAtMs + protocol.clockLeadMs
+      nextMs = Math.min(nextMs, dueMs > clock.wallMs() ? dueMs : clock.wallMs() + reviewEveryMs)
+    }
+    return nextMs
+  }
+
+  #reviewAt(item: Item, atMs: number): void {
     if (atMs >= item.reviewAtMs) return
     const isFirst = atMs < this.#reviews.next()
     item.reviewAtMs = atMs

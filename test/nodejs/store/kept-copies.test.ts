@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { equalBytes } from '../../../src/core/bytes.ts'
 import { actorOf, type ReplicaId, type RequestId } from '../../../src/core/identifiers.ts'
 import { itemKey } from '../../../src/core/ring/two-part-key.ts'
 import { emptyContext } from '../../../src/core/versions/causal-context.ts'
@@ -6,7 +7,8 @@ import { emptyRecord, isDeleted, mergeRecords, putSibling, type WholeRecord } fr
 import { memoryStorage, type Storage } from '../../../src/entry/nodejs.ts'
 import { keptKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { KeptCopies } from '../../../src/store/local/kept-copies.ts'
-import { markOf } from '../../../src/store/local/kept-rows.ts'
+import { cursorKey, markOf } from '../../../src/store/local/kept-rows.ts'
+import { spanOf } from '../../../src/store/local/spans.ts'
 import { virtualClock } from '../../setup/virtual-clock.ts'
 import { bytes } from '../../setup/peers.ts'
 import { rottingStorage } from '../../setup/rotting-storage.ts'
@@ -157,4 +159,57 @@ test.each([
   expect(kept.has(markOf({ list }))).toBe(true)
   kept.keep(itemKey(list, bytes('b')), written(2))
   expect(kept.has(markOf({ list }))).toBe(false)
+})
+
+describe('a list with a cursor', () => {
+  const list = bytes('list')
+  const items = five.slice(0, 3).map(item => itemKey(list, bytes(item)))
+
+  async function keeping(bytesMax: number): Promise<{ readonly storage: Storage; readonly kept: KeptCopies }> {
+    const storage = await opened(memoryStorage())
+    const kept = new KeptCopies(storage, virtualClock(), bytesMax)
+    await kept.load()
+    for (const [index, key] of items.entries()) kept.keep(key, written(index + 1))
+    kept.mark(list, spanOf({ list }))
+    kept.keepCursor(list, bytes('cursor'))
+    await kept.written()
+    return { storage, kept }
+  }
+
+  test('is evicted whole with its cursor, and not while its reader uses it', async () => {
+    const { storage, kept } = await keeping(12_000)
+    for (const key of five) {
+      kept.mark(list, spanOf({ list }))
+      kept.keep(bytes(key), written(9))
+    }
+    expect([kept.items(list).size, kept.cursor(list)]).toEqual([3, bytes('cursor')])
+    for (const key of ['f', 'g']) kept.keep(bytes(key), written(9))
+    await kept.written()
+    expect([kept.items(list).size, kept.cursor(list), kept.spans(list)]).toEqual([0, undefined, []])
+    expect(await storage.read([cursorKey(list), ...items.map(keptKey)])).toEqual([undefined, undefined, undefined, undefined])
+  })
+
+  test('keeps the cursor over a restart, unless an earlier release has removed the mark', async () => {
+    const { storage } = await keeping(1_000_000)
+    const cursorAtStart = async (): Promise<Uint8Array | undefined> => {
+      const kept = new KeptCopies(storage, virtualClock(), 1_000_000)
+      await kept.load()
+      await kept.written()
+      return kept.cursor(list)
+    }
+    expect(await cursorAtStart()).toEqual(bytes('cursor'))
+    await storage.write([{ type: 'delete', key: keptKey(markOf({ list })) }])
+    expect([await cursorAtStart(), await storage.read([cursorKey(list)])]).toEqual([undefined, [undefined]])
+  })
+
+  test('gets a new cursor only with the last of the commits that a large page takes', async () => {
+    const { storage, kept } = await keeping(10_000_000)
+    const hasCursor: boolean[] = []
+    const write = storage.write.bind(storage)
+    storage.write = batch => (hasCursor.push(batch.some(({ key }) => equalBytes(key, cursorKey(list)))), write(batch))
+    for (let item = 0; item < 1500; item++) kept.keep(itemKey(list, bytes(`${item}`)), written(1))
+    kept.keepCursor(list, bytes('later'))
+    await kept.written()
+    expect(hasCursor).toEqual([false, true])
+  })
 })
