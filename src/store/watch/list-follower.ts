@@ -17,7 +17,7 @@ import type { FeedPage, ListFeed } from '../feed/feed-page.ts'
 import { followList } from '../feed/list-feed.ts'
 import { boundsOf, isCovered, isIn, pageSpan, spanOf, type Span } from '../local/spans.ts'
 import { hasValue } from '../local/stored-view.ts'
-import { breather } from '../runtime/breather.ts'
+import { inSlices } from '../runtime/breather.ts'
 import type { Doubts } from './doubts.ts'
 import type { HeldList, Lack } from './held-list.ts'
 import { News } from './news.ts'
@@ -191,60 +191,56 @@ export class ListFollower implements Source {
 
   async #apply(attempt: Attempt, page: FeedPage): Promise<void> {
     const { peer, doubts, changed } = this.#parts
-    const { signal } = attempt.ended
     if (page.reset) {
       attempt.named = new Set()
       this.#isKept = this.#guard()
     }
-    await this.#takeItems(attempt, page)
-    const { named } = attempt
-    const endsReset = named !== undefined && !page.isPartial && hasSource(page)
-    if (endsReset) await this.#sweep(this.#all, name => named.has(name), signal)
-    if (signal.aborted) return
-    if (endsReset) attempt.named = undefined
-    if (hasSource(page)) attempt.source = { owner: page.owner }
-    this.#cursor = page.cursor
-    this.#ownersCheck = page.check
-    if (this.isWhole) this.#keepCursor(attempt)
-    if (endsReset) await doubts.askQuorum()
+    const endsReset = attempt.named !== undefined && !page.isPartial && hasSource(page)
+    const isOwn = page.owner === peer.run.protocol.peerId
+    const areInReplica = isOwn ? page.items.map(() => true) : await peer.view.areInReplica(page.items)
+    await inSlices(peer.run.clock, this.#take(attempt, page, areInReplica, endsReset), attempt.ended.signal)
+    if (endsReset && attempt === this.#attempt) await doubts.askQuorum()
     if (attempt !== this.#attempt) return
     if (this.isWhole && (endsReset || page.isCurrent)) this.held.follow(this.#all)
     const agrees = this.#judge()
-    this.#setLive(page.isCurrent && (this.isLive || agrees || endsReset) && !isCutOff(peer, this.#anyItem()))
+    this.#setLive(page.isCurrent && (this.isLive || agrees || endsReset) && !this.#isCutOff())
     if (endsReset) changed()
     this.supply()
   }
 
-  async #takeItems(attempt: Attempt, { items, owner, isCurrent }: FeedPage): Promise<void> {
+  /** The items of a page and its cursor are kept in one go, and so in one commit. Only after a large page does the cursor come later. */
+  *#take(attempt: Attempt, page: FeedPage, areInReplica: readonly boolean[], endsReset: boolean): Generator<undefined> {
     const { peer, held, isHeld } = this.#parts
-    const { view, run } = peer
-    const areInReplica = owner === run.protocol.peerId ? undefined : await view.areInReplica(items)
-    const breathe = breather(run.clock)
-    for (const [index, { key, record }] of items.entries()) {
-      // Without an `await` for each item, a page and its cursor are kept in one step, and so in one commit.
-      const pause = breathe()
-      if (pause !== undefined) await pause
-      if (attempt !== this.#attempt) return
+    const { view } = peer
+    const { named } = attempt
+    for (const [index, { key, record }] of page.items.entries()) {
+      if (index > 0) yield
       const name = toMapKey(key)
       if (!this.isWhole && !isHeld(name) && !view.overlay.has(key)) continue
-      attempt.named?.add(name)
+      named?.add(name)
       this.#fill?.paged.add(name)
       const confirmed = held.items.told(key, record, true)
-      const isInReplica = (areInReplica === undefined || areInReplica[index] === true) && hasAll(record, confirmed)
-      if (confirmed.siblings.length > 0 || view.kept.has(key)) view.keep(key, confirmed, isInReplica)
-      if (isCurrent) view.overlay.confirmed(key, record)
+      if (confirmed.siblings.length > 0 || view.kept.has(key))
+        view.keep(key, confirmed, areInReplica[index] === true && hasAll(record, confirmed))
+      if (page.isCurrent) view.overlay.confirmed(key, record)
     }
+    if (endsReset) {
+      yield* this.#sweep(this.#all, name => named?.has(name) === true)
+      attempt.named = undefined
+    }
+    if (hasSource(page)) attempt.source = { owner: page.owner }
+    this.#cursor = page.cursor
+    this.#ownersCheck = page.check
+    if (this.isWhole) this.#keepCursor(attempt)
   }
 
   /** The owners have listed a stretch. What they did not name there is absent. */
-  async #sweep(span: Span, isNamed: (name: string) => boolean, signal: AbortSignal): Promise<void> {
+  *#sweep(span: Span, isNamed: (name: string) => boolean): Generator<undefined> {
     const { peer, held } = this.#parts
-    const breathe = breather(peer.run.clock)
     for (const [name, { key, said }] of held.items.all) {
       if (said === undefined || isNamed(name) || !isIn(span, name) || !hasValue(said)) continue
       peer.view.keep(key, held.items.told(key, emptyRecord, true), false)
-      await breathe()
-      if (signal.aborted) return
+      yield
     }
   }
 
@@ -313,7 +309,8 @@ export class ListFollower implements Source {
     const found = await reads.range(range, this.isLive ? peer.run.options.r : 1, isEnough)
     const isRead = found?.from === 'owners' && isEnough(found.replied)
     const read = pageSpan(range, found?.next)
-    if (isRead && fill === this.#fill) await this.#sweep(read, name => fill.read.has(name) || fill.paged.has(name), attempt.ended.signal)
+    const isNamed = (name: string): boolean => fill.read.has(name) || fill.paged.has(name)
+    if (isRead) await inSlices(peer.run.clock, this.#sweep(read, isNamed), attempt.ended.signal)
     if (fill !== this.#fill) return true
     this.#fill = undefined
     if (!isRead) return false

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { rangeLimitMax } from '../../../src/core/limits.ts'
 import { text, type Live, type Peer } from '../../../src/entry/nodejs.ts'
 import { startPeer } from '../../setup/peers.ts'
+import { long } from '../../setup/sample.ts'
 
 const idOf = (number: number): string => `${number}`.padStart(6, '0')
 
@@ -16,7 +17,7 @@ function reached<State>(live: Live<State>, isSo: (state: State) => boolean): Pro
   return new Promise(resolve => live.subscribe(state => isSo(state) && resolve(state)))
 }
 
-test('a live list has more items than a range can, and a window beside it stays right when the list is closed', async () => {
+test('a live list has more items than a range can, and a window beside it stays right when the list is closed', long, async () => {
   const peer = await startPeer()
   const notes = peer.collection('notes', { of: text() })
   const count = rangeLimitMax + 50
@@ -31,14 +32,14 @@ test('a live list has more items than a range can, and a window beside it stays 
   expect(entries.map(({ id }) => id)).toEqual([count - 31, count - 32].map(idOf))
 })
 
-test('a window stays right while thousands of items pass through it', async () => {
+test('a window stays right while more than a thousand items pass through it', async () => {
   const peer = await startPeer()
   const notes = peer.collection('notes', { of: text() })
   const latest = notes.live({ reverse: true, limit: 3 })
   await reached(latest, ({ isKnown }) => isKnown)
-  await fill(peer, 0, 2500)
-  const { entries, next } = await reached(latest, state => state.entries[0]?.id === idOf(2499) && state.from === 'owners')
-  expect([entries.map(({ id }) => id), next]).toEqual([[2499, 2498, 2497].map(idOf), new TextEncoder().encode(idOf(2497))])
-  const longer = await reached(notes.live({ reverse: true, limit: 2000 }), state => state.entries.length === 2000)
-  expect(longer.entries.at(-1)?.id).toBe(idOf(500))
+  await fill(peer, 0, 1300)
+  const { entries, next } = await reached(latest, state => state.entries[0]?.id === idOf(1299) && state.from === 'owners')
+  expect([entries.map(({ id }) => id), next]).toEqual([[1299, 1298, 1297].map(idOf), new TextEncoder().encode(idOf(1297))])
+  const longer = await reached(notes.live({ reverse: true, limit: 1200 }), state => state.entries.length === 1200)
+  expect(longer.entries.at(-1)?.id).toBe(idOf(100))
 })

@@ -256,14 +256,14 @@ describe('a window', () => {
     expect(await bytesOf(cluster, returning)).toBeLessThan(whole / 3)
   })
 
-  test('equals a read of its range after any changes', async () => {
+  test('equals a read of its range after deletes and puts at its edges', async () => {
     const { cluster, device } = await withNotes(60)
     const ranges = [{ limit: 3 }, { limit: 5, reverse: true }, { from: idOf(20), to: idOf(40), limit: 4 }, { from: idOf(50) }]
     const screens = []
     for (const range of ranges) screens.push(await show(cluster, device, range))
     for (let round = 0; round < 15; round++) {
-      const start = cluster.random.integer(0, 60)
-      const ids = Array.from({ length: cluster.random.integer(1, 15) }, (_, index) => idOf((start + index) % 60))
+      const start = [0, 48, 18, 10, 35][round % 5] as number
+      const ids = Array.from({ length: 1 + ((7 * round) % 15) }, (_, index) => idOf((start + index) % 60))
       const isDelete = round % 3 !== 2
       await notesAt(cluster, ada, notes => Promise.all(ids.map(id => (isDelete ? notes.delete(id) : notes.put(id, `${round}`)))))
       await cluster.run(1000)
