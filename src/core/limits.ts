@@ -352,7 +352,7 @@ export const familiarHostsMax = 1024
 /** Connections of one peer, while a better one takes the place of another. */
 export const connectionsOfPeerMax = 8
 /**
- * Member records held between a peer's hello and the opening of its connection. Past it the oldest is dropped; the next view comparison
+ * Member records from the latest hellos, held for the opening of their connections. Past it the oldest is dropped; the next view comparison
  * brings it back.
  */
 export const greetedPeersMax = 1024

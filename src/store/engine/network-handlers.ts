@@ -12,7 +12,7 @@ import type { Run } from './run.ts'
 /** The handlers of one run of a peer. */
 export function handlers(run: Omit<Run, 'seal'>, configuration: ClusterConfiguration, seal: HelloSeal): PeerHandlers {
   const { platform, ringPeer, protocol, network, driver, events, metrics, options, connectivity, tickets } = run
-  // Bounded, because a peer that disconnects during the handshake leaves its greeting here.
+  // A greeting stays after its connection has opened: two handshakes may end before either connection is reported, and both need it.
   const admitted = new RecentMap<PeerId, Greeting>(greetedPeersMax)
   /** Sessions through a gateway are no connections to an application. */
   const announced = new Set<PeerId>()
@@ -43,7 +43,7 @@ export function handlers(run: Omit<Run, 'seal'>, configuration: ClusterConfigura
     partMoved: peer => driver.step(() => ringPeer.gate.isMember(peer) && ringPeer.detector.partMoved(peer)),
     connected: peer => {
       connectivity.connected()
-      const greeting = admitted.take(peer)
+      const greeting = admitted.get(peer)
       driver.step(() => ringPeer.connected(peer, greeting))
       const connection = ringPeer.gate.forwarded.has(peer) ? undefined : network.connections().find(candidate => candidate.peer === peer)
       if (connection === undefined) return
