@@ -129,7 +129,7 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    */
   collection<Value>(name: string, options: CollectionOptions<Value>): Collection<Value>
   /**
-   * Returns a live value of who is in a room. A visitor is gone when it unsubscribes, or seven seconds after its tab closed.
+   * Returns a live value of who is in a room. A visitor is gone when it unsubscribes, or about seven seconds after its tab closed.
    *
    * @example peer.presence('kitchen').subscribe(visitors => render(visitors))
    */

@@ -133,6 +133,9 @@ describe('nobody blinks out', () => {
     'the host restarts': (cluster, host) => cluster.restart(host),
     'the host falls silent with its connections open': (cluster, host) => (cluster.withholds = (_, from) => from === host),
     'the host stands still for longer than a lease': (cluster, host) => cluster.peer(host).pause(9000),
+    'the gateway of a visitor crashes': (cluster, _, guest) => cluster.crash(cluster.network.connectionsOf(guest)[0] as PeerId),
+    'the gateway of a visitor stands still': (cluster, _, guest) =>
+      cluster.peer(cluster.network.connectionsOf(guest)[0] as PeerId).pause(60_000),
     'the host leaves the ring': (cluster, host) => void cluster.peer(host).call(peer => peer.leave()),
     'new servers take the room over': async (cluster, host) => {
       while (hostsOf(cluster)[0] === host) {
