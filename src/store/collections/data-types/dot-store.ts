@@ -114,7 +114,7 @@ function nodeOf(plain: unknown, depth: number): DotNode {
   )
 }
 
-function pairs<Value>(plain: unknown, read: (value: unknown) => Value): readonly (readonly [string, Value])[] {
+export function pairs<Value>(plain: unknown, read: (value: unknown) => Value): readonly (readonly [string, Value])[] {
   return list(plain)
     .map(pair => list(pair, 2))
     .map(([name, value]) => [string(name), read(value)])

@@ -8,7 +8,7 @@ import { toHex } from '../../../core/bytes.ts'
 import { sha256 } from '../../../core/hash.ts'
 import type { DataType, DotNode, Dotted } from '../../api/data-types.ts'
 import { utf8 } from '../../runtime/text.ts'
-import { isRetired, originOf } from './actors.ts'
+import { hasSeen, isRetired, originOf } from './actors.ts'
 import {
   actorsIn,
   childOf,
@@ -16,8 +16,10 @@ import {
   count,
   emptyNode,
   isEntry,
+  isMember,
   leafOf,
   list,
+  pairs,
   parsed,
   sortedJson,
   string,
@@ -36,6 +38,8 @@ interface Upgrade {
   readonly recency: number
   /** Its actors, and those of the upgrades that it was built on. */
   readonly actors: readonly string[]
+  /** The edits that it had seen. It is empty unless the upgrade, or one before it, replaced elements or keys. */
+  readonly source: ReadonlyMap<string, number>
 }
 
 /** How many versions back an upgrade by commit 817c4ac is looked for. */
@@ -58,7 +62,15 @@ export function upgraded<Value>(type: DataType<Value>, held: DotStore, value: Va
   const actors = [...(earlier?.actors ?? []), ...(additions === undefined ? [] : [actor]), name]
   const root = withRemovalsNoted({ ...held, root: base }, writtenBy(actor, name), upgraders)
   const seen = additions === undefined ? held.seen : new Map(held.seen).set(actor, 1)
-  return withNote({ version, seen, root }, { name, from: held.version, to: version, recency: recencyOf(held), actors })
+  const needsSource = losesMembers(base, root) || upgradesIn(held).some(({ source }) => source.size > 0)
+  const source = new Map([...held.seen].filter(([each]) => needsSource && !upgraders.has(each) && !isRetired(each, held.seen)))
+  return withNote({ version, seen, root }, { name, from: held.version, to: version, recency: recencyOf(held), actors, source })
+}
+
+function losesMembers(before: DotNode, after: DotNode): boolean {
+  return [...before.children].some(
+    ([name, child]) => (isMember(name) && !after.children.has(name)) || losesMembers(child, childOf(after, name))
+  )
 }
 
 /** For the actor of each upgrade in these stores, the version from which it began. */
@@ -68,19 +80,24 @@ export function upgradersOf(...stores: readonly DotStore[]): ReadonlyMap<string,
 }
 
 /**
- * Drops what the losing upgrades wrote. A map's entry in which the winner wrote nothing keeps the best upgrade that it has, so that an edit
- * of it leaves the value that its writer saw.
+ * Drops what the losing upgrades wrote, with two exceptions that would lose what people wrote.
+ *
+ * - A map's entry in which the winner wrote nothing keeps the best upgrade that it has.
+ * - A loser that has replaced elements or keys keeps its own, if it had seen edits that the winner had not. The originals are gone.
  */
 export function withOneUpgrade(store: DotStore): DotStore {
   const upgrades = upgradesIn(store)
   if (upgrades.length < 2) return store
   const upgraders = upgradersOf(store)
   const losesTo = (winner: Upgrade | undefined) => (actor: string) => upgraders.has(actor) && winner?.actors.includes(actor) !== true
+  const winnerSaw = upgrades[0]?.source ?? store.seen
+  const knewMore = upgrades.filter(({ source }) => [...source].some(([actor, counter]) => !hasSeen(winnerSaw, [actor, counter, 0, ''])))
+  const keepsMembers = new Set(knewMore.flatMap(({ actors }) => actors))
   const kept = (node: DotNode, hasLost: (actor: string) => boolean): DotNode =>
     withEachChild(node, (child, name) => {
       if (name === '^') return child
       if (name === '=') return registerWithout(hasLost, child)
-      const rest = without(hasLost, child)
+      const rest = without(actor => hasLost(actor) && !(isMember(name) && keepsMembers.has(actor)), child)
       if (!isEntry(name)) return kept(rest, hasLost)
       if (rest.values.length === 0) return emptyNode
       const authors = actorsIn(rest)
@@ -124,7 +141,7 @@ export function withUpgradesRecognised(store: DotStore): DotStore {
   const name = `^${hashOf(JSON.stringify([store.version, own])).slice(0, 10)}`
   const from = Math.min(...found.map(upgrade => upgrade.from))
   const actors = [...(upgradesIn(store).find(({ to }) => to <= from)?.actors ?? []), ...own, name]
-  return withNote(store, { name, from, to: store.version, recency: Number.MAX_SAFE_INTEGER, actors })
+  return withNote(store, { name, from, to: store.version, recency: Number.MAX_SAFE_INTEGER, actors, source: new Map() })
 }
 
 /** The same upgrade on two devices has the same actor. It must be made exactly as by commit 817c4ac, whose pages may upgrade too. */
@@ -163,8 +180,13 @@ function hashOf(text: string): string {
   return toHex(sha256(utf8(text)))
 }
 
-function withNote(store: DotStore, { name, from, to, recency, actors }: Upgrade): DotStore {
-  const note: Dotted = [name, from, recency, JSON.stringify([to, ...actors.filter(actor => actor !== name)])]
+function withNote(store: DotStore, { name, from, to, recency, actors, source }: Upgrade): DotStore {
+  const note: Dotted = [
+    name,
+    from,
+    recency,
+    JSON.stringify([to, actors.filter(actor => actor !== name), [...source].sort(([a], [b]) => compare(a, b))])
+  ]
   return { ...store, root: withChildren(store.root, [['^', leafOf(...childOf(store.root, '^').values, note)]]) }
 }
 
@@ -172,8 +194,8 @@ function withNote(store: DotStore, { name, from, to, recency, actors }: Upgrade)
 function upgradesIn({ root }: DotStore): Upgrade[] {
   return childOf(root, '^')
     .values.map(([name, from, recency, json]): Upgrade => {
-      const [to, ...actors] = list(parsed(json))
-      return { name, from, to: count(to), recency, actors: [...actors.map(string), name] }
+      const [to, actors, source] = list(parsed(json), 3)
+      return { name, from, to: count(to), recency, actors: [...list(actors).map(string), name], source: new Map(pairs(source, count)) }
     })
     .sort((a, b) => b.to - a.to || b.recency - a.recency || compare(b.name, a.name))
 }

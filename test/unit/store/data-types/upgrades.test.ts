@@ -136,3 +136,25 @@ test('an upgrade that changes fields in place is applied once', () => {
   const upgrades = [before, after].map(bytes => world.open('new').update(next, siblingsOf(bytes), item => item))
   expect(shown(next, siblingsOf(before, after, ...upgrades))).toEqual({ price: 300, stock: 48, tags: ['a', 'c'] })
 })
+
+test('two upgrades that rename elements and keys lose none that only one of them had seen', () => {
+  const of = record({ tags: set(), stock: map(counter()) })
+  const old = dataTypeFormat({ of })
+  const next = dataTypeFormat({
+    of,
+    version: 2,
+    upgrade: ({ tags, stock }) => ({
+      tags: tags.map(tag => tag.toLowerCase()),
+      stock: Object.fromEntries(Object.entries(stock).map(([name, count]) => [name.toLowerCase(), count]))
+    })
+  })
+  const world = new World(prng(1))
+  const common = world.open('old').put(old, [], { tags: ['A'], stock: { A: 5 } })
+  const upgrades = ['B', 'C'].map(name => {
+    const added = world.open(name).update(old, siblingsOf(common), item => ({ tags: ['A', name], stock: { ...item.stock, [name]: 1 } }))
+    return world.open(name).update(next, siblingsOf(added), item => item)
+  })
+  const merged = next.merge(siblingsOf(...upgrades))
+  for (const siblings of [siblingsOf(...upgrades), siblingsOf(merged), siblingsOf(merged, ...upgrades)])
+    expect(shown(next, siblings)).toEqual({ tags: ['a', 'b', 'c'], stock: { a: 5, b: 1, c: 1 } })
+})
