@@ -172,14 +172,19 @@ class Visit {
     const visitors = [...new Map(all.map(each => [each.id, each])).values()]
       .map(each => visitorOf(each, each === self[0], before.get(each.id)))
       .sort((a, b) => compare(a.name, b.name) || compare(a.id, b.id))
+    const error = this.#error()
+    const isSame = visitors.length === this.#shown?.length && visitors.every((visitor, index) => visitor === this.#shown?.[index])
+    if (isSame && error === this.#shown?.error) return
+    this.#shown = error === undefined ? visitors : Object.assign(visitors, { error })
+    this.#tell(this.#shown)
+  }
+
+  /** The same object while the reason is the same. */
+  #error(): StoreError | undefined {
     const isKeyRefused = this.#inKey?.isRefused === true && !this.#news.isHosted
     const refusal = refusalOf(isKeyRefused ? 'forbidden' : this.#news.status, this.#room.name, this.#own !== undefined)
     const known = this.#shown?.error
-    const isSame = visitors.length === this.#shown?.length && visitors.every((visitor, index) => visitor === this.#shown?.[index])
-    if (isSame && refusal?.[1] === known?.message) return
-    const error = refusal?.[1] === known?.message ? known : refusal && new StoreError(...refusal)
-    this.#shown = error === undefined ? visitors : Object.assign(visitors, { error })
-    this.#tell(this.#shown)
+    return refusal?.[1] === known?.message ? known : refusal && new StoreError(...refusal)
   }
 }
 

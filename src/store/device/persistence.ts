@@ -1,6 +1,5 @@
 /** Asks the browser to keep the data. Firefox asks its user, so the moment is the first write: then there is something to lose. */
-import { toMapKey } from '../../core/bytes.ts'
-import { presencePrefix } from '../input/key-input.ts'
+import { isRoomKey } from '../../core/room-key.ts'
 import type { Run } from '../engine/run.ts'
 import { untilAborted } from '../runtime/wait.ts'
 
@@ -22,7 +21,7 @@ export class Persistence {
 
   /** To be called after each write. */
   readonly wrote = (key: Uint8Array): void => {
-    if (this.#hasWritten || toMapKey(key).startsWith(presencePrefix)) return
+    if (this.#hasWritten || isRoomKey(key)) return
     this.#hasWritten = true
     if (this.#run().storage.needsPageToPersist === true) this.#pageIsNeeded.resolve()
     else void this.#tell()

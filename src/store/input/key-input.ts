@@ -142,6 +142,3 @@ function isDetached(view: Uint8Array): boolean {
     return true
   }
 }
-
-/** What the keys of rooms begin with. */
-export const presencePrefix = ':presence:'

@@ -3,12 +3,12 @@
  * coordinated a write or stood in for an owner. `sync`, `forget` and `export` ask here, and then the outbox.
  */
 import type { PeerId } from '../../core/identifiers.ts'
+import { isRoomKey } from '../../core/room-key.ts'
 import { isInCharge, otherMembers, ownersOf, partitionOfKey } from '../../protocol/partition/routing.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { SyncState } from '../api/sync.ts'
 import { peerState } from '../cluster/peer-view.ts'
 import type { Run } from '../engine/run.ts'
-import { presencePrefix } from '../input/key-input.ts'
 
 /**
  * Whether the copies of the keys in `scope` have reached a server. A key has not while the device holds a hint for each of its
@@ -59,8 +59,7 @@ export function unsentKeys({ ringPeer }: Pick<Run, 'ringPeer'>, counted: Readonl
   }
   const hinted = new Map([...hints.targets.values()].flatMap(target => [...target.hints]))
   let count =
-    coordinator.open.size +
-    [...hinted].filter(([name, { key }]) => !name.startsWith(presencePrefix) && !counted.has(name) && isOnlyHere(key)).length
+    coordinator.open.size + [...hinted].filter(([name, { key }]) => !isRoomKey(key) && !counted.has(name) && isOnlyHere(key)).length
   for (const [partition, others] of holders.entries())
     if (others.length === 0 && !index.isSurelyEmpty(partition)) count += Math.max(index.sizeOf(partition), 1)
   return count

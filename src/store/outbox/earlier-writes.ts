@@ -7,9 +7,10 @@
 import { seenWritesMax, transferPageRows } from '../../core/limits.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { maximalSiblings, type WholeRecord } from '../../core/versions/record.ts'
+import { isRoomKey } from '../../core/room-key.ts'
 import { dropHints, hintedKeys } from '../engine/client-hints.ts'
 import type { Run } from '../engine/run.ts'
-import { isPresence, type Outbox } from './outbox.ts'
+import type { Outbox } from './outbox.ts'
 import { withoutDots } from './provisional.ts'
 
 /** `copyOf` reads the replica. A key whose writes cannot be stored keeps its hints. */
@@ -21,7 +22,7 @@ export async function adoptEarlierWrites(
   const keys = run.protocol.isClient ? hintedKeys(run) : []
   const adopted = async (key: Uint8Array): Promise<readonly Uint8Array[]> => {
     const copy = await copyOf(key)
-    return copy !== undefined && (isPresence(key) || (await adoptCopy(outbox, key, copy))) ? [key] : []
+    return copy !== undefined && (isRoomKey(key) || (await adoptCopy(outbox, key, copy))) ? [key] : []
   }
   for (let first = 0; first < keys.length; first += transferPageRows)
     await dropHints(run, (await Promise.all(keys.slice(first, first + transferPageRows).map(adopted))).flat())

@@ -21,11 +21,11 @@ import {
 import { covers } from '../../core/versions/causal-context.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import { isDeleted, nothingSeen, type WholeRecord } from '../../core/versions/record.ts'
+import { isRoomKey } from '../../core/room-key.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import { nothingWritten } from '../../protocol/wire/refusals.ts'
 import { hasServers } from '../engine/servers.ts'
-import { presencePrefix } from '../input/key-input.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
 import type { Overlay } from '../local/overlay.ts'
 import { Callers, type Caller } from './callers.ts'
@@ -157,7 +157,7 @@ export class Outbox implements Overlay, Dispatch {
   takes(key: Uint8Array, { named, sloppy, w }: CheckedRequestOptions): boolean {
     if (!this.isDevice || !sloppy) return false
     const { protocol, connectivity } = this.#parts
-    if (named.includes('w')) return w === 1 && protocol.isClient && !isPresence(key)
+    if (named.includes('w')) return w === 1 && protocol.isClient && !isRoomKey(key)
     // The replica of a peer that is the whole cluster is all the disk that a write needs.
     const isWholeCluster = !protocol.isClient && protocol.isOnlyOwner && connectivity.isReaching
     return !isWholeCluster || this.entries.ofKey(key).some(({ stage }) => stage === 'waiting')
@@ -318,9 +318,9 @@ export class Outbox implements Overlay, Dispatch {
     receipt.absences = protocol.absences
     const isHere = protocol.holds(entry.key)
     entry.receipt = receipt
-    entry.isKept = this.isDevice && !(isHere && acknowledged.includes(protocol.peerId)) && !isPresence(entry.key)
+    entry.isKept = this.isDevice && !(isHere && acknowledged.includes(protocol.peerId)) && !isRoomKey(entry.key)
     if (entry.isKept) this.#date(receipt)
-    const isHeld = !this.#parts.options.durable && !durable && hasServers(this.#parts) && !isPresence(entry.key)
+    const isHeld = !this.#parts.options.durable && !durable && hasServers(this.#parts) && !isRoomKey(entry.key)
     if (this.entries.contains(entry)) this.entries.move(entry, isHeld ? 'held' : 'delivered')
     else {
       entry.stage = isHeld ? 'held' : 'delivered'
@@ -548,10 +548,3 @@ export class Outbox implements Overlay, Dispatch {
     return { ...nothingWritten, ...outcome, n: protocol.owners(key).length }
   }
 }
-
-/** Rooms of 817c4ac write their heartbeats to keys. Those are worth nothing a moment later. */
-export function isPresence(key: Uint8Array): boolean {
-  return key.length >= presencePrefix.length && presenceBytes.every((byte, at) => key[at] === byte)
-}
-
-const presenceBytes = Uint8Array.from(presencePrefix, letter => letter.charCodeAt(0))

@@ -5,16 +5,16 @@ import { InFlightMap } from '../../core/in-flight-map.ts'
 import { failedKeysMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
+import { isRoomKey, presencePrefix } from '../../core/room-key.ts'
 import type { SyncState } from '../api/sync.ts'
 import type { Run } from '../engine/run.ts'
 import { hasServers, reachableServers } from '../engine/servers.ts'
 import type { CheckedScope } from '../input/call-input.ts'
-import { presencePrefix } from '../input/key-input.ts'
 import { whereCopiesAre } from '../local/unsent.ts'
 import { live, type Live } from '../runtime/live.ts'
 import { untilAborted } from '../runtime/wait.ts'
 import type { Entry, Stage } from './entry.ts'
-import { isPresence, type Outbox } from './outbox.ts'
+import type { Outbox } from './outbox.ts'
 
 /** How often subscribed states are computed. Too many events bear on them to follow each. */
 const checkEveryMs = 250
@@ -87,7 +87,7 @@ export class SyncStates {
 
   /** A call that writes begins. Returns its number for {@link ended}. */
   began(key: Uint8Array): number {
-    if (isPresence(key)) return 0
+    if (isRoomKey(key)) return 0
     this.#saving.set(++this.#calls, key)
     if (this.#failed.size > 0) for (const scope of scopesOf(key)) this.#failed.take(scope)
     if (this.#states.size === 0) return this.#calls
@@ -102,7 +102,7 @@ export class SyncStates {
 
   /** A call that writes has failed. An error that the application's own function has thrown is its own affair. */
   failed(key: Uint8Array, error: unknown): void {
-    if (!isStoreError(error) || isPresence(key)) return
+    if (!isStoreError(error) || isRoomKey(key)) return
     // A write that its caller has called off has not failed, and neither has one that goes on from the outbox.
     if (error.code === 'ERR_ABORTED' && error.outcome === 'none') return
     if (error.outcome !== 'none' && this.#peer.outbox.entries.ofKey(key).some(({ stage }) => stage === 'waiting')) return
