@@ -9,6 +9,7 @@ import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity
 import { decodeUtf8, encodeUtf8, Reader } from '../../../src/core/codec.ts'
 import { decodeMember, encodeMember } from '../../../src/core/members/member-record.ts'
 import { checkTicket, issueTicket, readTicket } from '../../../src/core/members/ticket.ts'
+import { noItems, packItems, unpackItems } from '../../../src/protocol/feed/page-items.ts'
 import { encodeHello, helloCodec } from '../../../src/protocol/membership/hello.ts'
 import { readMessage, type Message } from '../../../src/protocol/wire/messages.ts'
 import { simulatedVerifier } from '../../../src/simulation/cluster/simulated-identity.ts'
@@ -34,6 +35,12 @@ export const targets: readonly Target[] = [
     seeds: some(messages).map(bytesOf),
     read: bytes => bytesOf(readMessage(bytes))
   })),
+  {
+    name: "wire: items of a feed's page",
+    form: 'stable',
+    seeds: some(messagesByType.handoff).map(({ entries }) => packItems(noItems, entries)),
+    read: bytes => packItems(noItems, unpackItems(noItems, bytes))
+  },
   { name: 'wire: member record', seeds: members.map(encodeMember), read: bytes => encodeMember(decodeMember(bytes)) },
   {
     name: 'wire: greeting',

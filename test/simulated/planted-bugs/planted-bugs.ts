@@ -114,6 +114,95 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: 'return 0',
     foundBy: 'simulated/scenarios/expiry.test.ts'
   },
+  // The feed of a list.
+  {
+    name: 'feed-sum-of-values',
+    breaks: 'a reader that crashed keeps an item that was created and deleted',
+    file: 'protocol/feed/list-sums.ts',
+    find: 'record === undefined ? 0 : hashOf(key, recordHashBytes(record))',
+    replace: 'checkOf(key, record)',
+    foundBy: 'simulated/scenarios/feed.test.ts'
+  },
+  {
+    name: 'feed-match-undated',
+    breaks: 'a reader that crashed keeps an item whose tombstone was reaped',
+    file: 'protocol/feed/feed-server.ts',
+    find: 'atMs <= state.atMs + time.graceMs / 2',
+    replace: 'atMs + time.graceMs > 0',
+    foundBy: 'simulated/scenarios/feed.test.ts'
+  },
+  {
+    name: 'feed-break-unnoticed',
+    breaks: 'a log with a long hole resumes a reader that has a reaped item',
+    file: 'protocol/feed/list-logs.ts',
+    find: 'Math.max(log.head.sinceMs, this.#unbroken.sinceMs)',
+    replace: 'log.head.sinceMs',
+    foundBy: 'simulated/scenarios/feed.test.ts'
+  },
+  {
+    name: 'feed-goes-back-unsaid',
+    breaks: 'a reader that crashed keeps the older value of a lagging owner',
+    file: 'protocol/feed/follower.ts',
+    find: '      yield* this.#hand({})\n    }\n    this.#isFromNow',
+    replace: '    }\n    this.#isFromNow',
+    foundBy: 'simulated/scenarios/feed.test.ts'
+  },
+  {
+    name: 'feed-resets-unsaid',
+    breaks: 'a reader that crashed during a reset resumes from its old cursor',
+    file: 'store/feed/list-feed.ts',
+    find: 'reset && this.#told.cursor.length > 0',
+    replace: 'reset && this.#told.cursor.length < 0',
+    foundBy: 'simulated/scenarios/feed.test.ts'
+  },
+  {
+    name: 'feed-log-read-too-far',
+    breaks: 'an owner reads changes that its sum does not have yet',
+    file: 'protocol/feed/feed-server.ts',
+    find: 'number: logs.durable }',
+    replace: 'number: logs.durable + 1000 }',
+    foundBy: 'simulated/scenarios/feed.test.ts'
+  },
+  {
+    name: 'feed-reports-reaps',
+    breaks: 'a reap is sent to the watchers as a change',
+    file: 'protocol/feed/list-logs.ts',
+    find: 'if (after !== undefined) this.parts.livePages.changed(log, key, after)',
+    replace: 'this.parts.livePages.changed(log, key, after ?? (before as StoredRecord))',
+    foundBy: 'simulated/scenarios/feed.test.ts'
+  },
+  {
+    name: 'feed-loss-as-reap',
+    breaks: 'a reader keeps an item that the only owner has dropped',
+    file: 'protocol/feed/list-logs.ts',
+    find: 'before !== undefined && !isDeleted(before)',
+    replace: 'before !== undefined && !isDeleted(before) && before.siblings.length < 0',
+    foundBy: 'simulated/scenarios/feed.test.ts'
+  },
+  {
+    name: 'feed-reset-with-tombstones',
+    breaks: 'a reset sends tombstones',
+    file: 'protocol/feed/feed-server.ts',
+    find: '({ record }) => !isDeleted(record)',
+    replace: '({ record }) => !isDeleted(record) || record.siblings.length > 0',
+    foundBy: 'simulated/scenarios/feed.test.ts'
+  },
+  {
+    name: 'feed-grant-not-checked',
+    breaks: 'a watcher gets live pages after its ticket has shrunk',
+    file: 'protocol/feed/live-pages.ts',
+    find: ' || !this.parts.gate.mayList(peer, prefix)',
+    replace: '',
+    foundBy: 'simulated/scenarios/feed.test.ts'
+  },
+  {
+    name: 'feed-gap-unseen',
+    breaks: 'a watcher does not notice that a live page was lost',
+    file: 'protocol/feed/follower.ts',
+    find: ' || live.after > version',
+    replace: '',
+    foundBy: 'simulated/scenarios/feed.test.ts'
+  },
   // Members that lie.
   {
     name: 'forged-stamps-kept',

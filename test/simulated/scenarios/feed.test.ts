@@ -209,17 +209,24 @@ test('a back end keeps a long list while it is killed, an owner is replaced, and
   expect(Object.entries(reader.copy).toSorted().join() === Object.entries(rest).toSorted().join()).toBe(true)
 })
 
-test('a reap is no change, and neither is a copy that an owner has dropped', async () => {
+test('a reap is no change', async () => {
   const { cluster, owners, reader } = await followed(undefined, { tombstoneGraceMs: graceMs })
   await write(cluster, owners[0], { a: undefined }, 3 * graceMs)
   expect([cluster.keys(owners[0]).length, reader.named]).toEqual([1, ['a', 'b', 'a']])
-  reader.stop()
-  const { ringPeer } = cluster.peer(owners[0])
-  await cluster.ask(owners[0], async peer =>
-    runOf(peer).driver.step(() => ringPeer && spawn(ringPeer.replica.update(keyOf('b'), () => ({ row: undefined }))))
-  )
-  await cluster.run(100)
-  expect([cluster.keys(owners[0]), (await reader.start(owners[0], 200)).copy]).toEqual([[], { b: '2' }])
+})
+
+test('a copy that an owner has dropped is no delete: a reader keeps it if another owner has it, and is reset if none has', async () => {
+  for (const [peers, copy, resets] of [[3, { a: '1' }, 1] as const, [1, {}, 2] as const]) {
+    const cluster = await clusterOf(peers)
+    await write(cluster, ada, { a: '1' })
+    const reader = await new FeedReader(cluster).start(ada)
+    await cluster.ask(ada, async peer => {
+      const { driver, ringPeer } = runOf(peer)
+      driver.step(() => spawn(ringPeer.replica.update(keyOf('a'), () => ({ row: undefined }))))
+    })
+    await cluster.run(200)
+    expect([cluster.keys(ada), reader.copy, reader.resets]).toEqual([[], copy, resets])
+  }
 })
 
 test('with owners of wire version 1 a reader gets the same changes by reading again, and a reset when one is upgraded', async () => {
