@@ -5,5 +5,5 @@
  */
 'use client'
 
-export { type ReadOptions, type Synced, useEntries, useEntry, usePresence, useSyncState } from '../bindings/react/live-hooks.ts'
+export { type ReadOptions, type Synced, useEntries, useEntry, usePresence, useRefused, useSyncState } from '../bindings/react/live-hooks.ts'
 export { usePeer } from '../bindings/react/use-peer.ts'

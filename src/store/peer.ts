@@ -139,7 +139,7 @@ export class PublicPeer extends EventTarget implements Peer {
         const value = change(values, siblings)
         return { ...plan, value: value === undefined ? undefined : valueBytes(value) }
       }
-      return this.#link.call('update', { signal: request.signal, back }, bytes, false, request)
+      return this.#link.call('update', { signal: request.signal, back }, bytes, 'always', request)
     })
   }
 

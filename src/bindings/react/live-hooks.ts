@@ -3,7 +3,7 @@ import { use, useEffect, useMemo, useSyncExternalStore } from 'react'
 import type { CollectionReads, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { Presence, Visitors } from '../../store/api/presence.ts'
-import type { SyncState } from '../../store/api/sync.ts'
+import type { RefusedWrite, SyncState } from '../../store/api/sync.ts'
 import type { WatchRangeOptions } from '../../store/api/requests.ts'
 import { unknownEntries, unknownEntry } from '../../store/collections/unknown.ts'
 import type { Live } from '../../store/runtime/live.ts'
@@ -59,7 +59,7 @@ export function usePresence<State = undefined>(
 ): Visitors<State> {
   const presence = useMemo(() => peer?.presence<State>(room), [peer, room])
   useEffect(() => presence?.set(own), [presence, JSON.stringify(own)])
-  return useLive(presence, nobody)
+  return useLive(presence, none)
 }
 
 /**
@@ -76,7 +76,16 @@ export function useSyncState(of: Peer | CollectionReads<unknown> | undefined, id
   return useLive<SyncState | undefined>(sync, undefined)
 }
 
-const nobody: readonly never[] = []
+/**
+ * The writes of this device that were refused for good, oldest first. Each stays until you call its `retry` or `discard`.
+ *
+ * @example const refused = useRefused(peer)
+ */
+export function useRefused(peer: Peer | undefined): readonly RefusedWrite[] {
+  return useLive(peer?.refused(), none)
+}
+
+const none: readonly never[] = []
 const neverChanges = () => (): void => undefined
 
 function useLive<Value>(live: Live<Value> | undefined, absent: Value): Value {

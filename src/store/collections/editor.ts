@@ -86,8 +86,9 @@ export class Editor {
       const isGone = made !== undefined && siblings.every(sibling => sibling.value === undefined)
       return { ...plan, value, expiresAtMs: isGone ? (made?.own.expiresAt ?? 0) : plan.expiresAtMs }
     }
-    const mayBeBlind = change.isPut || made !== undefined
-    return this.#edits.during(edit, () => this.#link.call('update', { signal: request.signal, back }, edit.key, mayBeBlind, request))
+    // An edit that is made already gains nothing by waiting for a connection, and a reload meanwhile would lose it.
+    const patience = made !== undefined ? 'never' : change.isPut ? 'if-known' : 'always'
+    return this.#edits.during(edit, () => this.#link.call('update', { signal: request.signal, back }, edit.key, patience, request))
   }
 
   /** Makes a call whose value does not depend on what is stored, and shows what it is expected to leave. */

@@ -16,7 +16,7 @@ import { maximalSiblings, nothingSeen, seenOf, type Seen } from '../../core/vers
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { Outbox } from '../outbox/outbox.ts'
-import type { EditBasis } from './edit-basis.ts'
+import type { EditBasis, Patience } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
 import { earlierUpdate } from './retries.ts'
 import type { Run } from '../engine/run.ts'
@@ -47,8 +47,8 @@ export interface PlannedWrite extends WritePlan {
 export interface Change {
   /** May answer with the plan of an earlier attempt, to repeat exactly that write. */
   readonly decide: (round: UpdateRound) => Promise<PlannedWrite>
-  /** True lets a key that is not known yet count as absent. */
-  readonly mayBeBlind: boolean
+  /** With any but `'always'`, a key that is not known yet counts as absent. */
+  readonly patience: Patience
 }
 
 export class Updates {
@@ -72,7 +72,7 @@ export class Updates {
   async run(key: Uint8Array, change: Change, request: CheckedRequestOptions, turn: Turn): Promise<PutResult> {
     const unsent = this.#repeatedInOutbox(key, request, turn)
     if (unsent !== undefined) return unsent
-    const reading = await this.#basis.read(key, request, change.mayBeBlind ? 'if-known' : 'always')
+    const reading = await this.#basis.read(key, request, change.patience)
     const repeated = this.#repeated(key, reading, request, turn)
     if (repeated !== undefined) return repeated
     let written = await this.#round(key, reading, change, request, turn)
@@ -132,7 +132,7 @@ export class Updates {
   }
 
   async #round(key: Uint8Array, reading: Reading, change: Change, request: CheckedRequestOptions, turn: Turn): Promise<PutResult> {
-    const isBlind = change.mayBeBlind && reading.status === 'quorum' && !mustBeMet(request, 'r')
+    const isBlind = change.patience !== 'always' && reading.status === 'quorum' && !mustBeMet(request, 'r')
     const { siblings } = isBlind ? resultOf(this.#run, key, reading) : readResult(this.#run, key, reading, request)
     const plan: WritePlan = {
       seen: seenOf(reading.record),

@@ -16,6 +16,7 @@ import type { CheckedForgetting, CheckedListing, CheckedScope, ContextToken } fr
 import type { CheckedChanges } from '../input/changes-input.ts'
 import { checkJoin, sortAddresses, type CheckedRange, type CheckedRequestOptions as Request } from '../input/options.ts'
 import { refusalNews, refusedEntry, unsentWrites, type RefusalNews } from '../outbox/refusals.ts'
+import type { Patience } from '../requests/edit-basis.ts'
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
 import { untilAborted } from '../runtime/wait.ts'
 import type { RangePatch } from '../watch/patches.ts'
@@ -55,8 +56,8 @@ export function serviceOf(peer: Lifecycle) {
       peer.requests.put(key, context, value, served(request, caller)),
     delete: (caller: Caller, key: Uint8Array, context: ContextToken, request: Request) =>
       peer.requests.delete(key, context, served(request, caller)),
-    update: (caller: AskedCaller<UpdateRound, PlannedWrite>, key: Uint8Array, mayBeBlind: boolean, request: Request) =>
-      peer.requests.update(key, { decide: caller.back, mayBeBlind }, served(request, caller)),
+    update: (caller: AskedCaller<UpdateRound, PlannedWrite>, key: Uint8Array, patience: Patience, request: Request) =>
+      peer.requests.update(key, { decide: caller.back, patience }, served(request, caller)),
     watch: ({ signal }: Caller, key: Uint8Array, id: string) => {
       peer.mustRun()
       return watches.key(key, id, signal)

@@ -175,7 +175,7 @@ function writes(tab: Tab): Careful {
       return tab.calls.run('delete', [key, context, { ...sent(request), requestId }], { ...waitOf(request), requestId: () => requestId })
     },
     // The next leader gets the same write again: the same request id, context and value. So the change does not count twice.
-    update: ({ back }, key, mayBeBlind, request) => {
+    update: ({ back }, key, patience, request) => {
       let first: Promise<PlannedWrite> | undefined
       let requestId: string | undefined
       const decide = async (round: UpdateRound): Promise<PlannedWrite> => {
@@ -187,7 +187,7 @@ function writes(tab: Tab): Careful {
         let rounds = 0
         return round => (rounds++ === 0 ? (first ??= decide(round)) : decide(round))
       }
-      return tab.calls.run('update', [key, mayBeBlind, sent(request)], { ...waitOf(request), attempt, requestId: () => requestId })
+      return tab.calls.run('update', [key, patience, sent(request)], { ...waitOf(request), attempt, requestId: () => requestId })
     }
   }
 }

@@ -5,7 +5,7 @@ import { createElement, Suspense } from 'react'
 import { renderToString } from 'react-dom/server'
 import { expect, onTestFinished, test } from 'vitest'
 import { text } from '../../../src/entry/public.ts'
-import { useEntries, useEntry, usePeer, usePresence, useSyncState } from '../../../src/entry/react.ts'
+import { useEntries, useEntry, usePeer, usePresence, useRefused, useSyncState } from '../../../src/entry/react.ts'
 import { ada, clusterOf } from '../../setup/cast.ts'
 
 test('server rendering shows that nothing is known, and does not even load a peer', async () => {
@@ -24,10 +24,11 @@ test('server rendering shows that nothing is known, and does not even load a pee
       useEntries(notes, { suspend: true }).isKnown,
       useEntry(notes, 'a').isKnown,
       usePresence(peer, 'room', { name: 'Ada' }),
+      useRefused(peer),
       useSyncState(peer)
     ])
   }
-  expect(renderToString(createElement(App))).toBe('[false,false,[],null]')
+  expect(renderToString(createElement(App))).toBe('[false,false,[],[],null]')
   await setImmediate()
   expect(imported).not.toContain('./browser-split.ts')
 })

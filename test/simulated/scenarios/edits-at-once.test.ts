@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest'
 import { json, text, type Peer, type UpdateOptions } from '../../../src/entry/public.ts'
 import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
+import { guardedCluster } from './authority.ts'
 
 const notes = (peer: Peer) => peer.collection('notes', { of: text() })
 const carts = (peer: Peer) => peer.collection('carts', { codec: json<string[]>(), merge: all => [...new Set(all.flat())].sort() })
@@ -98,4 +99,47 @@ test('a write that the screen had not shown yet is merged with the edit, not rep
   expect(change.mock.calls).toEqual([[['milk']]])
   expect(cart.snapshot().value).toEqual(['jam', 'milk', 'tea'])
   expect((await cluster.ask(ada, each => carts(each).get('a'))).values).toEqual([['jam', 'milk', 'tea']])
+})
+
+test('typing goes on while a lost connection is dialled again, and each letter is stored without waiting for it', async () => {
+  const { cluster, tab, screen } = await farDevice(1)
+  const shown = await screen()
+  await cluster.run(3000)
+  const peer = await cluster.ask(tab, async each => each)
+  await cluster.ask(tab, () => notes(peer).update('a', note => `${note} t`))
+  await cluster.stop(ada)
+  await cluster.run(400)
+  const typed = notes(peer).update('a', note => `${note}w`)
+  expect(shown).toEqual(['one', 'one t', 'one tw'])
+  await cluster.run(50)
+  expect(await cluster.ask(tab, () => peer.outbox())).toMatchObject([{ item: 'a' }])
+  await cluster.ask(tab, () => typed)
+})
+
+test('an offline edit that is refused later leaves the screen, and is back when the app tries it again', async () => {
+  const cluster = await guardedCluster(1)
+  let write = true
+  const client = await cluster.client(() => ({ grants: [{ prefix: 'notes', read: true, write }] }))
+  const peer = await cluster.ask(client, async each => each)
+  const refused = peer.refused()
+  const grant = async (mayWrite: boolean): Promise<void> => {
+    write = mayWrite
+    await cluster.ask(client, () => peer.renewTicket())
+    await cluster.run(1000)
+  }
+  await cluster.ask(client, () => notes(peer).put('a', 'one'))
+  const shown: (string | undefined)[] = []
+  notes(peer)
+    .liveEntry('a')
+    .subscribe(({ value }) => value !== shown.at(-1) && shown.push(value))
+  await cutOff(cluster, client)
+  await cluster.ask(client, () => notes(peer).update('a', note => `${note} two`))
+  await grant(false)
+  cluster.heal()
+  await cluster.run(20_000)
+  expect(shown).toEqual(['one', 'one two', 'one'])
+  await grant(true)
+  await cluster.ask(client, async () => refused.snapshot()[0]?.retry())
+  await cluster.run(5000)
+  expect(shown).toEqual(['one', 'one two', 'one', 'one two'])
 })
