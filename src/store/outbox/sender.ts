@@ -17,6 +17,8 @@ import { refusalReasons, type Entry, type RefusalReason } from './entry.ts'
 const pauseMs = { first: 250, longest: 15_000 } as const
 /** The slowest link that a large value is given time for. */
 const bytesPerMsMin = 2
+/** Attempts after which owners are believed that deny a grant which the ticket here has. */
+const forbiddenTriesMax = 6
 
 /** What the sender asks of the outbox, and tells it. */
 export interface Dispatch {
@@ -145,8 +147,7 @@ export class Sender {
 
   /** False if the entry has to be tried again. */
   async #send(entry: Entry): Promise<boolean> {
-    const { tickets } = this.#parts
-    const [wasSent, ticket] = [entry.mayBeStored, tickets?.held]
+    const wasSent = entry.mayBeStored
     if (!this.#isGranted('write', entry)) {
       this.#outbox.refused(entry, 'forbidden', undefined)
       return true
@@ -163,8 +164,8 @@ export class Sender {
     }
     entry.mayBeStored = wasSent || mayHaveHappened
     const reason = refusalReasons.find(each => each === status)
-    // The owners may have judged by the ticket before this one.
-    const isFinal = reason !== undefined && (reason !== 'forbidden' || ticket === tickets?.held)
+    // The ticket here has the grant, so the owners have probably judged by an earlier one. They learn of a new one within seconds.
+    const isFinal = reason !== undefined && (reason !== 'forbidden' || (this.#failures.get(entry.name) ?? 0) >= forbiddenTriesMax)
     if (isFinal) this.#outbox.refused(entry, reason, outcome)
     else this.#outbox.postponed(entry, outcome)
     return isFinal

@@ -93,6 +93,16 @@ test('a login that has expired discards nothing, and the next login delivers the
   expect([await cluster.texts(ada, 'shared:price'), await refused(), await state()]).toEqual([['0.30', '4.00'], [], 'on the server'])
 })
 
+test('owners that have not seen the new ticket yet do not refuse a write for good', async () => {
+  const { cluster, grant, refused, heal } = await withRefusedEdit()
+  await heal()
+  cluster.withholds = ({ message }) => message.type === 'tickets'
+  await grant(true)
+  cluster.withholds = () => false
+  await cluster.run(10_000)
+  expect([await cluster.texts(ada, 'shared:price'), await refused()]).toEqual([['0.30'], []])
+})
+
 test('refused writes hold no permitted one back', async () => {
   const { cluster, client, grant, refused, heal } = await begin()
   await cutOff(cluster, client)
@@ -119,6 +129,7 @@ test('a refusal takes along the edits that contain it, and is in doubt if an att
   expect(await refused()).toMatchObject([{ error: { outcome: 'indeterminate' } }])
   expect((await cluster.ask(client, peer => counts(peer).get('n'))).value).toBe(10)
   await grant(true)
+  await cluster.run(5000)
   expect(await cluster.ask(ada, peer => counts(peer).get('n'))).toMatchObject({ value: 11, values: { length: 1 } })
 })
 
