@@ -1,0 +1,96 @@
+/** The planted bugs of a device's confirmed state, and of the watches that keep it up to date. */
+import type { PlantedBug } from './planted-bugs.ts'
+
+const foundBy = 'simulated/scenarios/local-view.test.ts'
+const onDisk = 'nodejs/store/kept-copies.test.ts'
+
+export const viewBugs: readonly PlantedBug[] = [
+  {
+    name: 'page-is-merged',
+    breaks: 'after a reap, a page brings the old value back as a sibling',
+    file: 'store/watch/held-items.ts',
+    find: 'else if (!isEarlier) this.#learn(item, record)',
+    replace: 'else if (!isEarlier) this.#learn(item, mergeRecords(item.record, record))',
+    foundBy
+  },
+  {
+    name: 'absence-corrects-nothing',
+    breaks: 'a watch keeps a value whose delete the owners have forgotten',
+    file: 'store/watch/held-items.ts',
+    find: "(order === 'newer' && record.siblings.length > 0)\n",
+    replace: "order === 'newer'\n",
+    foundBy
+  },
+  {
+    name: 'check-is-ignored',
+    breaks: 'a kept list that differs from its cursor stays wrong',
+    file: 'store/watch/list-follower.ts',
+    find: 'this.#ownersCheck === this.held.items.check',
+    replace: 'this.#ownersCheck >= 0',
+    foundBy
+  },
+  {
+    name: 'reset-removes-nothing',
+    breaks: 'an item that a reset does not name stays',
+    file: 'store/watch/list-follower.ts',
+    find: 'name => named?.has(name) === true',
+    replace: 'name => named?.has(name) !== undefined',
+    foundBy
+  },
+  {
+    name: 'lost-write-stays-shown',
+    breaks: 'a write that all owners have lost is shown for ever',
+    file: 'store/watch/doubts.ts',
+    find: 'items().replace(key, found.confirmed)',
+    replace: 'items().add(key, found.confirmed)',
+    foundBy
+  },
+  {
+    name: 'window-skips-its-owner',
+    breaks: 'a window never shows a write that the followed owner had before the others',
+    file: 'store/watch/watch-reads.ts',
+    find: 'owner === undefined || replied.includes(owner)',
+    replace: 'owner === undefined || replied.length > 0',
+    foundBy
+  },
+  {
+    name: 'part-is-whole',
+    breaks: 'offline, a part of a list is said to be all of it',
+    file: 'store/requests/ranges.ts',
+    find: 'pageSpan(range, reading.next)',
+    replace: 'pageSpan(range, undefined)',
+    foundBy
+  },
+  {
+    name: 'damaged-list-is-whole',
+    breaks: 'a list with a damaged row keeps its mark and its cursor',
+    file: 'store/local/local-view.ts',
+    find: 'kept.lose(keyOfRow(row))',
+    replace: 'kept.forget(keyOfRow(row))',
+    foundBy
+  },
+  {
+    name: 'overdue-stays-live',
+    breaks: 'offline, a live view keeps a value after its time',
+    file: 'store/watch/held-items.ts',
+    find: 'isGone ? forgetAtMs : this.#expiryMs(record, shown)',
+    replace: 'isGone ? forgetAtMs : Infinity',
+    foundBy
+  },
+  {
+    name: 'cursor-before-its-page',
+    breaks: 'a cursor is stored before all rows of its page are',
+    file: 'store/local/kept-copies.ts',
+    find: 'rows.length === this.#unwritten.size',
+    replace: 'rows.length <= this.#unwritten.size',
+    foundBy: onDisk
+  },
+  {
+    name: 'list-evicted-in-part',
+    breaks: 'the items of a list stay behind when its cursor is evicted',
+    file: 'store/local/kept-copies.ts',
+    find: 'for (const key of items.values()) this.lose(key)',
+    replace: 'for (const key of items.values()) this.distrust(key)',
+    foundBy: onDisk
+  }
+]
