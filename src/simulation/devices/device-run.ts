@@ -20,7 +20,6 @@ import { EditChecks } from './edit-checks.ts'
 import { checkEnding } from './ending.ts'
 import { entryBy, grantsOf } from './login.ts'
 import { Scene } from './scene.ts'
-import { SyncStatus } from './sync-status.ts'
 import { User } from './user.ts'
 import { ValueChecks } from './value-checks.ts'
 
@@ -43,7 +42,6 @@ class DeviceRun {
   readonly #faults: Faults
   readonly #devices: Device[] = []
   readonly #users: User[] = []
-  readonly #statuses = new Map<Device, SyncStatus>()
   #restsUntilMs = 0
 
   constructor(options: SimulationOptions) {
@@ -70,7 +68,7 @@ class DeviceRun {
       await this.#play()
       for (const device of this.#devices) device.mend()
       this.#faults.stop()
-      await checkEnding(scene, this.#values, this.#statuses)
+      await checkEnding(scene, this.#values, this.#users)
     } catch (error) {
       scene.problems.push(`the run broke: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`)
     }
@@ -100,7 +98,7 @@ class DeviceRun {
       if (page === undefined) continue
       this.#checks.noneOverdue(user.device)
       if (random.below(8) === 0) user.device.navigate()
-      if (random.below(4) === 0) this.#statuses.get(user.device)?.decide(page)
+      if (random.below(4) === 0) user.status.decide(page)
       act(user)
     }
     await this.#cluster.run(Math.max(lookEveryMs, this.#restsUntilMs - scene.nowMs))
@@ -117,7 +115,6 @@ class DeviceRun {
     this.#cluster.network.lines.set(name, { bytesPerMs: Infinity, distanceMs })
     scene.note(name, () => `runs on ${JSON.stringify(profile)}`)
     this.#devices.push(device)
-    this.#statuses.set(device, new SyncStatus(scene, this.#checks, device, random.fork('refusals')))
     this.#users.push(new User(scene, this.#checks, device, random.fork('user')))
   }
 

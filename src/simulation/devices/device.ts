@@ -6,7 +6,6 @@ import type { PeerId } from '../../core/identifiers.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { DataTypeCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import type { SyncState } from '../../store/api/sync.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 import { lists, openList, type AppVersion, type List, type Value } from './app.ts'
 import type { DeviceProfile } from './device-profile.ts'
@@ -47,7 +46,6 @@ export class Device {
   /** True once the login has been anything but a user's, or a ticket may have run out. */
   hadLoginTrouble = false
   page: Page | undefined
-  sync: SyncState = 'saving'
   outage: Outage | undefined
   /** When the last outage began, or ended. */
   linkChangedAtMs = -Infinity
@@ -169,7 +167,6 @@ export class Device {
     const scene = this.#scene
     page.isAlive = false
     this.page = undefined
-    this.sync = 'saving'
     for (const screen of this.screens) {
       screen.close()
       screen.forget(scene.isHampered(name) ? page.openedAtMs : scene.nowMs - storedWithinMs)

@@ -8,10 +8,9 @@ import { lists, openList, type AppVersion, type Value } from './app.ts'
 import type { Device } from './device.ts'
 import { keyOf, namesOf, type Place } from './edits.ts'
 import type { Checker, Scene } from './scene.ts'
-import type { SyncStatus } from './sync-status.ts'
+import type { User } from './user.ts'
 import type { ValueChecks } from './value-checks.ts'
 
-type Statuses = ReadonlyMap<Device, SyncStatus>
 /** The owners' entries by their keys, as the second version of the app reads them. */
 type Owned = ReadonlyMap<string, Value>
 
@@ -27,23 +26,24 @@ const restWithinMs = 150_000
 /** Longer than a round of anti-entropy, which may still bring something back. */
 const staysAtRestMs = 12_000
 
-export async function checkEnding(scene: Scene, values: ValueChecks, statuses: Statuses): Promise<void> {
+export async function checkEnding(scene: Scene, values: ValueChecks, users: readonly User[]): Promise<void> {
+  const devices = users.map(({ device }) => device)
   const untilMs = scene.nowMs + restWithinMs
   let owned: Owned | undefined
   let unrest: readonly Unrest[] = []
   for (let looksAtRest = 0; looksAtRest < 2 && (scene.nowMs < untilMs || looksAtRest > 0);) {
-    for (const [device, status] of statuses) tidy(device, status)
+    for (const user of users) tidy(scene, user)
     await scene.cluster.run(looksAtRest === 0 ? lookEveryMs : staysAtRestMs)
-    unrest = [...statuses].flatMap(([device, status]) => (device.life === 'lost' ? [] : unrestOf(scene, device, status)))
+    unrest = users.flatMap(user => (user.device.life === 'lost' ? [] : unrestOf(scene, user)))
     if (unrest.length === 0 || scene.nowMs >= untilMs) {
-      owned = await readOwners(scene, statuses)
-      unrest = [...unrest, ...differences(scene, [...statuses.keys()], owned)]
+      owned = await readOwners(scene, devices)
+      unrest = [...unrest, ...differences(scene, devices, owned)]
     }
     looksAtRest = unrest.length === 0 ? looksAtRest + 1 : 0
   }
   for (const { checker, what, place } of unrest) scene.found(checker, what, place)
   if (owned === undefined) return
-  for (const device of statuses.keys()) noteRecoverable(scene, device)
+  for (const device of devices) noteRecoverable(scene, device)
   for (const list of lists) for (const place of scene.edits.placesIn(list)) values.finalState(place, owned.get(keyOf(place)))
 }
 
@@ -56,29 +56,32 @@ function noteRecoverable(scene: Scene, device: Device): void {
   }
 }
 
-function tidy(device: Device, status: SyncStatus): void {
+function tidy(scene: Scene, user: User): void {
+  const { device, status } = user
   const page = device.usablePage
   if (page === undefined) return device.start()
   for (const screen of device.screens) device.show(screen)
-  status.decide(page)
+  if (status.hasRefused) status.decide(page)
+  // After a call that has failed, the state stays "refused" until the next write.
+  else if (status.state === 'refused' && scene.edits.by(device.name).some(({ fate }) => fate !== 'accepted')) user.create(page, 'notes')
 }
 
-function unrestOf(scene: Scene, device: Device, status: SyncStatus): readonly Unrest[] {
+function unrestOf(scene: Scene, { device, status }: User): readonly Unrest[] {
   const open = device.unconfirmed().filter(({ fate }) => fate === 'under way')
   // An offer that expires while the owners are read would look like a difference.
   const isExpiring = scene.edits.all.some(({ expiresAtMs }) => expiresAtMs < Infinity && expiresAtMs > scene.nowMs - lookEveryMs)
   return [
     ...(isExpiring ? ['an offer has yet to expire'] : []),
     ...(open.length > 0 ? [`the calls of ${namesOf(open)} never end`] : []),
-    ...(status.isAtRest ? [] : [`${device.name} still says "${device.sync}", with ${namesOf(device.unconfirmed())} unconfirmed`]),
+    ...(status.state === 'on the server'
+      ? []
+      : [`${device.name} still says "${status.state}", with ${namesOf(device.unconfirmed())} unconfirmed`]),
     ...device.screens.filter(({ isCurrent }) => !isCurrent).map(({ name }) => `${name} is not whole and current`)
   ].map(what => ({ checker: 'STUCK', what }))
 }
 
-async function readOwners({ cluster }: Scene, statuses: Statuses): Promise<Owned | undefined> {
-  const server = cluster
-    .running()
-    .find(({ peer }) => !cluster.departed.has(peer) && ![...statuses.keys()].some(({ name }) => name === peer))
+async function readOwners({ cluster }: Scene, devices: readonly Device[]): Promise<Owned | undefined> {
+  const server = cluster.running().find(({ peer }) => !cluster.departed.has(peer) && !devices.some(({ name }) => name === peer))
   if (server === undefined) return undefined
   try {
     const read = await cluster.ask(server.peer, peer => Promise.all(lists.map(list => openList(peer, list, 2).entries())))

@@ -1,30 +1,18 @@
-/**
- * The corner of the app that says where its writes are, and lists the edits that were refused. Its user retries or discards those as soon
- * as the login allows it.
- */
-import type { StoreError } from '../../core/errors.ts'
+/** The corner of the app that says where its writes are, and lists the edits that were refused. Its user retries or discards those. */
 import type { Prng } from '../../core/prng.ts'
-import type { SyncState } from '../../store/api/sync.ts'
-import type { Live } from '../../store/runtime/live.ts'
+import type { RefusedWrite, SyncState } from '../../store/api/sync.ts'
 import { marksIn } from './app.ts'
 import type { Device, Page } from './device.ts'
 import type { EditChecks } from './edit-checks.ts'
-import { keyOf, namesOf, type Edit } from './edits.ts'
+import { namesOf, type Edit } from './edits.ts'
 import type { Scene } from './scene.ts'
-
-interface RefusedWrite {
-  readonly id: string
-  readonly values: readonly (Uint8Array | undefined)[]
-  readonly error: StoreError
-  retry(): Promise<unknown>
-  discard(): Promise<unknown>
-}
 
 export class SyncStatus {
   readonly #scene: Scene
   readonly #checks: EditChecks
   readonly #device: Device
   readonly #random: Prng
+  #state: SyncState = 'saving'
   #refused: readonly RefusedWrite[] = []
 
   constructor(scene: Scene, checks: EditChecks, device: Device, random: Prng) {
@@ -34,58 +22,49 @@ export class SyncStatus {
     this.#random = random
     device.onOpen.push(page => {
       this.#refused = []
-      const { refused } = page.peer as { refused?: () => Live<readonly RefusedWrite[]> }
-      refused?.call(page.peer).subscribe(writes => (page.isAlive ? this.#list(writes) : undefined))
+      page.peer.refused().subscribe(writes => (page.isAlive ? this.#list(writes) : undefined))
       page.peer.sync().subscribe(state => (page.isAlive ? this.#say(state) : undefined))
     })
   }
 
-  get isAtRest(): boolean {
-    return this.#device.sync === 'on the server' && this.#refused.length === 0
+  get state(): SyncState {
+    return this.#device.page === undefined ? 'saving' : this.#state
+  }
+
+  get hasRefused(): boolean {
+    return this.#refused.length > 0
   }
 
   /** Retries all refused edits, or discards them all. */
   decide(page: Page): void {
-    const scene = this.#scene
-    const device = this.#device
     const writes = this.#refused
-    if (writes.length === 0 || device.login !== 'user') return
-    this.#refused = []
-    const how = this.#random.below(3) === 0 ? 'discard' : 'retry'
-    const listed = new Set(writes.flatMap(write => this.#editsOf(write)))
-    const isInDoubt = writes.some(({ error }) => error.outcome !== 'none')
-    scene.note(device.name, () => `will ${how} ${namesOf(listed)}`)
+    if (writes.length === 0) return
+    const how = this.#random.below(2) === 0 ? 'discard' : 'retry'
+    const listed = writes.flatMap(write => this.#editsIn(write))
+    this.#scene.note(this.#device.name, () => `will ${how} ${namesOf(listed)}`)
+    this.#scene.count(`refusal ${how}`)
+    if (how === 'discard') for (const edit of listed) edit.fate = 'in doubt'
+    const isSure = how === 'discard' && writes.every(({ error }) => error.outcome === 'none')
     const decided = (): void => {
-      if (!page.isAlive) return
-      const again = new Set(this.#refused.flatMap(write => this.#editsOf(write)))
-      for (const edit of listed) {
-        if (edit.fate !== 'refused' || again.has(edit)) continue
-        scene.count(`refused, then ${how}`)
-        if (how === 'retry') edit.fate = 'accepted'
-        else if (!isInDoubt) edit.fate = 'void'
-      }
+      if (isSure && page.isAlive && !this.#scene.hadFailingDisk(this.#device.name)) for (const edit of listed) edit.fate = 'void'
     }
-    Promise.all(writes.map(write => write[how]())).then(decided, () => undefined)
+    this.#scene.cluster.time.watch(Promise.allSettled(writes.map(write => write[how]())).then(decided))
   }
 
   #say(state: SyncState): void {
     const scene = this.#scene
     const device = this.#device
-    device.sync = state
+    this.#state = state
     scene.note(device.name, () => `says "${state}"`)
     if (state !== 'on the server') return
-    const unconfirmed = device.unconfirmed()
-    this.#checks.confirmed(
-      unconfirmed.filter(({ fate }) => fate === 'accepted'),
-      'its device says "on the server"'
-    )
+    const accepted = device.unconfirmed().filter(({ fate }) => fate === 'accepted')
+    this.#checks.confirmed(accepted, 'its device says "on the server"')
     if (device.life === 'to be lost') scene.cluster.time.after(0, () => this.#lose())
   }
 
   #lose(): void {
     const device = this.#device
-    if (device.life !== 'to be lost' || device.sync !== 'on the server') return
-    if (device.unconfirmed().some(({ fate }) => fate === 'under way')) return
+    if (device.life !== 'to be lost' || this.state !== 'on the server') return
     device.life = 'lost'
     this.#scene.note(device.name, () => 'is lost for good')
     this.#scene.cluster.departed.add(device.name)
@@ -95,18 +74,28 @@ export class SyncStatus {
   #list(writes: readonly RefusedWrite[]): void {
     const scene = this.#scene
     const device = this.#device
+    const added = writes.filter(write => !this.#refused.includes(write))
     this.#refused = writes
-    for (const write of writes) {
+    // What has left the list, and was not discarded, is on its way again.
+    const listed = writes.flatMap(write => this.#editsIn(write))
+    for (const edit of scene.edits.by(device.name)) if (edit.fate === 'refused' && !listed.includes(edit)) edit.fate = 'accepted'
+    for (const write of added) {
+      scene.note(device.name, () => `lists ${write.list}/${write.item} as refused, with ${namesOf(this.#editsIn(write))}`)
       if (!device.hadLoginTrouble) scene.found('REFUSED', `${device.name} lists a write as refused with ${write.error.code}`)
-      for (const edit of this.#editsOf(write)) {
-        if (edit.fate !== 'refused') scene.note(device.name, () => `lists #${edit.number} of ${keyOf(edit)} as refused`)
-        edit.fate = 'refused'
+      // A refused write also stands for the earlier ones that it has replaced, and these have left no mark in it.
+      for (const edit of device.unconfirmed()) {
+        if (edit.list !== write.list || edit.id !== write.item || edit.fate === 'refused') continue
+        if (!listed.includes(edit) && edit.holders.size > 0) continue
+        edit.wasWithdrawn = true
+        edit.fate = listed.includes(edit) && edit.fate !== 'in doubt' ? 'refused' : 'in doubt'
       }
     }
   }
 
-  #editsOf(write: RefusedWrite): readonly Edit[] {
-    const marks = write.values.flatMap(value => (value === undefined ? [] : marksIn(value)))
-    return this.#device.unconfirmed().filter(edit => marks.includes(edit.mark) && edit.holders.size === 0)
+  /** The edits of this device that a refused write has, and that may have reached no server in another write. */
+  #editsIn({ values, error }: RefusedWrite): readonly Edit[] {
+    const marks = values.flatMap(value => (value === undefined ? [] : marksIn(value)))
+    const isOnlyHere = (edit: Edit): boolean => edit.holders.size === 0 || error.outcome !== 'none'
+    return this.#device.unconfirmed().filter(edit => marks.includes(edit.mark) && isOnlyHere(edit))
   }
 }

@@ -2,13 +2,14 @@
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { Prng } from '../../core/prng.ts'
-import { blankValue, changed, hasStock, type Change, type Value } from './app.ts'
+import { blankValue, changed, hasStock, type Change, type List, type Value } from './app.ts'
 import { sharedId, type Device, type Page } from './device.ts'
 import type { EditChecks } from './edit-checks.ts'
 import { describeEdit, keyOf, type Edit, type Place } from './edits.ts'
 import { amountOf, drawChange, oneOf } from './habits.ts'
 import { wallMsAt } from './login.ts'
 import type { Scene } from './scene.ts'
+import { SyncStatus } from './sync-status.ts'
 
 type Call = (page: Page) => Promise<{ readonly durable: boolean } | undefined>
 
@@ -17,6 +18,7 @@ const repeatsWithinMs = 10_000
 
 export class User {
   readonly device: Device
+  readonly status: SyncStatus
   readonly #scene: Scene
   readonly #checks: EditChecks
   readonly #random: Prng
@@ -28,6 +30,7 @@ export class User {
     this.#checks = checks
     this.device = device
     this.#random = random
+    this.status = new SyncStatus(scene, checks, device, random.fork('refusals'))
     device.onOpen.push(page => this.#repeatNoted(page))
   }
 
@@ -36,8 +39,7 @@ export class User {
     const random = this.#random
     const { sharedIds, lists, deletesPerCent } = this.#scene.profile.habits
     const list = oneOf(random, lists)
-    if (random.below(10) === 0)
-      return this.#put(page, { list, id: `${oneOf(random, ['a', 'k', 'x'])}${this.#scene.edits.all.length}` }, 'create')
+    if (random.below(10) === 0) return this.create(page, list)
     const known = this.#scene.edits.placesIn(list)
     const place = known.length > 0 && random.below(4) === 0 ? oneOf(random, known) : { list, id: sharedId(random.below(sharedIds)) }
     for (let left = Math.min(random.below(4) === 0 ? 2 + random.below(3) : 1, editsMax); left > 0; left--) {
@@ -45,6 +47,11 @@ export class User {
       else if (list !== 'carts' && random.below(2) === 0) this.#put(page, place, 'put')
       else this.#update(page, place)
     }
+  }
+
+  /** Adds an entry with a new id. */
+  create(page: Page, list: List): void {
+    this.#put(page, { list, id: `${oneOf(this.#random, ['a', 'k', 'x'])}${this.#scene.edits.all.length}` }, 'create')
   }
 
   #put(page: Page, place: Place, kind: 'put' | 'create'): void {
