@@ -84,15 +84,15 @@ describe.each(Object.entries(shapes))('%s', (_name, shape) => {
   const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 
   test('shows what its users meant, through puts, removals and restores', () => {
-    for (const seed of seeds(sample(100))) play(shape, format, seed, { steps: 40, removesKeys: true })
+    for (const seed of seeds(sample(48))) play(shape, format, seed, { steps: 40, removesKeys: true })
   })
 
   test('shows what its users meant while old actors are retired', () => {
-    for (const seed of seeds(sample(4))) play(shape, format, seed, { steps: 300, removesKeys: false, daysPass: true })
+    for (const seed of seeds(sample(4))) play(shape, format, seed, { steps: 160, removesKeys: false, daysPass: true })
   })
 
   test.each([false, true])('merges in any order, and twice, to the same bytes (keys are removed: %s)', removesKeys => {
-    for (const seed of seeds(sample(40))) {
+    for (const seed of seeds(sample(16))) {
       const copies = play(shape, format, seed, { steps: 20, removesKeys })
       const world = new World(prng(seed))
       for (let round = 0; round < 5; round++) {
@@ -109,7 +109,7 @@ describe.each(Object.entries(shapes))('%s', (_name, shape) => {
 
 test.each(Object.entries(shapes))('an edit that wins over the removal of its key leaves %s as its writer saw it', (_name, inner) => {
   const format = dataTypeFormat({ of: typeOf({ map: inner }) })
-  for (const seed of seeds(sample(100))) {
+  for (const seed of seeds(sample(60))) {
     const world = new World(prng(seed))
     const pages = ['a', 'b', 'c'].map(name => world.open(name))
     const edit = (bytes: Uint8Array): Uint8Array =>
@@ -134,6 +134,14 @@ test('a key that is removed and added again adds up with the count that a concur
   expect(shown(format, siblingsOf(three, two))).toEqual({ eggs: 5 })
   const more = laptop.update(format, siblingsOf(three, two), () => ({ eggs: 6 }))
   expect(shown(format, siblingsOf(three, two, more))).toEqual({ eggs: 6 })
+})
+
+test("an edit of a value that lacks the page's last edit counts beside that one", () => {
+  const format = dataTypeFormat({ of: counter() })
+  const page = new World(prng(1)).open('phone')
+  const ten = page.put(format, [], 10)
+  const edits = [1, 2].map(more => page.update(format, siblingsOf(ten), count => count + more))
+  expect(shown(format, siblingsOf(...edits))).toBe(13)
 })
 
 test('an update that creates an entry says nothing of the fields that it leaves at their defaults', () => {

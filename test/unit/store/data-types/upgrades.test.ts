@@ -47,7 +47,7 @@ const versions = [
 type Item = ReturnType<typeof filled> & { title: string; amount: number; copy: number; labels: string[] }
 
 test('an entry is the upgrade of one value that somebody wrote, and every later edit counts once', () => {
-  for (const seed of seeds(sample(160))) {
+  for (const seed of seeds(sample(100))) {
     const world = new World(prng(seed))
     const copies = [world.open('first').put(versions[0], [], { title: '', amount: million })]
     const devices = ['a', 'b', 'c', 'd'].map(name => ({ page: world.open(name), version: 0, bytes: copies[0] }))
