@@ -72,7 +72,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/collections/data-types/actors.ts',
     find: 'seen.get(actor) !== counter',
     replace: 'counter < 0',
-    foundBy: 'simulated/scenarios/collections.test.ts'
+    foundBy: 'unit/store/data-types/histories.test.ts'
   },
   {
     name: 'retired-while-offline',
