@@ -35,11 +35,15 @@ export interface FeedPage {
   readonly check: number | undefined
   /** The owner that the page comes from; `undefined` where owners serve no feed, and a quorum of them was read. */
   readonly owner: PeerId | undefined
+  /** True if it only says that some item may have changed: see {@link FeedOptions.readsRanges}. */
+  readonly isNotice?: boolean
 }
 
 export interface FeedOptions {
   /** The cursor of a page; or `'now'`, for later changes only, from the first current page on. @default a reset */
   readonly cursor?: Uint8Array | 'now' | undefined
+  /** True for a reader that reads the ranges that it needs by itself. Where owners serve no feed, it gets notices in place of items. */
+  readonly readsRanges?: boolean | undefined
   /** Ends the feed. */
   readonly signal?: AbortSignal | undefined
 }

@@ -10,7 +10,7 @@ import type { FollowedPage, Follower } from '../../protocol/feed/follower.ts'
 import type { Watchers } from '../engine/reporter.ts'
 import type { Run } from '../engine/run.ts'
 import type { FeedOptions, FeedPage, ListFeed } from './feed-page.ts'
-import { Rereading } from './rereading.ts'
+import { Rereading, type Page } from './rereading.ts'
 
 /** A feed outlives the loss of a storage, so it asks for the current `run` each time. */
 export interface FollowingPeer {
@@ -32,6 +32,7 @@ class Feed implements ListFeed {
   readonly #peer: FollowingPeer
   readonly #prefix: Uint8Array
   readonly #signal: AbortSignal | undefined
+  readonly #readsRanges: boolean
   readonly #name = `f${++feeds}`
   readonly #releases: (() => void)[] = []
   readonly #pages = this.#follow()
@@ -45,10 +46,11 @@ class Feed implements ListFeed {
   /** The last run whose storage was lost. */
   #lost: Run | undefined
 
-  constructor(peer: FollowingPeer, prefix: Uint8Array, { cursor = new Uint8Array(0), signal }: FeedOptions) {
+  constructor(peer: FollowingPeer, prefix: Uint8Array, { cursor = new Uint8Array(0), readsRanges = false, signal }: FeedOptions) {
     this.#peer = peer
     this.#prefix = prefix
     this.#signal = signal
+    this.#readsRanges = readsRanges
     this.#cursor = cursor === 'now' ? cursor : decodeCursor(prefix, cursor)
     this.#told = { ...notCurrent, cursor: encodeCursor(prefix, this.#cursor === 'now' ? [] : this.#cursor), isPartial: false }
   }
@@ -115,7 +117,8 @@ class Feed implements ListFeed {
   /** Meanwhile a follower looks for an owner that serves feeds. */
   async *#reread(run: Run): AsyncGenerator<FeedPage, boolean, undefined> {
     const scout = this.#followerOf(run, 'now')
-    const rereading = new Rereading(run, this.#peer.watchers, this.#prefix, this.#cursor === 'now', this.#tell)
+    const first = this.#cursor === 'now' ? 'now' : 'reset'
+    const rereading = new Rereading(run, this.#peer.watchers, this.#prefix, this.#readsRanges ? 'notice' : first, this.#tell)
     this.#releases.push(() => rereading.end())
     for (; this.#goesOn(run) && scout.page?.owner === undefined; await this.#news()) {
       if (scout.page !== undefined) run.protocol.proceed(scout)
@@ -127,7 +130,7 @@ class Feed implements ListFeed {
     return false
   }
 
-  *#say(followed: FollowedPage): Generator<FeedPage> {
+  *#say(followed: Page): Generator<FeedPage> {
     const { items, cursor, reset, isCurrent } = followed
     // A reader that crashes during a reset must not come back with its old cursor.
     if (reset && this.#told.cursor.length > 0) yield* this.#say({ ...notCurrent, cursor: [], isPartial: false })
@@ -140,7 +143,8 @@ class Feed implements ListFeed {
     if (this.#cursor !== 'now' || cursor.length > 0 || isCurrent) this.#cursor = cursor
     this.#told = { ...page, items: [] }
     const isSame = isCurrent === told.isCurrent && page.isPartial === told.isPartial && equalBytes(page.cursor, told.cursor)
-    if (!this.#hasEnded && (items.length > 0 || reset || !isSame || (isCurrent && page.owner !== told.owner))) yield page
+    if (!this.#hasEnded && (items.length > 0 || reset || page.isNotice === true || !isSame || (isCurrent && page.owner !== told.owner)))
+      yield page
   }
 
   #stalled(): FollowedPage {

@@ -14,6 +14,7 @@ import { watchName, type Watched } from '../../protocol/requests/watch-server.ts
 import type { Protocol } from '../engine/protocol.ts'
 import type { Watchers } from '../engine/reporter.ts'
 import type { Run } from '../engine/run.ts'
+import type { FeedPage } from './feed-page.ts'
 
 /** Delays before reading again after a notice: the owners that answer first may not have the change yet. */
 const confirmMs = [100, 1000] as const
@@ -23,6 +24,7 @@ const rereadMs = { poll: 1000, check: 60_000 } as const
 const timeoutMs = 30_000
 
 type Item = FollowedPage['items'][number]
+export type Page = FollowedPage & Pick<FeedPage, 'isNotice'>
 
 export class Rereading {
   readonly #run: Run
@@ -31,18 +33,18 @@ export class Rereading {
   readonly #ended = new AbortController()
   /** What each item that the reader has adds to the check, by the item's key. */
   readonly #checks = new Map<string, { readonly key: Uint8Array; readonly check: number }>()
-  /** What the next read is: the start of a reset, a look at the state that `'now'` means, or a search for changes. */
-  #next: 'reset' | 'now' | 'changes'
+  /** What the next read is: the start of a reset, a look at the state that `'now'` means, a search for changes, or left to the reader. */
+  #next: 'reset' | 'now' | 'changes' | 'notice'
   #pausesMs: number[] = [...confirmMs]
   #isDue = true
   #cancelPause: () => void = () => undefined
 
   /** `tell` is called when {@link pages} has work to do. */
-  constructor(run: Run, watchers: Watchers, prefix: Uint8Array, isFromNow: boolean, tell: () => void) {
+  constructor(run: Run, watchers: Watchers, prefix: Uint8Array, first: 'reset' | 'now' | 'notice', tell: () => void) {
     this.#run = run
     this.#watched = { key: prefix, isList: true }
     this.#tell = tell
-    this.#next = isFromNow ? 'now' : 'reset'
+    this.#next = first
     const name = watchName(this.#watched)
     const noticed = (): void => {
       this.#pausesMs = [...confirmMs]
@@ -64,7 +66,7 @@ export class Rereading {
   }
 
   /** Reads the list if that is due. `undefined` says that the owners did not answer. */
-  async *pages(): AsyncGenerator<FollowedPage | undefined, void, undefined> {
+  async *pages(): AsyncGenerator<Page | undefined, void, undefined> {
     if (!this.#isDue) return
     this.#isDue = false
     this.#cancelPause()
@@ -84,8 +86,12 @@ export class Rereading {
     this.#tell()
   }
 
-  async *#read(): AsyncGenerator<FollowedPage, boolean, undefined> {
+  async *#read(): AsyncGenerator<Page, boolean, undefined> {
     const kind = this.#next
+    if (kind === 'notice') {
+      yield { items: [], cursor: [], reset: false, isPartial: false, isCurrent: true, check: undefined, owner: undefined, isNotice: true }
+      return true
+    }
     const gone = new Map(this.#checks)
     const page = { cursor: [], isPartial: kind === 'reset', isCurrent: kind === 'changes', check: undefined, owner: undefined }
     if (kind !== 'changes') this.#checks.clear()

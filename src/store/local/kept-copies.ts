@@ -37,6 +37,8 @@ interface Entry {
   readonly usedMs: number
   /** Hash of the record, to detect changes. */
   readonly hash: string
+  /** The name of the list that it is found under, as an item or a mark. */
+  readonly list: string | undefined
 }
 
 export class KeptCopies {
@@ -175,7 +177,7 @@ export class KeptCopies {
       return this.forget(key)
     }
     this.#remove(mapKey)
-    this.#add(mapKey, { key, bytes: accounted(key, value), usedMs, hash })
+    this.#add(mapKey, { key, bytes: accounted(key, value), usedMs, hash, list: listOf({ key, hash }) })
     this.#write(mapKey, { key, value })
     this.#evict(this.#bytes - this.#bytesMax)
   }
@@ -277,7 +279,10 @@ export class KeptCopies {
       const key = keyOfRow(row.key).slice()
       const kept = decodeKept(row.value)
       if (kept === undefined) damaged.push(key)
-      else found.push([toMapKey(key), { key, bytes: accounted(key, row.value), usedMs: kept.usedMs, hash: recordHash(kept.record) }])
+      else {
+        const hash = recordHash(kept.record)
+        found.push([toMapKey(key), { key, bytes: accounted(key, row.value), usedMs: kept.usedMs, hash, list: listOf({ key, hash }) }])
+      }
       await breathe()
     }
     const cursors: (readonly [list: Uint8Array, cursor: Uint8Array])[] = []
@@ -309,7 +314,7 @@ export class KeptCopies {
   #add(mapKey: string, entry: Entry): void {
     this.#entries.set(mapKey, entry)
     this.#bytes += entry.bytes
-    const list = listOf(entry)
+    const { list } = entry
     if (list !== undefined) this.#lists.set(list, (this.#lists.get(list) ?? new Map<string, Uint8Array>()).set(mapKey, entry.key))
   }
 
@@ -318,7 +323,7 @@ export class KeptCopies {
     if (entry === undefined) return
     this.#bytes -= entry.bytes
     this.#entries.delete(mapKey)
-    const list = listOf(entry) ?? ''
+    const list = entry.list ?? ''
     const items = this.#lists.get(list)
     items?.delete(mapKey)
     if (items?.size === 0) this.#lists.delete(list)
@@ -353,7 +358,9 @@ export class KeptCopies {
   #evictOne(entry: Entry): void {
     const list = isMark(entry.key) ? partsOf(entry.key)?.[0].subarray(MARKS.length) : undefined
     const items = list === undefined || this.cursor(list) === undefined ? noItems : this.items(list)
-    for (const key of items.values()) this.lose(key)
+    const [anyItem] = items.values()
+    if (anyItem !== undefined) this.distrust(anyItem)
+    for (const key of items.values()) this.forget(key)
     if (list !== undefined) this.keepCursor(list, undefined)
     this.#lost(entry)
     this.#remove(toMapKey(entry.key))
@@ -432,7 +439,7 @@ function listOfItem({ key, hash }: Pick<Entry, 'key' | 'hash'>): Uint8Array | un
 }
 
 /** Name of the list that an item or a mark is found under. */
-function listOf(entry: Entry): string | undefined {
+function listOf(entry: Pick<Entry, 'key' | 'hash'>): string | undefined {
   const list = partsOf(entry.key)?.[0]
   if (list === undefined) return undefined
   return listOfItem(entry) !== undefined || isMark(entry.key) ? toMapKey(list) : undefined

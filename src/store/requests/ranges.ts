@@ -9,6 +9,7 @@ import type { RangeCall } from '../../protocol/requests/range-coordinator.ts'
 import { mustBeMet, type CheckedRange, type CheckedRequestOptions } from '../input/options.ts'
 import type { Reading, Reads } from './reads.ts'
 import type { Run } from '../engine/run.ts'
+import { breather } from '../runtime/breather.ts'
 import type { LocalView } from '../local/local-view.ts'
 import { nextAfter, pageSpan } from '../local/spans.ts'
 import { hasValue, itemOf, type StoredRange } from '../local/stored-view.ts'
@@ -95,7 +96,9 @@ export class Ranges {
       const { entries, isEnd } = joined(range, outcome, { entries: ownItems, isEnd: ownLeft.length <= limit })
       replied = inBoth(replied, outcome.replied)
       if (this.#reads.sourceOf(anyItem) === 'kept') from = 'kept'
+      const breathe = breather(this.#parts.clock)
       for (const [index, entry] of entries.entries()) {
+        await breathe()
         const { key } = entry
         const reading = await this.#reading(entry, outcome, inTime())
         if (isUnknown(reading)) return unmet(reading)

@@ -18,7 +18,7 @@ import type { ListWatch } from './list-watch.ts'
 import { News } from './news.ts'
 import type { KeyPatch } from './patches.ts'
 import { including, WatchReads } from './watch-reads.ts'
-import { firstWaitOf, type WatchedPeer } from './watched-peer.ts'
+import { firstWaitOf, isCutOff, type WatchedPeer } from './watched-peer.ts'
 
 /** The pause between two reads: without a lease, with one, and at the least. */
 const readEveryMs = { unleased: 1000, leased: 60_000, least: 100 } as const
@@ -100,6 +100,7 @@ export class KeyWatch implements Holder {
   }
 
   connectionChanged(): void {
+    if (this.#from === 'kept' && this.#parts.peer.run.connectivity.isOnline) this.#notices.tell()
     this.#tell()
   }
 
@@ -178,9 +179,9 @@ export class KeyWatch implements Holder {
     peer.run.protocol.follow(this.#watched)
     // While this peer is cut off, its kept copy changes only here, and needs no reading.
     const isDue = (): boolean => {
-      const { connectivity, protocol } = peer.run
+      const { protocol } = peer.run
       if (this.#listToRide() !== undefined) return true
-      if (!connectivity.isOnline) return this.#from !== 'kept'
+      if (isCutOff(peer, this.#parts.key)) return this.#from !== 'kept'
       if (absences !== protocol.absences || this.#from === 'kept' || !protocol.isFollowed(this.#watched)) return true
       return clock.monotonicMs() - startMs >= Math.min(readEveryMs.leased, protocol.tombstoneGraceMs / 4)
     }

@@ -15,7 +15,7 @@ import { emptyRecord } from '../../core/versions/record.ts'
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import type { FeedPage, ListFeed } from '../feed/feed-page.ts'
 import { followList } from '../feed/list-feed.ts'
-import { boundsOf, isCovered, isIn, pageSpan, spanOf, type Span } from '../local/spans.ts'
+import { boundsOf, clipped, isCovered, isIn, pageSpan, spanOf, splitAtHole, withSpan, type Span } from '../local/spans.ts'
 import { hasValue } from '../local/stored-view.ts'
 import { inSlices } from '../runtime/breather.ts'
 import type { Doubts } from './doubts.ts'
@@ -72,8 +72,10 @@ export class ListFollower implements Source {
   /** True while the disk has every item that was kept, so that it may get the cursor too. */
   #isKept: () => boolean
   /** During a read that fills a window: the items that it has named, and those that pages have named meanwhile. */
-  #fill: { readonly read: Set<string>; readonly paged: Set<string> } | undefined
+  #fill: { readonly span: Span; readonly read: Set<string>; readonly paged: Set<string> } | undefined
   #isFilling = false
+  /** Followed stretches that must be read again, because owners without a feed have said that something has changed. */
+  #outdated: readonly Span[] = []
   #ownersCheck: number | undefined
   #checkMs: number = checkMs.first
   #cancelReset: (() => void) | undefined
@@ -103,7 +105,7 @@ export class ListFollower implements Source {
   /** Notes the answer to a read. True if it fills a window, and so stands for the feed. */
   isFilledBy(name: string): boolean {
     this.#fill?.read.add(name)
-    return this.#fill?.paged.has(name) === false && !this.#isFollowed(name)
+    return this.#fill !== undefined && isIn(this.#fill.span, name) && !this.#fill.paged.has(name)
   }
 
   /** The windows or their items have changed. */
@@ -166,7 +168,11 @@ export class ListFollower implements Source {
     const { peer, held, signal } = this.#parts
     if (signal.aborted) return
     const ended = new AbortController()
-    const feed = followList(peer, held.list, { cursor: this.isWhole ? this.#cursor : 'now', signal: ended.signal })
+    const feed = followList(peer, held.list, {
+      cursor: this.isWhole ? this.#cursor : 'now',
+      readsRanges: !this.isWhole,
+      signal: ended.signal
+    })
     const attempt: Attempt = { ended, feed, source: undefined, named: undefined }
     this.#attempt = attempt
     for await (const page of feed) {
@@ -184,6 +190,7 @@ export class ListFollower implements Source {
     this.#fill = undefined
     this.#ownersCheck = undefined
     this.held.followed = []
+    this.#outdated = []
     this.#judge()
     this.#setLive(false)
     this.#news.tell()
@@ -231,6 +238,7 @@ export class ListFollower implements Source {
     if (hasSource(page)) attempt.source = { owner: page.owner }
     this.#cursor = page.cursor
     this.#ownersCheck = page.check
+    if (page.isNotice === true) this.#outdated = [this.#all]
     if (this.isWhole) this.#keepCursor(attempt)
   }
 
@@ -288,22 +296,29 @@ export class ListFollower implements Source {
   }
 
   async #fillAll(): Promise<void> {
-    const { peer, signal, lack } = this.#parts
+    const { peer, signal } = this.#parts
     const reads = new WatchReads(peer, signal)
     const ended = new News()
     this.#isFilling = true
     signal.addEventListener('abort', ended.tell)
-    for (let next = lack(); next !== undefined && this.#attempt?.source !== undefined && !this.isWhole; next = lack())
-      if (!(await this.#fillOnce(this.#attempt, reads, next))) await ended.within(peer.run.clock, retryMs)
+    while (this.#attempt?.source !== undefined && !this.isWhole) {
+      const [outdated, ...others] = clipped(this.#outdated, this.held.followed)
+      const next = outdated === undefined ? this.#parts.lack() : { span: outdated, count: Infinity, reverse: false }
+      this.#outdated = others
+      if (next === undefined) break
+      const rest = await this.#fillOnce(this.#attempt, reads, next)
+      if (outdated !== undefined && rest !== undefined) this.#outdated = withSpan(this.#outdated, rest)
+      if (rest === next.span) await ended.within(peer.run.clock, retryMs)
+    }
     signal.removeEventListener('abort', ended.tell)
     this.#isFilling = false
   }
 
-  /** Returns false if the owners have not answered. */
-  async #fillOnce(attempt: Attempt, reads: WatchReads, { span, count, reverse }: Lack): Promise<boolean> {
+  /** Returns what is left of the stretch. That is the very same span if the owners have not answered. */
+  async #fillOnce(attempt: Attempt, reads: WatchReads, { span, count, reverse }: Lack): Promise<Span | undefined> {
     const { peer, held, changed } = this.#parts
     const range = { ...boundsOf(held.list, span), limit: Math.min(count, rangeRowsMax - 1), reverse }
-    const fill = (this.#fill = { read: new Set<string>(), paged: new Set<string>() })
+    const fill = (this.#fill = { span, read: new Set<string>(), paged: new Set<string>() })
     const isEnough = including(attempt.source?.owner)
     // An owner that is cut off from the others still has something to show.
     const found = await reads.range(range, this.isLive ? peer.run.options.r : 1, isEnough)
@@ -311,17 +326,17 @@ export class ListFollower implements Source {
     const read = pageSpan(range, found?.next)
     const isNamed = (name: string): boolean => fill.read.has(name) || fill.paged.has(name)
     if (isRead) await inSlices(peer.run.clock, this.#sweep(read, isNamed), attempt.ended.signal)
-    if (fill !== this.#fill) return true
+    if (fill !== this.#fill) return undefined
     this.#fill = undefined
-    if (!isRead) return false
+    if (!isRead) return span
     held.follow(read)
-    if (isCovered(held.followed, this.#all)) {
+    if (attempt.source?.owner !== undefined && isCovered(held.followed, this.#all)) {
       this.isWhole = true
       this.#keepCursor(attempt)
       this.#judge()
     }
     changed()
-    return true
+    return splitAtHole([read], span, reverse).rest
   }
 
   #guard(): () => boolean {

@@ -7,6 +7,7 @@ import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import type { CheckedRange } from '../input/options.ts'
 import type { Holder } from '../local/local-view.ts'
 import { isIn, spanOf } from '../local/spans.ts'
+import { inSlices } from '../runtime/breather.ts'
 import { Doubts } from './doubts.ts'
 import { HeldList, type Lack } from './held-list.ts'
 import { ListFollower, smallListMax } from './list-follower.ts'
@@ -92,8 +93,7 @@ export class ListWatch implements Holder {
   async reopened(): Promise<void> {
     this.#follower.beginAgain()
     await this.#peer.view.load()
-    for (const { key } of [...this.held.items.all.values()]) this.held.items.refresh(key)
-    for (const key of this.#peer.view.overlay.keys(this.held.list)) this.changed(key)
+    await inSlices(this.#peer.run.clock, this.#refreshAll(), this.#signal)
   }
 
   confirmed(key: Uint8Array): WholeRecord | undefined {
@@ -124,6 +124,11 @@ export class ListWatch implements Holder {
     if (this.#follower.isLive || !this.#isHeld(toMapKey(key))) return
     const add = (record: WholeRecord | undefined): void => record && this.acknowledged(key, record)
     this.#peer.view.stored.replica(key).then(add).catch(this.#failed)
+  }
+
+  *#refreshAll(): Generator<undefined> {
+    for (const key of this.#peer.view.overlay.keys(this.held.list)) this.changed(key)
+    for (const { key } of this.held.items.all.values()) yield void this.held.items.refresh(key)
   }
 
   /** While a stretch is being read, it is not known yet where it ends, so no change of any item may be missed. */

@@ -21,6 +21,7 @@ interface Shared<Watch> {
   readonly watch: Watch
   readonly ended: AbortController
   readonly failure: { error?: unknown }
+  readonly failed: (error: unknown) => void
   readers: number
 }
 
@@ -43,7 +44,7 @@ export class Watches {
     this.#attach()
     const reopened = (): void => {
       this.#attach()
-      for (const { watch } of this.#all()) void watch.reopened()
+      for (const { watch, failed } of this.#all()) watch.reopened().catch(failed)
     }
     peer.run.events.add('storage:reopened', reopened, undefined)
     peer.stopped.addEventListener('abort', () => {
@@ -176,7 +177,7 @@ function share<Watch>(
       ended.abort()
     }
     ended.signal.addEventListener('abort', () => watches.delete(name))
-    shared = { watch: begin(ended.signal, failed), ended, failure, readers: 0 }
+    shared = { watch: begin(ended.signal, failed), ended, failure, failed, readers: 0 }
     watches.set(name, shared)
   }
   shared.readers += 1

@@ -7,6 +7,7 @@
  */
 import { editBugs } from './edit-bugs.ts'
 import { presenceBugs } from './presence-bugs.ts'
+import { viewBugs } from './view-bugs.ts'
 
 export interface PlantedBug {
   readonly name: string
@@ -25,6 +26,7 @@ export interface PlantedBug {
 export const plantedBugs: readonly PlantedBug[] = [
   ...editBugs,
   ...presenceBugs,
+  ...viewBugs,
   // Data types and expiry.
   {
     name: 'upgrades-add-up',

@@ -89,7 +89,7 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'list-evicted-in-part',
     breaks: 'the items of a list stay behind when its cursor is evicted',
     file: 'store/local/kept-copies.ts',
-    find: 'for (const key of items.values()) this.lose(key)',
+    find: 'for (const key of items.values()) this.forget(key)',
     replace: 'for (const key of items.values()) this.distrust(key)',
     foundBy: onDisk
   }

@@ -9,9 +9,8 @@ import type { Collection, LiveEntries } from '../../../src/store/api/collections
 import type { WatchRangeOptions } from '../../../src/store/api/requests.ts'
 import { cursorKey } from '../../../src/store/local/kept-rows.ts'
 import { utf8 } from '../../../src/store/runtime/text.ts'
-import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
+import { ada, addTab, clusterOf, cutOff, holders } from '../../setup/cast.ts'
 
-type Options = Parameters<typeof clusterOf>[1]
 type Notes = Pick<Collection<string>, 'put' | 'delete' | 'live' | 'liveEntry' | 'entries' | 'get'>
 
 const idOf = (number: number): string => `${number}`.padStart(4, '0')
@@ -27,8 +26,8 @@ async function add(cluster: Cluster, from: number, count: number): Promise<void>
 }
 
 /** One server with a list of this many notes, and a device that owns nothing. */
-async function withNotes(count: number, options?: Options): Promise<{ readonly cluster: Cluster; readonly device: PeerId }> {
-  const cluster = await clusterOf(1, options)
+async function withNotes(count: number): Promise<{ readonly cluster: Cluster; readonly device: PeerId }> {
+  const cluster = await clusterOf(1)
   await add(cluster, 0, count)
   return { cluster, device: await addTab(cluster, 0) }
 }
@@ -156,11 +155,13 @@ describe('a live list', () => {
   })
 
   test('does not bring an old value back as a sibling when its item was deleted, reaped and written anew', async () => {
-    const { cluster, device } = await withNotes(1, { tombstoneGraceMs: 60_000 })
+    const cluster = await clusterOf(2, { tombstoneGraceMs: 60_000 })
+    await add(cluster, 0, 1)
+    const device = await addTab(cluster, 0)
     await show(cluster, device)
     await cluster.stop(device)
     await notesAt(cluster, ada, notes => notes.delete(idOf(0)))
-    await cluster.run(200_000)
+    expect(await cluster.runUntil(() => holders(cluster, `notes/${idOf(0)}`).length === 0, 300_000)).toBe(true)
     await notesAt(cluster, ada, notes => notes.put(idOf(0), 'anew'))
     cluster.start(device)
     const counts: number[] = []
@@ -274,6 +275,17 @@ describe('a window', () => {
     }
   })
 
+  test('is read again, and not its whole list, where the owners serve no feed', async () => {
+    const { cluster, device } = await withNotes(200)
+    const whole = await bytesOf(cluster, async () => notesAt(cluster, await addTab(cluster, 0), notes => notes.entries()))
+    cluster.peer(device).ringPeer?.wireVersions.set(ada, 1)
+    const screen = await show(cluster, device, { reverse: true, limit: 2 })
+    const change = (): Promise<unknown> =>
+      notesAt(cluster, ada, notes => Promise.all([notes.put(idOf(200), 'new'), notes.delete(idOf(199))]))
+    expect(await bytesOf(cluster, change)).toBeLessThan(whole / 2)
+    expect([screen.ids(), screen.last().from]).toEqual([[idOf(200), idOf(198)], 'owners'])
+  })
+
   test('has a write that only the followed owner had when it was opened', async () => {
     const cluster = await clusterOf(3)
     await add(cluster, 0, 20)
@@ -321,6 +333,8 @@ test('a live value follows a read that finds its key deleted and reaped, althoug
   await notesAt(cluster, first, notes => notes.delete('tea'))
   await cluster.run(1.5 * tombstoneGraceMs)
   expect(entry.snapshot().value).toBe('half price')
+  // With this owner away, no read of all owners can settle the matter.
+  cluster.crash(stale)
   cluster.heal()
   cluster.peer(device).pause(20_000, 'asleep')
   await cluster.run(30_000)
