@@ -127,17 +127,13 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     this.io.send(to, { type: 'fetched-graves', id, graves: gravesIn(given), last: last ?? noBytes }, 'bulk')
   }
 
-  /**
-   * Takes graves from another peer or from a backup. False if the storage failed. The buried writes go first: a grave that is stored is
-   * not fetched again.
-   */
+  /** Takes graves from another peer or from a backup, and drops the writes that they bury. False if the storage failed. */
   *take(graves: readonly Grave[]): Task<boolean> {
     const { time } = this.parts
     const sound = graves
       .filter(({ record }) => highestStamp(record.context) <= ceilingAt(this.io.now.wallMs))
       .map(grave => ({ ...grave, dugMs: Math.min(grave.dugMs, time.at(this.io.now)) }))
-    if (sound.length === 0) return true
-    return (yield* all(sound, grave => this.#dropBuried(grave))).every(Boolean) && (yield* this.parts.graves.add(sound)) === 'stored'
+    return sound.length === 0 || (yield* this.parts.graves.receive(sound, this.#dropAllBuried(sound)))
   }
 
   /** The tombstones in the graves of a key, as the first owner that answers has them. */
@@ -163,9 +159,15 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     }
   }
 
-  *#dropBuried({ place, record: tombstone }: Grave): Task<boolean> {
-    const rows = yield* this.io.scan({ prefix: concatBytes(prefixes.index, place), limit: 1 })
-    const [key] = indexedKeys(rows ?? [])
+  /** The index tells the key at a position, except while the key's first row is on its way to the disk. */
+  *#dropAllBuried(graves: readonly Grave[]): Task<boolean> {
+    const underWay = new Map(this.parts.replica.keysUnderWay().map(key => [toMapKey(positionOf(key)), key]))
+    return (yield* all(graves, grave => this.#dropBuried(grave, underWay.get(toMapKey(grave.place))))).every(Boolean)
+  }
+
+  *#dropBuried({ place, record: tombstone }: Grave, known: Uint8Array | undefined): Task<boolean> {
+    const rows = known === undefined ? yield* this.io.scan({ prefix: concatBytes(prefixes.index, place), limit: 1 }) : []
+    const [key = known] = indexedKeys(rows ?? [])
     if (key === undefined) return rows !== undefined
     return yield* this.parts.replica.update(key, row => {
       const record = row && withoutBuried(row.record, [tombstone])

@@ -58,6 +58,8 @@ export class Graves extends Machine<GravesParts> {
   readonly #found = new RecentMap<string, readonly StoredRecord[]>(foundMax)
   /** Reads under way. One whose entry is gone has been overtaken by a new grave. */
   readonly #reading = new Map<string, object>()
+  /** Graves from other peers that are not stored yet, by position. */
+  readonly #arriving = new Set<ReadonlyMap<string, readonly Grave[]>>()
   /** One change at a time, so that the sums match the rows. */
   readonly #changing = new Semaphore(1)
 
@@ -81,13 +83,23 @@ export class Graves extends Machine<GravesParts> {
 
   /** The tombstones in the graves of a key. After `'wait'`, the replica's operations are resumed once they are known. */
   of(key: Uint8Array): readonly StoredRecord[] | 'wait' {
-    if (this.isCounted && this.#places.size === 0) return none
-    const place = positionOf(key)
-    if (this.isCounted && !this.#places.has(bitsOf(place))) return none
-    const name = toMapKey(place)
-    const found = this.#found.get(name)
-    if (found === undefined && !this.#reading.has(name)) spawn(this.#read(place, name))
-    return found ?? 'wait'
+    const stored = this.#storedOf(key)
+    if (stored === 'wait' || this.#arriving.size === 0) return stored
+    const name = toMapKey(positionOf(key))
+    return [...stored, ...[...this.#arriving].flatMap(byPlace => byPlace.get(name) ?? []).map(({ record }) => record)]
+  }
+
+  /**
+   * Takes graves that other peers have dug. They count for arriving writes at once, and are stored when `dropBuried` has succeeded: a grave
+   * that is stored is not fetched again. False if the storage failed.
+   */
+  *receive(graves: readonly Grave[], dropBuried: Task<boolean>): Task<boolean> {
+    const byPlace = new Map<string, readonly Grave[]>()
+    for (const grave of graves) byPlace.set(toMapKey(grave.place), [...(byPlace.get(toMapKey(grave.place)) ?? []), grave])
+    this.#arriving.add(byPlace)
+    const isStored = (yield* dropBuried) && (yield* this.add(graves)) === 'stored'
+    this.#arriving.delete(byPlace)
+    return isStored
   }
 
   /** Stores those graves that are new here, and not older than those that were forgotten. */
@@ -98,6 +110,16 @@ export class Graves extends Machine<GravesParts> {
   /** Drops the graves of a partition, if they still have this sum. */
   drop(partition: number, sum: number): Task {
     return this.#changing.run(this.#drop(partition, sum))
+  }
+
+  #storedOf(key: Uint8Array): readonly StoredRecord[] | 'wait' {
+    if (this.isCounted && this.#places.size === 0) return none
+    const place = positionOf(key)
+    if (this.isCounted && !this.#places.has(bitsOf(place))) return none
+    const name = toMapKey(place)
+    const found = this.#found.get(name)
+    if (found === undefined && !this.#reading.has(name)) spawn(this.#read(place, name))
+    return found ?? 'wait'
   }
 
   *#read(place: Position, name: string): Task {

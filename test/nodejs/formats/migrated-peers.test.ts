@@ -1,7 +1,7 @@
 /** Real peers on storages that the first release wrote. */
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { asContext, filesystemStorage, json, memoryStorage, type Peer, type PeerOptions, type Storage } from '../../../src/entry/nodejs.ts'
 import { repairData } from '../../../src/platforms/nodejs/nodejs-repair.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
@@ -203,5 +203,27 @@ describe('five peers, one of which had missed writes and deletes', () => {
     await first.put(['cart', '1'], (await first.get(['cart', '1'])).context, '["third"]')
     await upgrade(fixture.cluster.at(-1) as DumpedPeer)
     await expectAgreement(peers, (id, isPlain) => (isPlain || id > 1 ? valueOf(id) : [undefined, '["third"]'][id]))
+  })
+
+  // It waits for the shortest grace period that there is.
+  test('of which one is upgraded later than the grace period bring back nothing either', { ...long, timeout: 240_000 }, async () => {
+    const peers: Peer[] = []
+    const upgrade = async (dumped: DumpedPeer): Promise<void> =>
+      void peers.push(await start(await diskOf(dumped), { join: peers.slice(0, 1).map(addressOf), tombstoneGraceMs: 60_000 }))
+    const late = fixture.cluster.at(-1) as DumpedPeer
+    for (const dumped of fixture.cluster.slice(0, -1)) await upgrade(dumped)
+    const [first] = peers as [Peer]
+    await until(() => peers.every(peer => reachableMembers(peer) === peers.length))
+    await first.evict(late.peerId, { force: true })
+    const written = keys.flatMap(({ id, key }) => (valueOf(id) === undefined ? [] : [key]))
+    for (const key of written) await eventually(async () => expect(await textsOf(first, key)).not.toEqual([]))
+    for (const key of written) await first.delete(key, (await first.get(key)).context)
+    const siblingsAt = async (peer: Peer): Promise<number> =>
+      (await Promise.all(written.map(key => peer.get(key)))).flatMap(({ siblings }) => siblings).length
+    await vi.waitFor(() => expect(peers.map(peer => peer.status().keys)).toEqual(peers.map(() => 0)), { timeout: 150_000, interval: 500 })
+    await upgrade(late)
+    await until(() => peers.every(peer => reachableMembers(peer) === peers.length && peer.members().every(({ status }) => status === 'up')))
+    await until(() => peers.every(peer => peer.status().keys === 0))
+    expect(await Promise.all(peers.map(siblingsAt))).toEqual(peers.map(() => 0))
   })
 })

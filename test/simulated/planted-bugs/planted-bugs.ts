@@ -5,6 +5,7 @@
  * Some bugs are left to `test/simulated/scenarios`, because few seeds reach them: a hint counts although its write failed; one damaged row causes the
  * loss of others; a copy whose actor was truncated restarts its counter; epochs are leased twice.
  */
+import { absenceBugs } from './absence-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
 import { presenceBugs } from './presence-bugs.ts'
 import { viewBugs } from './view-bugs.ts'
@@ -24,6 +25,7 @@ export interface PlantedBug {
 }
 
 export const plantedBugs: readonly PlantedBug[] = [
+  ...absenceBugs,
   ...editBugs,
   ...presenceBugs,
   ...viewBugs,
