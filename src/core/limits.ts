@@ -112,6 +112,8 @@ export const feedLeaseBytes: number = 512 * 1024
 export const feedRequestsMax = 4096
 /** Places in logs at which an owner remembers that a reader will go on; for a forgotten one it searches the log again. */
 export const feedPlacesMax = 1024
+/** Pages of resets that an owner keeps packed for further readers; a forgotten one is read again. */
+export const feedResetPagesMax = 64
 /** Lists of which an owner keeps a log; past it the log of the least recently followed goes, and its readers are reset. */
 export const loggedListsMax = 65_536
 /** Changes that a log keeps at least, or as many as its list has items. A reader that is further behind is reset. */

@@ -337,7 +337,7 @@ export class RingPeer implements Routing {
     this.absence.met(peer, greeting?.timeMs)
     this.recognition.connected(peer, greeting?.member)
     this.detector.connected(peer)
-    this.followers.review()
+    for (const feeds of [this.livePages, this.followers]) feeds.review()
     this.rooms.review(peer)
   }
 

@@ -191,7 +191,7 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     type: fc.constant('list-page'),
     id,
     status,
-    isCutOff: fc.boolean(),
+    mayLag: fc.boolean(),
     from: fc.nat(),
     state: someState,
     items,

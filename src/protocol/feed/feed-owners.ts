@@ -4,7 +4,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { readBytesMax } from '../../core/limits.ts'
 import { isAtHand, siblingsFrom, toldWhole, withValues } from '../../core/versions/record-values.ts'
 import { emptyRecord, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
-import { Machine, type Io } from '../machine/io.ts'
+import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { Task } from '../machine/task.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import { ownersInBoth } from '../membership/rings.ts'
@@ -16,8 +16,11 @@ import { unpackItems } from './page-items.ts'
 
 /** The wire version that added feeds. */
 const feedVersion = 2
-/** An owner counts a list before its first answer. So it gets twice as long after each silence, up to this. */
-const workMsMax = 30_000
+/**
+ * Time for an owner's answer. An owner counts a list before its first one, and may serve a crowd. To ask again would only add to its work,
+ * so it gets long, and twice as long after each silence. One that has died is found much sooner by the failure detector.
+ */
+const workMs = { least: 5000, most: 60_000 } as const
 
 /** An owner's answer, with all values. It has no `state` if the owner has had none of the cursor's states. */
 export interface OwnersPage extends Omit<MessageOf<'list-page'>, 'items'> {
@@ -33,15 +36,14 @@ export interface FeedOwnersParts {
   readonly gate: { readonly isClient: boolean }
   readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
   readonly rpc: Rpc
-  readonly detector: Pick<FailureDetector, 'missed' | 'ping'>
+  readonly detector: Pick<FailureDetector, 'missed' | 'ping' | 'times'>
   readonly wireVersions: WireVersions
 }
 
 export class FeedOwners extends Machine<FeedOwnersParts> {
   readonly #prefix: Uint8Array
   readonly #partition: number
-  #workMs: number = waits.replyMs
-  #dialAtMs = 0
+  #workMs: number = workMs.least
 
   constructor(parts: FeedOwnersParts, prefix: Uint8Array) {
     super(parts)
@@ -54,14 +56,18 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
    * before it is acknowledged. Among its equals, this peer takes itself, and a client its gateway.
    */
   inOrder(preferred?: PeerId): readonly PeerId[] {
-    const { routing, gate, neighbourhood } = this.parts
-    const isFar = (peer: PeerId): boolean => (gate.isClient ? neighbourhood.isBehindGateway(peer) : peer !== routing.self)
-    const rank = (peer: PeerId): number =>
-      peer === preferred ? 0 : 1 + 4 * Number(routing.isJoining(peer)) + 2 * Number(!routing.isDurable(peer)) + Number(isFar(peer))
-    this.#dialDistant()
-    return this.#reachable()
-      .filter(peer => this.#versionOf(peer) >= feedVersion)
-      .sort((a, b) => rank(a) - rank(b))
+    return this.#ranked(preferred).filter(peer => this.#versionOf(peer) >= feedVersion)
+  }
+
+  /** Only a connection tells whether a distant owner serves feeds. Opens one to the best owner that is not in `except`, and returns it. */
+  dial(except: ReadonlySet<PeerId>): PeerId | undefined {
+    const owner = this.#ranked().find(peer => this.isUnconnected(peer) && !except.has(peer))
+    if (owner !== undefined) this.parts.detector.ping(owner)
+    return owner
+  }
+
+  isUnconnected(peer: PeerId): boolean {
+    return this.parts.routing.isReachable(peer) && this.#versionOf(peer) === 0
   }
 
   has(peer: PeerId): boolean {
@@ -112,14 +118,22 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
     // The owner may have gone since it was chosen, and come back as an older release.
     if (!this.has(owner)) return undefined
     const sentAtMs = this.nowMs
+    const overdue = new Timer(this.io, () => this.parts.detector.missed(owner, sentAtMs))
+    overdue.at(this.parts.detector.times.dueMs(owner, sentAtMs, waits.replyMs))
     const reply = yield* this.parts.rpc.call(owner, request, replyType, this.#workMs)
-    if (typeof reply !== 'string') {
-      this.#workMs = Math.max(this.#workMs / 2, waits.replyMs)
-      return (reply as MessageOf<'list-page' | 'fetched'>).status === 'ok' ? reply : undefined
-    }
-    if (reply === 'silent') this.#workMs = Math.min(2 * this.#workMs, workMsMax)
-    this.parts.detector.missed(owner, sentAtMs)
-    return undefined
+    overdue.stop()
+    const isSilent = reply === 'silent' && this.has(owner)
+    if (isSilent) this.parts.detector.missed(owner, this.nowMs)
+    this.#workMs = Math.min(Math.max(this.#workMs * (isSilent ? 2 : 0.5), workMs.least), workMs.most)
+    return typeof reply !== 'string' && (reply as MessageOf<'list-page' | 'fetched'>).status === 'ok' ? reply : undefined
+  }
+
+  #ranked(preferred?: PeerId): readonly PeerId[] {
+    const { routing, gate, neighbourhood } = this.parts
+    const isFar = (peer: PeerId): boolean => (gate.isClient ? neighbourhood.isBehindGateway(peer) : peer !== routing.self)
+    const rank = (peer: PeerId): number =>
+      peer === preferred ? 0 : 1 + 4 * Number(routing.isJoining(peer)) + 2 * Number(!routing.isDurable(peer)) + Number(isFar(peer))
+    return this.#reachable().sort((a, b) => rank(a) - rank(b))
   }
 
   #reachable(): PeerId[] {
@@ -130,14 +144,6 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
   /** 0 without a connection. */
   #versionOf(peer: PeerId): number {
     return peer === this.parts.routing.self ? feedVersion : (this.parts.wireVersions.get(peer) ?? 0)
-  }
-
-  /** Only a connection tells whether a distant owner serves feeds. A ping opens one. */
-  #dialDistant(): void {
-    const distant = this.#reachable().filter(peer => this.#versionOf(peer) === 0)
-    if (distant.length === 0 || this.nowMs < this.#dialAtMs) return
-    this.#dialAtMs = this.nowMs + waits.replyMs
-    for (const peer of distant) this.parts.detector.ping(peer)
   }
 }
 

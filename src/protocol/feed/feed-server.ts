@@ -7,7 +7,15 @@
 import { concatBytes, toMapKey } from '../../core/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { feedItemsMax, feedPageBytes, feedPlacesMax, feedRequestsMax, rangeScansMax, scanPageBytes } from '../../core/limits.ts'
+import {
+  feedItemsMax,
+  feedPageBytes,
+  feedPlacesMax,
+  feedRequestsMax,
+  feedResetPagesMax,
+  rangeScansMax,
+  scanPageBytes
+} from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { sizesOnly } from '../../core/versions/record-values.ts'
 import { emptyRecord, isDeleted, valueBytes } from '../../core/versions/record.ts'
@@ -24,11 +32,11 @@ import { noListPage } from '../wire/refusals.ts'
 import type { Cursor } from './cursor.ts'
 import type { ListLog, ListLogs } from './list-logs.ts'
 import { minus, plus } from './list-sums.ts'
-import { copiesIn, isLastPage } from './list-tally.ts'
+import { copiesIn, isLastPage, type ListTally } from './list-tally.ts'
 import type { LivePages } from './live-pages.ts'
 import { changeKey, changeOf, changesPrefix } from './log-rows.ts'
-import { bytesOfItem, packItems } from './page-items.ts'
-import { isCutOff, servesFeed, type StandingParts } from './standing.ts'
+import { bytesOfItem, noItems, packItems } from './page-items.ts'
+import { mayLag, servesFeed, type StandingParts } from './standing.ts'
 
 /** Larger replies take the bulk lane. */
 const requestBytesMax = 64 * 1024
@@ -45,9 +53,19 @@ type Answer = Partial<Omit<MessageOf<'list-page'>, 'type' | 'id'>>
 
 /** Items, and how far they bring a reader: to a place in the log, or in a reset to the item `last`. */
 interface Found {
-  readonly items: readonly KeyCopy[]
+  /** Packed. */
+  readonly items: Uint8Array
   readonly place: Place
   readonly last?: Uint8Array | undefined
+}
+
+type ResetPage = Omit<Found, 'place'>
+
+/** A page, and how far its list had got when the page was begun. */
+interface KeptPage {
+  readonly page: ResetPage
+  readonly tally: ListTally | undefined
+  readonly changes: number | undefined
 }
 
 export interface FeedServerParts extends StandingParts {
@@ -64,6 +82,8 @@ export class FeedServer extends Machine<FeedServerParts> {
   readonly #reads = new Semaphore(rangeScansMax)
   /** Where recent pages ended, by list and sum. Without this, each page of a long catch-up would walk back through the log again. */
   readonly #places = new RecentMap<string, Place>(feedPlacesMax)
+  /** By list and the item that they begin after. */
+  readonly #resetPages = new RecentMap<string, KeptPage>(feedResetPagesMax)
 
   follow(from: PeerId, request: Request): void {
     if (request.task === 'end') return this.parts.livePages.release(request.list, from)
@@ -96,7 +116,7 @@ export class FeedServer extends Machine<FeedServerParts> {
     if (!gate.mayList(from, log.prefix)) return 'forbidden'
     // A row that turned out to be damaged is in the sum, and not in the page.
     if (found === 'failed' || log.tally !== tally) return 'failed'
-    const standing = { isCutOff: isCutOff(routing, partition) }
+    const standing = { mayLag: mayLag(this.parts, log) }
     if (typeof start === 'string' || found === 'unknown') return standing
     const { place, items, last } = found
     const isEnd = last === undefined && place.sum === present.sum && place.number === present.number
@@ -104,12 +124,12 @@ export class FeedServer extends Machine<FeedServerParts> {
     if (last === undefined && place.number === present.number) this.#places.take(`${log.name}/${start.sum}`)
     else this.#places.set(`${log.name}/${place.sum}`, place)
     const state = { sum: place.sum, atMs: isEnd ? present.atMs : place.atMs }
-    return { ...standing, from: start.sum, state, items: packItems(log.prefix, items), last, ...(isEnd && { isEnd, version, check }) }
+    return { ...standing, from: start.sum, state, items, last, ...(isEnd && { isEnd, version, check }) }
   }
 
   *#page(log: ListLog, { task, after }: Request, start: Place, present: Place): Task<Found | 'failed'> {
-    if (task === 'read') return yield* this.#reads.run(this.#itemsAfter(log, after, start))
-    if (task === 'compare' || start.number === present.number) return { items: [], place: start }
+    if (task === 'read') return yield* this.#reads.run(this.#resetPage(log, after, start))
+    if (task === 'compare' || start.number === present.number) return { items: noItems, place: start }
     return yield* this.#reads.run(this.#changesAfter(log, start, present))
   }
 
@@ -148,7 +168,7 @@ export class FeedServer extends Machine<FeedServerParts> {
     const items = new Set<KeyCopy>()
     let [place, bytes] = [start, 0]
     for (const [index, { item, number, atMs, added }] of changes.entries()) {
-      if (bytes >= feedPageBytes) return { items: [...items], place }
+      if (bytes >= feedPageBytes) return { items: packItems(prefix, [...items]), place }
       if (item.length > 0 && !loaded.has(toMapKey(item))) {
         const next = changes.slice(index, index + fewRows).filter(change => change.item.length > 0 && !loaded.has(toMapKey(change.item)))
         if ((yield* all(next, change => this.#load(prefix, change.item, loaded))).includes(false)) return 'failed'
@@ -158,7 +178,7 @@ export class FeedServer extends Machine<FeedServerParts> {
       if (copy !== undefined) items.add(copy)
       place = { sum: plus(place.sum, added), number, atMs: Math.max(Math.min(atMs, present.atMs), place.atMs) }
     }
-    return { items: [...items], place: rows.length < feedItemsMax ? { ...place, number: present.number } : place }
+    return { items: packItems(prefix, [...items]), place: rows.length < feedItemsMax ? { ...place, number: present.number } : place }
   }
 
   *#load(prefix: Uint8Array, item: Uint8Array, loaded: Map<string, KeyCopy>): Task<boolean> {
@@ -168,8 +188,20 @@ export class FeedServer extends Machine<FeedServerParts> {
     return row !== 'failed'
   }
 
+  /** A crowd that comes at once is sent the same bytes, for as long as the list stays as it is. */
+  *#resetPage(log: ListLog, after: Uint8Array | undefined, place: Place): Task<Found | 'failed'> {
+    const { tally } = log
+    const [name, changes] = [`${log.name}/${after === undefined ? '' : toMapKey(after)}`, tally?.changes]
+    const known = this.#resetPages.get(name)
+    if (known !== undefined && known.tally === tally && known.changes === changes) return { ...known.page, place }
+    const page = yield* this.#itemsAfter(log, after)
+    if (page === 'failed') return page
+    this.#resetPages.set(name, { page, tally, changes })
+    return { ...page, place }
+  }
+
   /** A page of a reset. It has no tombstones: a list that is used as a log has far more of those than items. */
-  *#itemsAfter({ prefix }: ListLog, item: Uint8Array | undefined, place: Place): Task<Found | 'failed'> {
+  *#itemsAfter({ prefix }: ListLog, item: Uint8Array | undefined): Task<ResetPage | 'failed'> {
     const after = rowKey(item === undefined ? prefix : concatBytes(prefix, item))
     const rows = yield* this.io.scan({ prefix: rowKey(prefix), after, limit: feedItemsMax, bytesMax: scanPageBytes })
     if (rows === undefined) return 'failed'
@@ -182,9 +214,9 @@ export class FeedServer extends Machine<FeedServerParts> {
       }
       const isLast = row === rows.at(-1)
       if (isLast ? !isLastPage(rows, feedItemsMax, scanPageBytes) : bytes >= feedPageBytes)
-        return { items, place, last: row.key.subarray(1 + prefix.length) }
+        return { items: packItems(prefix, items), last: row.key.slice(1 + prefix.length) }
     }
-    return { items, place }
+    return { items: packItems(prefix, items) }
   }
 }
 

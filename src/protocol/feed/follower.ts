@@ -20,6 +20,8 @@ import { bytesOfItem } from './page-items.ts'
 const followMs = {
   /** Time until the lease is renewed. */
   renew: watchMsMax / 3,
+  /** How long a distant owner is given to connect, before the next one is dialled. */
+  dial: 2000,
   /** Time until a reader without a lease asks again. */
   poll: 1000,
   /** Bounds of the pause after no owner has answered. It doubles each time. */
@@ -28,8 +30,6 @@ const followMs = {
   /** From this pause on, owners that serve no feed are better than none. */
   oldOwners: 400
 } as const
-/** How often another owner is asked whether it is ahead, and how long the followed one may then take to get there too. */
-const compareMs = { every: 60_000, lag: 1000 } as const
 
 /** `store/feed/feed-page.ts` says what the fields mean. */
 export interface FollowedPage {
@@ -79,9 +79,6 @@ export class Follower extends Machine<FollowerParts> {
   /** The owner to ask first. */
   #preferred: PeerId | undefined
   #live: LivePage | undefined
-  /** The other owners that have been asked to compare, and so keep a log. The one whose turn is next comes first. */
-  readonly #compared = new Set<PeerId>()
-  #compareAtMs = 0
   #mustAsk = false
   #hasNews = false
   #hasEnded = false
@@ -96,7 +93,7 @@ export class Follower extends Machine<FollowerParts> {
   }
 
   start(): void {
-    this.#spawn(this.#run())
+    spawn(this.#run(), undefined, () => this.#hasEnded)
   }
 
   end(): void {
@@ -118,7 +115,6 @@ export class Follower extends Machine<FollowerParts> {
 
   /** The owner has lost the lease with the connection. */
   disconnected(peer: PeerId): void {
-    this.#compared.delete(peer)
     if (peer !== this.owner) return
     this.#mustAsk = true
     this.wake()
@@ -146,7 +142,7 @@ export class Follower extends Machine<FollowerParts> {
       }
       retryMs = followMs.retryMin
       // An owner that may miss writes is followed only until a better one answers.
-      this.#preferred = answer.isCutOff || !this.parts.routing.isDurable(answer.owner) ? undefined : answer.owner
+      this.#preferred = answer.mayLag || !this.parts.routing.isDurable(answer.owner) ? undefined : answer.owner
       const isCurrent = answer.isEnd && this.#isTrusted(answer)
       yield* this.#take(answer, isCurrent)
       if (answer.isEnd) yield* this.#listen(answer, isCurrent)
@@ -154,12 +150,14 @@ export class Follower extends Machine<FollowerParts> {
     }
   }
 
-  /** Asks one owner after the other. The first that is not cut off, and can resume the cursor, is followed. A reset is the last resort. */
+  /** Asks one owner after the other. The first that does not lag, and can resume the cursor, is followed. A reset is the last resort. */
   *#askOwners(): Task<OwnersPage | undefined> {
     const answers: OwnersPage[] = []
-    for (const owner of this.#owners.inOrder(this.#preferred)) {
+    const [asked, dialled] = [new Set<PeerId>(), new Set<PeerId>()]
+    for (let owner = yield* this.#nextOwner(asked, dialled); owner !== undefined; owner = yield* this.#nextOwner(asked, dialled)) {
+      asked.add(owner)
       const answer = yield* this.#ask(owner, this.#cursor)
-      if (answer?.state !== undefined && !answer.isCutOff) return answer
+      if (answer?.state !== undefined && !answer.mayLag) return answer
       if (answer !== undefined) answers.push(answer)
     }
     const newest = this.#cursor[0]?.sum
@@ -167,13 +165,27 @@ export class Follower extends Machine<FollowerParts> {
     const usable = answers.filter(
       answer => this.#isTrusted(answer) || (answer.state !== undefined && answer.from === (newest ?? answer.from))
     )
-    const best = usable.find(({ isCutOff }) => !isCutOff) ?? usable.find(({ state }) => state !== undefined) ?? usable[0]
+    const best = usable.find(({ mayLag }) => !mayLag) ?? usable.find(({ state }) => state !== undefined) ?? usable[0]
     if (best === undefined) return undefined
     if (best.state === undefined) return yield* this.#ask(best.owner, [])
     // Its live pages were not taken while other owners were asked.
     if (best.owner === this.owner) return best
     const again = yield* this.#ask(best.owner, this.#cursor)
     return again?.from === best.from || newest === undefined ? again : undefined
+  }
+
+  /** Distant owners are dialled only when no connected one is left to ask. */
+  *#nextOwner(asked: ReadonlySet<PeerId>, dialled: Set<PeerId>): Task<PeerId | undefined> {
+    const connected = (): PeerId | undefined => this.#owners.inOrder(this.#preferred).find(peer => !asked.has(peer))
+    while (connected() === undefined) {
+      const distant = this.#owners.dial(dialled)
+      if (distant === undefined) return undefined
+      dialled.add(distant)
+      const untilMs = this.nowMs + followMs.dial
+      yield* this.#hand({ owner: undefined })
+      while (this.nowMs < untilMs && this.#owners.isUnconnected(distant) && connected() === undefined) yield* this.#news(untilMs)
+    }
+    return connected()
   }
 
   *#ask(owner: PeerId, cursor: Cursor): Task<OwnersPage | undefined> {
@@ -185,8 +197,8 @@ export class Follower extends Machine<FollowerParts> {
     return answer === undefined || (cursor.length === 0 && answer.state === undefined) ? undefined : answer
   }
 
-  #isTrusted({ isCutOff }: OwnersPage): boolean {
-    return !isCutOff || this.following.isOneOwnerEnough()
+  #isTrusted({ mayLag }: OwnersPage): boolean {
+    return !mayLag || this.following.isOneOwnerEnough()
   }
 
   *#take({ from, state, items, last, isReset, isEnd, check }: OwnersPage, isCurrent: boolean): Task {
@@ -212,15 +224,14 @@ export class Follower extends Machine<FollowerParts> {
 
   /** Hands out the owner's live pages. It returns when the owners must be asked again. */
   *#listen(answer: OwnersPage, isCurrent: boolean): Task {
-    const { owner, version: first, isCutOff } = answer
+    const { owner, version: first, mayLag } = answer
     const renewAtMs = this.nowMs + (first === 0 ? followMs.poll : followMs.renew)
     const owners = this.#owners.inOrder().join()
     for (let version = first; !this.#mustAsk && this.nowMs < renewAtMs && this.#owners.has(owner);) {
-      if (isCutOff && (this.#owners.inOrder().join() !== owners || this.#isTrusted(answer) !== isCurrent)) return
-      this.#compareOthers(owner)
+      if (mayLag && (this.#owners.inOrder().join() !== owners || this.#isTrusted(answer) !== isCurrent)) return
       const live = this.#live
       this.#live = undefined
-      if (live === undefined || live.version <= version) yield* this.#news(Math.min(renewAtMs, this.#compareAtMs))
+      if (live === undefined || live.version <= version) yield* this.#news(renewAtMs)
       else {
         const items = live.items.flatMap(({ key, record }) => (isWhole(record) ? [{ key, record }] : []))
         if (live.state === undefined || live.after > version || items.length < live.items.length) return
@@ -229,32 +240,6 @@ export class Follower extends Machine<FollowerParts> {
         yield* this.#hand({ items, isCurrent, check: live.check })
       }
     }
-  }
-
-  /** Each other owner is asked once, so that it keeps a log and can take over. Then they take turns, in case the followed one lags. */
-  #compareOthers(owner: PeerId): void {
-    for (const peer of this.#compared) if (peer === owner || !this.#owners.has(peer)) this.#compared.delete(peer)
-    if (this.nowMs >= this.#compareAtMs) {
-      this.#compareAtMs = this.nowMs + compareMs.every
-      const [next] = this.#compared
-      if (next !== undefined) this.#compared.delete(next)
-    }
-    for (const other of this.#owners.inOrder()) {
-      if (other === owner || this.#compared.has(other)) continue
-      this.#compared.add(other)
-      this.#spawn(this.#compare(other))
-    }
-  }
-
-  *#compare(other: PeerId): Task {
-    const cursor = this.#cursor.slice(0, 1)
-    const answer = yield* this.#owners.ask(other, { task: 'compare', cursor, after: undefined })
-    if (answer?.state === undefined || answer.isEnd || answer.isCutOff) return
-    yield* this.io.sleep(compareMs.lag)
-    if (this.#cursor[0]?.sum !== cursor[0]?.sum) return
-    this.#preferred = other
-    this.#mustAsk = true
-    this.wake()
   }
 
   #noteOldOwners(areOld: boolean): void {
@@ -289,10 +274,6 @@ export class Follower extends Machine<FollowerParts> {
     if (resume?.at !== at) return
     this.#resume = undefined
     resume.run()
-  }
-
-  #spawn(task: Task): void {
-    spawn(task, undefined, () => this.#hasEnded)
   }
 }
 

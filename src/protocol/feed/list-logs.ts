@@ -6,6 +6,7 @@
  * which leaves the sum as it was. It takes a grace period. So after a long break, no state counts as older than the end of that break.
  */
 import { toMapKey } from '../../core/bytes.ts'
+import type { PeerId } from '../../core/identifiers.ts'
 import { epochLeaseSize, loggedListsMax, logMsMax, logRowsMin, rangeScansMax, scanPageRows } from '../../core/limits.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import { isDeleted, type StoredRecord } from '../../core/versions/record.ts'
@@ -44,6 +45,8 @@ export class ListLog {
   tally: ListTally | undefined
   /** Rows that may be added until the log is cut. The length of a stored log is unknown, so the first change of a run cuts it. */
   room = 0
+  /** Another owner has had this sum, and more changes since. */
+  lag: { readonly sum: number; readonly behind: PeerId; readonly untilMs: number } | undefined
 
   constructor(prefix: Uint8Array, partition: number, head: LogHead) {
     this.prefix = prefix.slice()

@@ -26,6 +26,8 @@ export class ListTally {
   sum = 0
   check = 0
   items = 0
+  /** Changes since the count began. */
+  changes = 0
   #state: 'counting' | 'counted' | 'failed' = 'counting'
   readonly #waiting: (() => void)[] = []
   /** The last key that has been counted, by `toMapKey`. */
@@ -54,6 +56,7 @@ export class ListTally {
 
   /** A change of an item has become durable. */
   changed(key: Uint8Array, before: StoredRecord | undefined, after: StoredRecord | undefined): void {
+    this.changes += 1
     if (this.#state === 'counting' && toMapKey(key) > this.#reached) this.#changed.set(toMapKey(key), [key, after])
     else this.#replace(key, before, after)
   }

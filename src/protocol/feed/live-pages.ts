@@ -13,12 +13,11 @@ import { isWhole } from '../../core/versions/record-values.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import type { Gate } from '../access/gate.ts'
 import { Machine, Timer } from '../machine/io.ts'
-import type { ClusterTime } from '../membership/cluster-time.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
-import type { WireVersions } from '../wire/versions.ts'
+import { CoOwners, type CoOwnersParts } from './co-owners.ts'
 import type { ListLog } from './list-logs.ts'
 import { bytesOfItem, noItems, packItems } from './page-items.ts'
-import { isCutOff, servesFeed, type StandingParts } from './standing.ts'
+import { mayLag, servesFeed, type StandingParts } from './standing.ts'
 
 /** Least time between two pages of a list. */
 const pageEveryMs = 100
@@ -35,17 +34,17 @@ interface LiveList {
   readonly changed: Map<string, KeyCopy>
   readonly nextPage: Timer
   readonly expiry: Timer
-  readonly wasCutOff: boolean
+  readonly coOwners: CoOwners
+  /** What the watchers were told of this owner. */
+  readonly mayLag: boolean
   bytes: number
   version: number
   sentVersion: number
   sentAtMs: number
 }
 
-export interface LivePagesParts extends StandingParts {
+export interface LivePagesParts extends StandingParts, CoOwnersParts {
   readonly gate: Gate
-  readonly time: ClusterTime
-  readonly wireVersions: WireVersions
 }
 
 export class LivePages extends Machine<LivePagesParts> {
@@ -88,12 +87,18 @@ export class LivePages extends Machine<LivePagesParts> {
 
   /** The ring has changed, or who can be reached. Watchers may now have a better owner than this one. */
   review(): void {
-    for (const { log, wasCutOff } of this.#lists.values())
-      if (!servesFeed(this.parts, log.partition) || isCutOff(this.parts.routing, log.partition) !== wasCutOff) this.interrupt(log)
+    for (const live of this.#lists.values()) {
+      if (this.#standsAsTold(live)) live.coOwners.review()
+      else this.interrupt(live.log)
+    }
   }
 
   disconnected(peer: PeerId): void {
     for (const live of this.#lists.values()) this.#release(live, peer)
+  }
+
+  #standsAsTold({ log, mayLag: told }: LiveList): boolean {
+    return servesFeed(this.parts, log.partition) && mayLag(this.parts, log) === told
   }
 
   #begin(log: ListLog): LiveList {
@@ -107,7 +112,8 @@ export class LivePages extends Machine<LivePagesParts> {
         live.expiry.after(watchMsMax)
         for (const [peer, { untilMs }] of live.leases) if (untilMs <= this.nowMs) this.#release(live, peer)
       }),
-      wasCutOff: isCutOff(this.parts.routing, log.partition),
+      coOwners: new CoOwners(this.parts, log, () => this.review()),
+      mayLag: mayLag(this.parts, log),
       bytes: 0,
       version,
       sentVersion: version,
@@ -121,7 +127,7 @@ export class LivePages extends Machine<LivePagesParts> {
   #send(live: LiveList): void {
     const { log, version, changed } = live
     const { prefix, tally } = log
-    if (tally === undefined || !servesFeed(this.parts, log.partition)) return this.interrupt(log)
+    if (tally === undefined || !this.#standsAsTold(live)) return this.interrupt(log)
     const page: MessageOf<'list-changed'> = {
       type: 'list-changed',
       list: prefix,
@@ -154,6 +160,7 @@ export class LivePages extends Machine<LivePagesParts> {
     if (live.leases.size > 0) return
     live.nextPage.stop()
     live.expiry.stop()
+    live.coOwners.end()
     this.#lists.delete(live.log.name)
   }
 }

@@ -1,9 +1,12 @@
 /** Whether an owner's copies of a list are good enough to be followed. A feed reads one owner, so no quorum makes up for what it lacks. */
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import type { Gaps } from '../handoff/gaps.ts'
+import type { Io } from '../machine/io.ts'
 import type { Routing } from '../partition/routing.ts'
+import type { ListLog } from './list-logs.ts'
 
 export interface StandingParts {
+  readonly io: Io
   readonly routing: Routing
   readonly gaps: Pick<Gaps, 'isOwner' | 'isIn'>
   readonly view: MembershipView
@@ -15,8 +18,9 @@ export function servesFeed({ routing, gaps, view }: StandingParts, partition: nu
   return !hasMetNobody && !routing.isClosed() && gaps.isOwner(partition) && !gaps.isIn(partition)
 }
 
-/** True for an owner that reaches no other owner, and so may miss writes. */
-export function isCutOff(routing: Routing, partition: number): boolean {
+/** True for an owner that may miss writes: it reaches no other owner, or has found one ahead and has not moved since. */
+export function mayLag({ routing, io }: StandingParts, { partition, tally, lag }: ListLog): boolean {
+  if (lag !== undefined && lag.sum === tally?.sum && io.now.ms < lag.untilMs && routing.isReachable(lag.behind)) return true
   const owners = routing.ring().owners(partition)
   return owners.every(owner => owner === routing.self || !routing.isReachable(owner))
 }

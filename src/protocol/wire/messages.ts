@@ -336,8 +336,8 @@ export const messages = {
   'list-page': message(101, 'asked', {
     id: id(),
     status: word(2, replicaStatuses),
-    /** The sender reaches no other owner. */
-    isCutOff: bool(3),
+    /** The sender reaches no other owner, or has found one ahead. */
+    mayLag: bool(3),
     /** The sum that the page begins at. */
     from: uint(4),
     /** The state that the page leads to. Absent: the sender has had no state of the cursor. */

@@ -5,7 +5,7 @@ import type { Message, MessageOf, ReplicaStatus } from './messages.ts'
 export const nothingWritten = { dot: undefined, stamp: 0, wallTime: 0, acknowledged: [], hinted: [], siblings: 0, n: 0 } as const
 export const nothingInspected = { keys: [], last: new Uint8Array() as Uint8Array, copies: 0, later: [], hints: 0 } as const
 export const noListPage = {
-  isCutOff: false,
+  mayLag: false,
   from: 0,
   state: undefined,
   items: new Uint8Array() as Uint8Array,

@@ -1,5 +1,6 @@
 /** A reader that applies all pages of a list's feed ends with the owners' state. It is resumed at any owner, or else reset. */
 import { describe, expect, test } from 'vitest'
+import type { PeerId } from '../../../src/core/identifiers.ts'
 import { logRowsMin } from '../../../src/core/limits.ts'
 import { prefixes, rowKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { spawn } from '../../../src/protocol/machine/task.ts'
@@ -417,6 +418,22 @@ describe('what a feed costs', () => {
     await write(cluster, owners[0], { a: 'second' })
     expect(sent).toEqual([])
   })
+})
+
+test('a client follows its gateway, and the other owners keep a log without being connected to it', async () => {
+  const cluster = await guardedCluster()
+  const client = await cluster.client(own(list))
+  await write(cluster, ada, { a: '1' }, 120_000)
+  const asked = new Set<PeerId>()
+  cluster.observer = { sent: (from, to, { type }) => from === client && type === 'follow-list' && asked.add(to) }
+  const reader = await new FeedReader(cluster).start(client)
+  const [gateway = ada, ...others] = asked
+  expect([cluster.inside(client).neighbourhood.isBehindGateway(gateway), others]).toEqual([false, []])
+  reader.stop()
+  await write(cluster, ada, { b: '2' })
+  cluster.crash(gateway)
+  await reader.start(client, 15_000)
+  expect([reader.named, reader.resets, reader.isCurrent]).toEqual([['b'], 0, true])
 })
 
 test('a client follows a list under its grant, and gets nothing more once its ticket has shrunk', async () => {

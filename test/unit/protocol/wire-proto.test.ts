@@ -134,7 +134,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     type: 'list-page',
     id: 9,
     status: 'ok',
-    isCutOff: true,
+    mayLag: true,
     from: 5,
     state: { sum: 6, atMs: 9 },
     items: key,

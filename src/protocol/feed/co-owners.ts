@@ -1,0 +1,74 @@
+/**
+ * While a list has watchers here, its other owners are asked whether they are ahead: each at once, and then one a minute. The question also
+ * makes them keep a log, so that they can take over. The owner asks, and not each watcher, because a client may not even be connected to
+ * the others.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import { Machine, Timer } from '../machine/io.ts'
+import { spawn, type Task } from '../machine/task.ts'
+import type { ClusterTime } from '../membership/cluster-time.ts'
+import { FeedOwners, type FeedOwnersParts } from './feed-owners.ts'
+import type { ListLog } from './list-logs.ts'
+
+/** How often another owner is asked, how soon again after a refusal, and how long this owner may take to get as far as the other. */
+const compareMs = { every: 60_000, retry: 5000, lag: 1000 } as const
+
+export interface CoOwnersParts extends FeedOwnersParts {
+  readonly time: ClusterTime
+}
+
+export class CoOwners extends Machine<CoOwnersParts> {
+  readonly #log: ListLog
+  readonly #owners: FeedOwners
+  readonly #lags: () => void
+  /** The owners that have been asked. The one whose turn is next comes first. */
+  readonly #asked = new Set<PeerId>()
+  readonly #turn = new Timer(this.io, () => {
+    const [next] = this.#asked
+    this.#turn.after(compareMs.every)
+    this.#askAgain(next)
+  })
+  #hasEnded = false
+
+  /** `lags` is called when this owner has turned out to lag. */
+  constructor(parts: CoOwnersParts, log: ListLog, lags: () => void) {
+    super(parts)
+    this.#log = log
+    this.#owners = new FeedOwners(parts, log.prefix)
+    this.#lags = lags
+    this.#turn.after(compareMs.every)
+    this.review()
+  }
+
+  /** Asks the owners that are new, or back. */
+  review(): void {
+    const others = this.#owners.inOrder().filter(peer => peer !== this.parts.routing.self)
+    for (const peer of this.#asked) if (!others.includes(peer)) this.#asked.delete(peer)
+    for (const peer of others) if (!this.#asked.has(peer)) spawn(this.#compare(peer))
+  }
+
+  end(): void {
+    this.#hasEnded = true
+    this.#turn.stop()
+  }
+
+  #askAgain(peer: PeerId | undefined): void {
+    if (peer !== undefined) this.#asked.delete(peer)
+    if (!this.#hasEnded) this.review()
+  }
+
+  *#compare(other: PeerId): Task {
+    const log = this.#log
+    const sum = log.tally?.sum ?? 0
+    const cursor = [{ sum, atMs: this.parts.time.at(this.io.now) }]
+    this.#asked.add(other)
+    const answer = yield* this.#owners.ask(other, { task: 'compare', cursor, after: undefined })
+    // An owner refuses while it is being given its copies, and needs its log right after that.
+    if (answer === undefined) this.io.at(this.nowMs + compareMs.retry, () => this.#askAgain(other))
+    if (answer?.state === undefined || answer.isEnd) return
+    yield* this.io.sleep(compareMs.lag)
+    if (log.tally?.sum !== sum) return
+    log.lag = { sum, behind: other, untilMs: this.nowMs + compareMs.every }
+    this.#lags()
+  }
+}
