@@ -128,7 +128,8 @@ export class Mirror {
     for await (const patch of this.subject.patches(this.#link, this.#id, this.#limit, signal)) {
       if (signal.aborted) return
       slice ??= new Slice(clock)
-      if (patch.isFirst) this.#beginListing()
+      // A view that knows nothing has no items either, whatever an earlier leader has told.
+      if (patch.isFirst || patch.view?.isKnown === false) this.#beginListing()
       let isOver = false
       for (const told of patch.changed) isOver = slice.isOverAfter(this.#put(told).siblings) || isOver
       for (const item of patch.removed) {

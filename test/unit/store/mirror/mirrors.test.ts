@@ -105,6 +105,17 @@ test('a live list keeps its entries through an error that can pass, and an unrea
   expect(calls).toEqual(['watchList', 'watchList'])
 })
 
+test('a live list that is not to be had offline says so, and is not taken for empty', async () => {
+  const { numbers, send } = scriptedTab()
+  const live = numbers.live()
+  live.subscribe(() => undefined)
+  await send({ isFirst: true, changed: [itemOf('a', 1)] })
+  await send({ view: { ...current, from: 'kept', isWhole: false, isKnown: false } })
+  expect(live.snapshot()).toMatchObject({ entries: [], isKnown: false, error: { code: 'ERR_NOT_KNOWN_YET' } })
+  await send({ isFirst: true })
+  expect(live.snapshot()).toMatchObject({ entries: [], isKnown: true, error: undefined })
+})
+
 test('a delete that was answered stays on top of a mirror that lags, until the mirror has caught up', async () => {
   const { numbers, mirrors, send } = scriptedTab()
   const shown: string[] = []
