@@ -95,8 +95,10 @@ export class Editor {
   async showing<Result>(key: Key, { staying, value }: Expected, options: unknown, call: () => Promise<Result>): Promise<Result> {
     const edit = new Edit(keyBytes(key))
     const shown = this.#shown(edit, this.#request(value === undefined ? 'delete' : 'put', options))
+    // The running peer may not know an entry that shows no value. Its delete then fails, so no later edit is made to the result.
+    const isSure = value !== undefined || shown?.siblings.some(sibling => sibling.value !== undefined) === true
     if (shown !== undefined)
-      edit.leadsTo([...staying(shown.siblings), ...(value === undefined ? [] : [this.#sibling(value, shown.siblings)])], true)
+      edit.leadsTo([...staying(shown.siblings), ...(value === undefined ? [] : [this.#sibling(value, shown.siblings)])], isSure)
     return this.#edits.during(edit, call)
   }
 

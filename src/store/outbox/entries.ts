@@ -76,11 +76,12 @@ export class Entries implements OwnWrites {
     return this.ofKey(key).some(entry => this.#isShown(entry))
   }
 
+  /** Also those whose writes are outlived: a watch may still show such a write, and drops it when the outbox is asked about its key. */
   keys(list: Uint8Array): Iterable<Uint8Array> {
     const prefix = toMapKey(listPrefix(list))
     const keys: Uint8Array[] = []
     for (const [name, entries] of this.#byKey) {
-      const shown = name.startsWith(prefix) ? entries.find(entry => this.#isShown(entry)) : undefined
+      const shown = name.startsWith(prefix) ? entries.find(({ stage }) => stage !== 'refused') : undefined
       if (shown !== undefined) keys.push(shown.key)
     }
     return keys

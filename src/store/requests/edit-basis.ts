@@ -13,7 +13,7 @@ import type { LocalView } from '../local/local-view.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import type { Reading, Reads } from './reads.ts'
 
-/** Whether an edit waits for a connection that is on its way: always, only for a key that the device knows, or never. */
+/** Whether an edit waits for a connection that is on its way: always, only for a key that the device knows, or not even for a read. */
 export type Patience = 'always' | 'if-known' | 'never'
 
 export class EditBasis {
@@ -42,7 +42,8 @@ export class EditBasis {
     if (!isDecided() && patience !== 'never' && (patience === 'always' || (await this.#view.find(key)) !== undefined))
       await connectivity.when(isDecided, signal)
     if (signal?.aborted === true) throw aborted(undefined, signal)
-    const isFresh = this.#view.isCurrent(key) || this.#outbox.isBeingEdited(key)
+    // An edit that the calling tab has made already is on the screen, so it must reach the disk whatever the link does.
+    const isFresh = patience === 'never' || this.#view.isCurrent(key) || this.#outbox.isBeingEdited(key)
     const answer = connectivity.isReaching && !isFresh ? await this.#ask(key, request) : undefined
     if (answer !== undefined) return answer
     const reading = await this.#local(key, request)
