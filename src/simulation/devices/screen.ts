@@ -119,6 +119,8 @@ export class Screen {
     const before = this.#picture
     this.#picture = picture
     if (picture === undefined) return
+    // A disk that is full makes room by dropping what the device has kept.
+    if (before === undefined && this.#scene.hadFailingDisk(this.#device)) this.forget(0)
     const { list } = this.subject
     this.#scene.note(this.#device, () => `${this.name} shows ${describePicture(picture)}`)
     for (const id of new Set([...picture.values.keys(), ...this.#memories.keys()])) {
