@@ -1,0 +1,92 @@
+/**
+ * Brings changes of kept copies to the disk, one commit at a time. Repeated changes of a key are written once.
+ *
+ * Two kinds of rows make a *claim* about the others. A mark says that no item of a stretch of a list is missing, and a cursor says which
+ * state of the whole list they have reached. So a claim is stored with the last of its rows, and deleted with the first.
+ */
+import { toMapKey } from '../../core/bytes.ts'
+import { commitBytesMax } from '../../core/limits.ts'
+import type { Storage, StorageOperation } from '../../ports/storage.ts'
+import { keptKey } from '../../protocol/machine/storage-layout.ts'
+import type { KeptRow } from './kept-rows.ts'
+
+/** A browser takes the rows of a commit in one step of the main thread. */
+const commitRowsMax = 1024
+
+type NamedRow = readonly [name: string, row: KeptRow]
+
+/** Is told of a failed commit, with those of its rows that have not changed again since, and its size. */
+type Failed = (error: unknown, rows: readonly NamedRow[], bytes: number) => void
+
+export class KeptWrites {
+  /** Is set while anything is unwritten, and resolves when nothing is. */
+  writing: Promise<void> | undefined
+  readonly #storage: Storage
+  readonly #failed: Failed
+  readonly #rows = new Map<string, KeptRow>()
+  /** By the name of their row. */
+  readonly #claims = new Map<string, StorageOperation>()
+
+  constructor(storage: Storage, failed: Failed) {
+    this.#storage = storage
+    this.#failed = failed
+  }
+
+  /** The changes that are on their way, by the name of their key. */
+  get rows(): ReadonlyMap<string, KeptRow> {
+    return this.#rows
+  }
+
+  write(name: string, row: KeptRow): void {
+    this.#rows.set(name, row)
+    this.writing ??= this.#writeAll()
+  }
+
+  claim(operation: StorageOperation): void {
+    this.#claims.set(toMapKey(operation.key), operation)
+    this.writing ??= this.#writeAll()
+  }
+
+  async #writeAll(): Promise<void> {
+    // Collect all changes of one step into one batch.
+    await Promise.resolve()
+    while (this.#rows.size + this.#claims.size > 0) await this.#commit(this.#nextRows())
+    this.writing = undefined
+  }
+
+  async #commit(rows: readonly NamedRow[]): Promise<void> {
+    const isLast = rows.length === this.#rows.size
+    const claims = [...this.#claims].filter(([, { type }]) => isLast || type === 'delete')
+    for (const [name] of claims) this.#claims.delete(name)
+    const batch = [...rows.map(([, row]) => operationOf(row)), ...claims.map(([, operation]) => operation)]
+    const isCurrent = ([name, row]: NamedRow): boolean => this.#rows.get(name) === row
+    try {
+      await this.#storage.write(batch)
+    } catch (error) {
+      // A claim must not outlive its rows, and its deletion may have failed only because the others found no room.
+      const again = batch.some(({ type }) => type === 'put') ? claims : []
+      for (const [name, claim] of again) if (claim.type === 'delete' && !this.#claims.has(name)) this.claim(claim)
+      this.#failed(error, rows.filter(isCurrent), bytesOf(batch))
+    }
+    for (const row of rows) if (isCurrent(row)) this.#rows.delete(row[0])
+  }
+
+  #nextRows(): readonly NamedRow[] {
+    const rows: NamedRow[] = []
+    let bytes = 0
+    for (const row of this.#rows) {
+      bytes += row[1].key.length + (row[1].value?.length ?? 0)
+      if (rows.length === commitRowsMax || (rows.length > 0 && bytes > commitBytesMax)) break
+      rows.push(row)
+    }
+    return rows
+  }
+}
+
+export function operationOf({ key, value }: KeptRow): StorageOperation {
+  return value === undefined ? { type: 'delete', key: keptKey(key) } : { type: 'put', key: keptKey(key), value }
+}
+
+export function bytesOf(batch: readonly StorageOperation[]): number {
+  return batch.reduce((bytes, operation) => bytes + operation.key.length + (operation.type === 'put' ? operation.value.length : 0), 0)
+}
