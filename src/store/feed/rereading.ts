@@ -70,7 +70,7 @@ export class Rereading {
     if (!this.#isDue) return
     this.#isDue = false
     this.#cancelPause()
-    const isRead = this.#run.connectivity.isOnline && (yield* this.#read())
+    const isRead = this.#run.connectivity.isOnline && (yield* this.#next === 'notice' ? notice() : this.#read())
     if (!isRead) yield undefined
     const readMs = this.#run.clock.monotonicMs()
     const pause = (ms: number, isDue: () => boolean): void => {
@@ -88,10 +88,6 @@ export class Rereading {
 
   async *#read(): AsyncGenerator<Page, boolean, undefined> {
     const kind = this.#next
-    if (kind === 'notice') {
-      yield { items: [], cursor: [], reset: false, isPartial: false, isCurrent: true, check: undefined, owner: undefined, isNotice: true }
-      return true
-    }
     const gone = new Map(this.#checks)
     const page = { cursor: [], isPartial: kind === 'reset', isCurrent: kind === 'changes', check: undefined, owner: undefined }
     if (kind !== 'changes') this.#checks.clear()
@@ -156,6 +152,11 @@ export class Rereading {
       return undefined
     }
   }
+}
+
+function* notice(): Generator<Page, boolean, undefined> {
+  yield { items: [], cursor: [], reset: false, isPartial: false, isCurrent: true, check: undefined, owner: undefined, isNotice: true }
+  return true
 }
 
 /** What a read asks for, without its quorum and its time. */

@@ -5,13 +5,12 @@
  * A kept copy is not a replica. It serves only local callers and takes no part in anti-entropy or handoff, so it cannot resurrect deleted
  * values. The absence of a key is cached too. The least recently used copies are evicted at the byte limit and when the storage is full.
  *
- * Two kinds of rows make a *claim* about the others. A mark says that no item of a stretch of a list is missing, and a cursor says which
- * state of the whole list they have reached. A claim is stored with its rows or after them, and deleted with the first of them or before.
+ * A list can have *marks*, which say that no item of a stretch is missing, and a cursor of its feed. It loses both with any of its items.
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
-import { commitBytesMax, keptRowBytesMin } from '../../core/limits.ts'
+import { keptRowBytesMin } from '../../core/limits.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import { emptyRecord, isDeleted, mergeRecords, recordHash, type WholeRecord } from '../../core/versions/record.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -20,6 +19,7 @@ import { keptKey, keyOfRow, prefixes } from '../../protocol/machine/storage-layo
 import { intactRows } from '../disk/intact-rows.ts'
 import { breather } from '../runtime/breather.ts'
 import { cursorKey, decodeKept, encodeKept, markedSpans, markOf, MARKS, marksOf, type KeptRow } from './kept-rows.ts'
+import { bytesOf, KeptWrites, operationOf } from './kept-writes.ts'
 import { boundsOf, withSpan, type Span } from './spans.ts'
 
 /** A use rewrites the row only if it is older than this: the LRU order on disk need not be exact. */
@@ -28,8 +28,6 @@ const usedEveryMs = 24 * 3_600_000
 const marksMax = 32
 /** Lists whose latest loss is remembered; past it all count as having just lost an item. */
 const lossesMax = 1024
-/** A browser takes the rows of a commit in one step of the main thread. */
-const commitRowsMax = 1024
 
 interface Entry {
   readonly key: Uint8Array
@@ -54,12 +52,9 @@ export class KeptCopies {
   #bytes = 0
   /** The cursors of the lists that are kept whole. Each has the mark of its whole list beside it. */
   readonly #cursors = new Map<string, Uint8Array>()
-  readonly #unwritten = new Map<string, KeptRow>()
-  /** By the name of their row. */
-  readonly #unwrittenClaims = new Map<string, StorageOperation>()
+  readonly #writes: KeptWrites
   /** The latest change of each row among the batches that may be retried once there is room. */
   readonly #latest = new InFlightMap<string, StorageOperation>()
-  #writing: Promise<void> | undefined
   #loading: Promise<void> | undefined
   #isLoaded = false
   #losses = 0
@@ -72,6 +67,7 @@ export class KeptCopies {
     this.#storage = storage
     this.#clock = clock
     this.#bytesMax = bytesMax
+    this.#writes = new KeptWrites(storage, (error, rows, bytes) => this.#failed(error, rows, bytes))
   }
 
   get size(): number {
@@ -80,7 +76,7 @@ export class KeptCopies {
 
   /** Changes of copies that are on their way to the disk, by the name of their key. */
   get unwritten(): ReadonlyMap<string, KeptRow> {
-    return this.#unwritten
+    return this.#writes.rows
   }
 
   /** Indexes the copies kept by the last run. Copies can be read and kept meanwhile. */
@@ -91,7 +87,7 @@ export class KeptCopies {
 
   /** The copy of a key: an empty record if the key was absent, `undefined` if it is unknown or the storage fails. */
   async find(key: Uint8Array): Promise<WholeRecord | undefined> {
-    const unwritten = this.#unwritten.get(toMapKey(key))
+    const unwritten = this.#writes.rows.get(toMapKey(key))
     try {
       const value = unwritten === undefined ? (await this.#storage.read([keptKey(key)]))[0] : unwritten.value
       return value === undefined ? undefined : decodeKept(value)?.record
@@ -135,10 +131,10 @@ export class KeptCopies {
   keepCursor(list: Uint8Array, cursor: Uint8Array | undefined): void {
     const [name, key] = [toMapKey(list), cursorKey(list)]
     if (cursor === undefined || !this.has(markOf({ list }))) {
-      if (this.#cursors.delete(name)) this.#claim({ type: 'delete', key })
+      if (this.#cursors.delete(name)) this.#writes.claim({ type: 'delete', key })
     } else if (!equalBytes(cursor, this.#cursors.get(name) ?? new Uint8Array(0))) {
       this.#cursors.set(name, cursor)
-      this.#claim({ type: 'put', key, value: cursor })
+      this.#writes.claim({ type: 'put', key, value: cursor })
     }
   }
 
@@ -230,7 +226,7 @@ export class KeptCopies {
       scan: range => storage.scan(range),
       status: () => storage.status(),
       write: batch =>
-        this.#isLoaded && this.#entries.size + this.#latest.size === 0 && this.#writing === undefined
+        this.#isLoaded && this.#entries.size + this.#latest.size === 0 && this.#writes.writing === undefined
           ? storage.write(batch)
           : this.#writeWithRoom(batch)
     }
@@ -239,7 +235,7 @@ export class KeptCopies {
   /** Resolves when all pending writes are on disk. */
   async written(): Promise<void> {
     await this.#loading
-    await this.#writing
+    await this.#writes.writing
   }
 
   async #writeWithRoom(batch: readonly StorageOperation[]): Promise<void> {
@@ -262,9 +258,9 @@ export class KeptCopies {
         if (!isFull(error)) throw error
         await this.#loading
         // Another write may have made room already.
-        if (this.#entries.size === 0 && this.#writing === undefined) throw error
+        if (this.#entries.size === 0 && this.#writes.writing === undefined) throw error
         this.#evict(bytes)
-        await this.#writing
+        await this.#writes.writing
         if (isOvertaken()) throw error
       }
     }
@@ -286,13 +282,15 @@ export class KeptCopies {
       await breathe()
     }
     const cursors: (readonly [list: Uint8Array, cursor: Uint8Array])[] = []
-    for await (const { key, value } of intactRows(this.#storage, { prefix: prefixes.cursor }, key => this.#claim({ type: 'delete', key })))
+    for await (const { key, value } of intactRows(this.#storage, { prefix: prefixes.cursor }, key =>
+      this.#writes.claim({ type: 'delete', key })
+    ))
       cursors.push([keyOfRow(key).slice(), value.slice()])
     const newer = this.#entries
     this.#entries = new Map()
     this.#bytes = 0
     // Changes made since the scan began take precedence.
-    const older = found.filter(([mapKey]) => !newer.has(mapKey) && !this.#unwritten.has(mapKey))
+    const older = found.filter(([mapKey]) => !newer.has(mapKey) && !this.#writes.rows.has(mapKey))
     for (const [mapKey, entry] of older.sort(([, a], [, b]) => a.usedMs - b.usedMs)) this.#add(mapKey, entry)
     for (const [mapKey, entry] of newer) this.#add(mapKey, entry)
     for (const [list, cursor] of cursors) {
@@ -368,59 +366,18 @@ export class KeptCopies {
   }
 
   #write(mapKey: string, row: KeptRow): void {
-    if (isMark(row.key)) return this.#claim(operationOf(row))
-    this.#unwritten.set(mapKey, row)
-    this.#flush()
+    if (isMark(row.key)) this.#writes.claim(operationOf(row))
+    else this.#writes.write(mapKey, row)
   }
 
-  #claim(operation: StorageOperation): void {
-    this.#unwrittenClaims.set(toMapKey(operation.key), operation)
-    this.#flush()
-  }
-
-  #flush(): void {
-    this.#writing ??= this.#writeAll()
-  }
-
-  /** Flushes pending rows one batch at a time, coalescing repeated changes of a key. */
-  async #writeAll(): Promise<void> {
-    // Collect all changes of one step into one batch.
-    await Promise.resolve()
-    while (this.#unwritten.size + this.#unwrittenClaims.size > 0) {
-      const rows = this.#nextRows()
-      const isLast = rows.length === this.#unwritten.size
-      const claims = [...this.#unwrittenClaims].filter(([, { type }]) => isLast || type === 'delete')
-      for (const [name] of claims) this.#unwrittenClaims.delete(name)
-      const batch = [...rows.map(([, row]) => operationOf(row)), ...claims.map(([, operation]) => operation)]
-      const isCurrent = ([mapKey, row]: readonly [string, KeptRow]): boolean => this.#unwritten.get(mapKey) === row
-      try {
-        await this.#storage.write(batch)
-      } catch (error) {
-        this.onFailure?.(error)
-        // Forget the copies that were not written. If the storage is full, evict older ones to make room for the next write.
-        for (const [mapKey, { key, value }] of rows.filter(isCurrent)) {
-          if (value !== undefined) this.distrust(key)
-          this.#remove(mapKey)
-        }
-        // A claim must not outlive its rows. Its deletion may have failed only because the others found no room.
-        if (batch.some(({ type }) => type === 'put'))
-          for (const [name, claim] of claims) if (claim.type === 'delete' && !this.#unwrittenClaims.has(name)) this.#claim(claim)
-        if (isFull(error)) this.#evict(bytesOf(batch))
-      }
-      for (const row of rows) if (isCurrent(row)) this.#unwritten.delete(row[0])
+  /** Forgets the copies that were not written. If the storage is full, older ones are evicted to make room for the next write. */
+  #failed(error: unknown, rows: readonly (readonly [mapKey: string, row: KeptRow])[], bytes: number): void {
+    this.onFailure?.(error)
+    for (const [mapKey, { key, value }] of rows) {
+      if (value !== undefined) this.distrust(key)
+      this.#remove(mapKey)
     }
-    this.#writing = undefined
-  }
-
-  #nextRows(): readonly (readonly [mapKey: string, row: KeptRow])[] {
-    const rows: [string, KeptRow][] = []
-    let bytes = 0
-    for (const row of this.#unwritten) {
-      bytes += rowBytes(row[1])
-      if (rows.length === commitRowsMax || (rows.length > 0 && bytes > commitBytesMax)) break
-      rows.push(row)
-    }
-    return rows
+    if (isFull(error)) this.#evict(bytes)
   }
 }
 
@@ -445,25 +402,13 @@ function listOf(entry: Pick<Entry, 'key' | 'hash'>): string | undefined {
   return listOfItem(entry) !== undefined || isMark(entry.key) ? toMapKey(list) : undefined
 }
 
-function operationOf({ key, value }: KeptRow): StorageOperation {
-  return value === undefined ? { type: 'delete', key: keptKey(key) } : { type: 'put', key: keptKey(key), value }
-}
-
 function isSameChange(a: StorageOperation, b: StorageOperation | undefined): boolean {
   return a.type === 'put' && b?.type === 'put' ? equalBytes(a.value, b.value) : a.type === b?.type
 }
 
-function bytesOf(batch: readonly StorageOperation[]): number {
-  return batch.reduce((bytes, operation) => bytes + operation.key.length + (operation.type === 'put' ? operation.value.length : 0), 0)
-}
-
-function rowBytes({ key, value }: KeptRow): number {
-  return key.length + (value?.length ?? 0)
-}
-
 /** The size charged against the limit. Small copies are charged extra for their in-memory entry. */
 function accounted(key: Uint8Array, value: Uint8Array): number {
-  return Math.max(rowBytes({ key, value }), keptRowBytesMin)
+  return Math.max(key.length + value.length, keptRowBytesMin)
 }
 
 function isFull(error: unknown): boolean {

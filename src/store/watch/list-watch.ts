@@ -128,7 +128,10 @@ export class ListWatch implements Holder {
 
   *#refreshAll(): Generator<undefined> {
     for (const key of this.#peer.view.overlay.keys(this.held.list)) this.changed(key)
-    for (const { key } of this.held.items.all.values()) yield void this.held.items.refresh(key)
+    for (const { key } of this.held.items.all.values()) {
+      this.held.items.refresh(key)
+      yield
+    }
   }
 
   /** While a stretch is being read, it is not known yet where it ends, so no change of any item may be missed. */

@@ -996,7 +996,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'kept copies are never written to disk',
     file: 'store/local/kept-copies.ts',
     find: 'this.#write(mapKey, { key, value })',
-    replace: 'this.#unwritten.delete(mapKey)'
+    replace: 'void value'
   },
   {
     name: 'empty-list-by-guess',

@@ -80,9 +80,9 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'cursor-before-its-page',
     breaks: 'a cursor is stored before all rows of its page are',
-    file: 'store/local/kept-copies.ts',
-    find: 'rows.length === this.#unwritten.size',
-    replace: 'rows.length <= this.#unwritten.size',
+    file: 'store/local/kept-writes.ts',
+    find: 'rows.length === this.#rows.size',
+    replace: 'rows.length <= this.#rows.size',
     foundBy: onDisk
   },
   {
