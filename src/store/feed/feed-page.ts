@@ -1,7 +1,6 @@
 /** What a reader of a list's feed gets inside the running peer. `docs/design/feed.md` says why it can be trusted. */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
-import { checkOf, minus, plus } from '../../protocol/feed/list-sums.ts'
 
 /** The state of one item at the owner. */
 export interface FeedItem {
@@ -29,8 +28,8 @@ export interface FeedPage {
   /** True when the reader has now caught up with an owner that will tell it of further changes. It holds until a page says otherwise. */
   readonly isCurrent: boolean
   /**
-   * The owner's sum over the visible values of the whole list, to compare with {@link checkAfter}. Only a page with which the reader has caught up has one. Under a
-   * stream of writes the two may differ for a page or two.
+   * The owner's sum of `checkOf` over the whole list (`protocol/feed/list-sums.ts`), to compare with the reader's own. Only a page with
+   * which the reader has caught up has one. Under a stream of writes the two may differ for a page or two.
    */
   readonly check: number | undefined
   /** The owner that the page comes from; `undefined` where owners serve no feed, and a quorum of them was read. */
@@ -57,9 +56,4 @@ export interface FeedOptions {
 export interface ListFeed extends AsyncIterableIterator<FeedPage, undefined, undefined> {
   /** Makes a coming page a reset. */
   reset(): void
-}
-
-/** The check of a reader's copy after one item has changed. The check of an empty copy is 0, and `undefined` is an absent item. */
-export function checkAfter(check: number, key: Uint8Array, before: WholeRecord | undefined, after: WholeRecord | undefined): number {
-  return plus(minus(check, checkOf(key, before)), checkOf(key, after))
 }
