@@ -30,6 +30,8 @@ const runs: Readonly<Record<string, LongRun>> = {
     shows: 'the package, installed from git, serves the folders of every release to a page'
   },
   'wire-versions': { script: 'operating/wire-versions.ts', shows: 'servers go to a next wire version and back under load' },
+  feed: { script: 'feed/run.ts', shows: 'a back end that is killed, and loses an owner, ends with a true copy of a list' },
+  'feed-versions': { script: 'operating/feed-versions.ts', shows: 'old and new readers follow a list at old, mixed and new servers' },
   'add-release': {
     script: '../package/releases/add-release.ts',
     shows: 'writes the fixtures that make this commit a release',

@@ -7,6 +7,7 @@ export type DeviceCalls = ReturnType<typeof deviceCalls>
 
 export function deviceCalls(library: Library & { createPeer(options: PeerOptions): Promise<Peer> }) {
   let started: Store | undefined
+  let watched: readonly string[] | undefined
   const store = (): Store => {
     if (started === undefined) throw new Error('the page has no peer')
     return started
@@ -28,6 +29,15 @@ export function deviceCalls(library: Library & { createPeer(options: PeerOptions
     put: async (key: string, value: string, options: { readonly w?: number } = {}): Promise<void> => {
       await store().peer.put(key, null, value, options)
     },
+    /** Watches a list from now on. `watched` answers its latest items, as `item=value`. */
+    watchList: (list: string): void => {
+      const watch = async (): Promise<void> => {
+        for await (const { entries } of store().peer.watchRange(list))
+          watched = entries.map(({ itemText, texts }) => `${itemText}=${texts.join()}`)
+      }
+      void watch()
+    },
+    watched: () => watched,
     /** Adds 1 to an entry of a collection of counters, in each of `times` writes. */
     count: async (counters: StoredCollection, id: string, times: number): Promise<void> => {
       for (let turn = 0; turn < times; turn++) await collectionOf<number>(store(), counters).update(id, count => (count ?? 0) + 1)
