@@ -57,6 +57,7 @@ import { refusedWrites } from './outbox/refused-writes.ts'
 import type { PlannedWrite, UpdateRound } from './requests/update.ts'
 import type { Live } from './runtime/live.ts'
 import { kindOf } from './runtime/text.ts'
+import { preparing } from './service/failing-early.ts'
 import type { Link } from './service/link.ts'
 
 export class PublicPeer extends EventTarget implements Peer {
@@ -110,7 +111,7 @@ export class PublicPeer extends EventTarget implements Peer {
   put(key: KeyInput, context: ContextInput, value: ValueInput, options?: PutOptions): Promise<PutResult> {
     return rejecting(() => {
       const bytes = keyBytes(key)
-      const stored = valueBytes(value)
+      const stored = preparing(this.#link, bytes, () => valueBytes(value))
       const request = this.#request('put', options)
       return this.#link.call('put', request, bytes, contextInput(context), stored, request)
     })

@@ -58,7 +58,7 @@ export class Collections {
       in: group => this.#ofDataType(groupOf(list, group), given),
       clear: options => clearCollection(peer, list, group => groupOf(list, group), options),
       put: async (id, value, options) => {
-        const copy = jsonCopy(value)
+        const copy = editor.preparing(entryKey(list, id), () => jsonCopy(value))
         const change = { isPut: true, valueAfter: () => copy }
         return editor.write(entryKey(list, id), formats(id), change, { ...options, expiresAt: options?.expiresAt ?? Infinity })
       },
@@ -81,7 +81,9 @@ export class Collections {
       in: group => this.#ofCodec(groupOf(list, group), given),
       clear: options => clearCollection(peer, list, group => groupOf(list, group), options),
       put: async (id, context, value, options) => {
-        const bytes = plain(given.codec).encode(validated(given.schema, value, 'ERR_VALUE_TYPE'))
+        const bytes = editor.preparing(entryKey(list, id), () =>
+          plain(given.codec).encode(validated(given.schema, value, 'ERR_VALUE_TYPE'))
+        )
         const [key, { sealed }] = [entryKey(list, id), formats(id)]
         const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> =>
           editor.showing(key, { staying: stayingBeside(context), value: stored }, options, () => peer.put(key, context, stored, named))

@@ -15,6 +15,7 @@ import { Edit, type Edits, type Shown } from '../mirror/edits.ts'
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
 import { textOf } from '../runtime/text.ts'
 import { pause } from '../runtime/wait.ts'
+import { preparing } from '../service/failing-early.ts'
 import type { Link } from '../service/link.ts'
 import { Actors } from './data-types/actors.ts'
 import type { Format } from './formats.ts'
@@ -68,12 +69,14 @@ export class Editor {
     const shown = this.#shown(edit, request)
     let made: Made | undefined
     if (shown !== undefined && !request.named.includes('r') && this.#isFit(edit, shown)) {
-      made = make(shown.siblings)
+      made = preparing(this.#link, edit.key, () => make(shown.siblings))
       edit.previous = shown.edit
     } else if (shown !== undefined && change.isPut) this.#foresee(edit, shown, bytesAfter)
 
     let rounds = 0
-    const back = async ({ siblings, plan }: UpdateRound): Promise<PlannedWrite> => {
+    const back = async ({ siblings, plan, isDraft }: UpdateRound): Promise<PlannedWrite> => {
+      // A draft is almost always thrown away, so it must not use up a dot of this tab's actor.
+      if (isDraft === true) return { ...plan, value: bytesAfter(siblings, new Actors(this.#link, this.#link.random)) }
       // After a concurrent write the result is among the siblings of the next round, so those are only merged.
       if (rounds++ > 0) return { ...plan, value: format.merge(siblings) }
       // The edit before this one may have failed just now, and the news may still be on its way.
@@ -89,6 +92,11 @@ export class Editor {
     // An edit that is made already gains nothing by waiting for a connection, and a reload meanwhile would lose it.
     const patience = made !== undefined ? 'never' : change.isPut ? 'if-known' : 'always'
     return this.#edits.during(edit, () => this.#link.call('update', { signal: request.signal, back }, edit.key, patience, request))
+  }
+
+  /** Checks or encodes the value of a write. If that fails, the sync state tells. */
+  preparing<Value>(key: Key, prepare: () => Value): Value {
+    return preparing(this.#link, keyBytes(key), prepare)
   }
 
   /** Makes a call whose value does not depend on what is stored, and shows what it is expected to leave. */

@@ -63,12 +63,16 @@ export function valueBytes(value: unknown): Uint8Array {
   const size = byteLength(value)
   if (size === undefined)
     throw new StoreError('ERR_VALUE_TYPE', `value must be a string or Uint8Array, got ${kindOf(value)}${valueHint(value)}.`)
-  if (size > valueBytesMax) {
-    throw new StoreError('ERR_VALUE_TOO_LARGE', `value has ${size} bytes; at most ${valueBytesMax} are allowed.`, {
-      details: { bytes: size, bytesMax: valueBytesMax }
-    })
-  }
+  mustFit(size)
   return copied(value as string | Uint8Array)
+}
+
+/** @throws `ERR_VALUE_TOO_LARGE` unless a value of this many bytes can be stored */
+export function mustFit(size: number): void {
+  if (size <= valueBytesMax) return
+  throw new StoreError('ERR_VALUE_TOO_LARGE', `value has ${size} bytes; at most ${valueBytesMax} are allowed.`, {
+    details: { bytes: size, bytesMax: valueBytesMax }
+  })
 }
 
 /**

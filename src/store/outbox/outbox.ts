@@ -4,27 +4,16 @@
  * A device puts each write here first, stores it, and sends it when it can. Other peers write directly, and their writes come here when
  * they are acknowledged, so that a stale replica cannot hide them. `docs/design/outbox.md` has the life of an entry.
  */
+import { toHex } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import type { RequestId } from '../../core/identifiers.ts'
-import {
-  keptWriteBytesMax,
-  keptWritesMax,
-  outboxBytesMax,
-  outboxWritesMax,
-  recentWriteBytesMax,
-  recentWritesMax,
-  seenWritesMax,
-  siblingsMax,
-  supersededWritesMax,
-  tombstoneGraceMsMin
-} from '../../core/limits.ts'
+import { requestOf, type RequestId } from '../../core/identifiers.ts'
+import { outboxBytesMax, outboxWritesMax, seenWritesMax, siblingsMax, supersededWritesMax } from '../../core/limits.ts'
 import { covers } from '../../core/versions/causal-context.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import { isDeleted, nothingSeen, type WholeRecord } from '../../core/versions/record.ts'
 import { isRoomKey } from '../../core/room-key.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
-import { nothingWritten } from '../../protocol/wire/refusals.ts'
 import { hasServers } from '../engine/servers.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
 import type { Overlay } from '../local/overlay.ts'
@@ -32,12 +21,11 @@ import { Callers, type Caller } from './callers.ts'
 import { Entries } from './entries.ts'
 import { Entry, Receipt, type RefusalReason, type Write } from './entry.ts'
 import { OutboxRows } from './outbox-rows.ts'
+import { storedHere, unasked } from './outcomes.ts'
 import { isProvisional, provisionalDot, withoutDots, withoutProvisional } from './provisional.ts'
 import { idOf, outboxFull, reasonOf } from './refusals.ts'
+import { date, isOutlived, trim } from './retention.ts'
 import { Sender, type Dispatch, type SenderParts } from './sender.ts'
-
-/** How long every acknowledged write is shown. No tombstone can be reaped in that time. */
-const recentMs = tombstoneGraceMsMin / 2
 
 /** What the outbox tells the local view. */
 export interface OutboxView {
@@ -47,8 +35,16 @@ export interface OutboxView {
   confirm(key: Uint8Array, record: WholeRecord): unknown
 }
 
+/** How a write was made. */
+export interface Making {
+  /** It is the write of an update, which was made to a fresh read. */
+  readonly isEdit?: boolean
+  /** The draft whose place it takes. */
+  readonly draft?: Entry | undefined
+}
+
 export class Outbox implements Overlay, Dispatch {
-  readonly entries = new Entries(entry => this.#isOutlived(entry))
+  readonly entries: Entries = new Entries(entry => isOutlived(this.#parts, entry))
   /** True for a peer that takes its user's writes while it reaches nobody. One of weight 0 that is no client only passes them on. */
   readonly isDevice: boolean
   view: OutboxView | undefined
@@ -60,6 +56,7 @@ export class Outbox implements Overlay, Dispatch {
   readonly #sender: Sender
   /** Delivered entries that the owners have acknowledged without writing them, because they knew them already. */
   readonly #repeated = new WeakSet<Entry>()
+  readonly #drafts = new Set<Entry>()
   #last = 0
   #stopped: StoreError | undefined
 
@@ -70,7 +67,7 @@ export class Outbox implements Overlay, Dispatch {
     this.isDevice = !options.durable && (protocol.isClient || options.weight > 0)
     this.#rows = new OutboxRows({
       storage,
-      needsRow: entry => this.entries.contains(entry) && (entry.stage !== 'delivered' || entry.isKept),
+      needsRow: entry => (this.entries.contains(entry) ? entry.stage !== 'delivered' || entry.isKept : this.#drafts.has(entry)),
       written: (entry, failure) => this.#written(entry, failure),
       makeRoom: () => {
         const kept = [...this.entries.at.delivered.entries.values()].filter(({ isKept }) => isKept)
@@ -92,7 +89,7 @@ export class Outbox implements Overlay, Dispatch {
       this.#last = Math.max(this.#last, entry.number)
       this.entries.add(entry)
     }
-    for (const entry of [...this.entries.at.delivered.entries.values()]) if (this.#isOutlived(entry)) this.#remove(entry)
+    for (const entry of [...this.entries.at.delivered.entries.values()]) if (isOutlived(this.#parts, entry)) this.#remove(entry)
     this.ticketChanged()
     connectivity.onChange(() => {
       this.#sender.restart()
@@ -130,7 +127,7 @@ export class Outbox implements Overlay, Dispatch {
   confirmed(key: Uint8Array, record: WholeRecord): void {
     for (const entry of this.entries.ofKey(key)) {
       if (entry.stage !== 'delivered') continue
-      if (this.#isOutlived(entry)) this.#remove(entry)
+      if (isOutlived(this.#parts, entry)) this.#remove(entry)
       else if (!entry.isKept && !this.#repeated.has(entry)) continue
       else if (!entry.isIn(record)) this.#sender.doubt(entry)
       else this.#echoed(entry, record)
@@ -164,29 +161,58 @@ export class Outbox implements Overlay, Dispatch {
   }
 
   /**
-   * Enters a write at once, and resolves as `callers.ts` says. `isEdit` is true if it was made to a fresh read.
+   * Enters a write at once, and resolves as `callers.ts` says.
    *
    * @throws `ERR_HINTS_FULL` if the outbox is full
    */
-  put(write: Write, options: CheckedRequestOptions, isEdit: boolean): Promise<PutOutcome> {
+  put(write: Write, options: CheckedRequestOptions, { isEdit = false, draft }: Making): Promise<PutOutcome> {
     if (this.#stopped !== undefined) throw this.#stopped
-    const entry = this.entryOf(write)
+    let entry = this.entryOf(write)
     const others = this.entries.of(entry.name)
     const earlier = others.find(({ request, follows }) => request === write.request || follows.includes(write.request))
     if (earlier !== undefined && !this.#mayAskOwners(earlier, write.request)) return this.#again(earlier, write.request, options)
-    // Owners may take a write with a caller's id for a retry, and drop it. So it must not stand for other writes.
-    const mayReplace = !options.named.includes('requestId')
-    const replaced = others.filter(other => mayReplace && other.stage === 'waiting' && !other.mayBeStored && entry.hasSeen(other))
+    const replaced = others.filter(other => other.stage === 'waiting' && !other.mayBeStored && entry.hasSeen(other))
     if (others.filter(other => other.stage === 'waiting' && !entry.hasSeen(other)).length >= siblingsMax)
-      return Promise.resolve(this.#failure(entry, 'too-many-siblings'))
+      return Promise.resolve(unasked(this.#parts, entry, 'too-many-siblings'))
     this.mustHaveRoom(entry.bytes, replaced)
+    if (replaced.length > 0 && options.named.includes('requestId')) entry = this.#renamed(entry)
     this.entries.add(entry)
     for (const other of replaced) this.#replace(other, entry)
-    const outcome = this.#callers.wait(entry, entry.request, options, isEdit)
+    if (draft !== undefined && this.#drafts.delete(draft)) this.#rows.replace(draft, entry)
+    const outcome = this.#callers.wait(entry, write.request, options, isEdit)
     this.#rows.update(entry)
     this.view?.changed(entry.key)
     this.#sender.wake(entry.name, true)
     return outcome
+  }
+
+  /** Owners may know a caller's id, and drop the write as a retry. So one that stands for other writes goes under an id of its own. */
+  #renamed(entry: Entry): Entry {
+    const { protocol, random } = this.#parts
+    const { key, seen, value, expiresAtMs, follows } = entry
+    const request = requestOf((protocol.replicaId + toHex(random.bytes(8))) as RequestId, value)
+    const renamed = this.entryOf({ key, seen, value, request, isUpdate: false, expiresAtMs })
+    renamed.follows = [entry.request, ...follows]
+    return renamed
+  }
+
+  /**
+   * Stores a write whose final form depends on an answer of the owners. It is neither shown nor sent, and that form takes its place. If the
+   * run ends before, the next one finds it as an ordinary entry.
+   */
+  draft(write: Write): Entry {
+    const draft = this.entryOf(write)
+    this.mustHaveRoom(draft.bytes)
+    if (this.#stopped !== undefined) throw this.#stopped
+    draft.isDraft = true
+    this.#drafts.add(draft)
+    this.#rows.update(draft)
+    return draft
+  }
+
+  /** Deletes a draft that no write has taken the place of. */
+  async dropDraft(draft: Entry): Promise<void> {
+    if (this.#drafts.delete(draft)) await this.#rows.save(draft)
   }
 
   /** Answers the retry of an update, if an entry has a write that `isMeant`. For an acknowledged one the owners know best. */
@@ -307,19 +333,17 @@ export class Outbox implements Overlay, Dispatch {
 
   /** Also for a write that was made directly. */
   acknowledged(entry: Entry, outcome: PutOutcome, wasSent: boolean): void {
-    const { protocol, clock } = this.#parts
+    const { protocol } = this.#parts
     const { dot, stamp, wallTime, durable, acknowledged } = outcome
     if (dot === undefined) return
     const isRepeated = wallTime === 0
     // A caller's retry may have a newer context than the attempt that was written.
     if (isRepeated && !wasSent) [entry.seen, entry.follows] = [nothingSeen, []]
     const receipt = new Receipt(dot, stamp, isRepeated ? hybridTime(entry.madeAtMs, []) : wallTime)
-    receipt.atMs = clock.monotonicMs()
-    receipt.absences = protocol.absences
     const isHere = protocol.holds(entry.key)
     entry.receipt = receipt
     entry.isKept = this.isDevice && !(isHere && acknowledged.includes(protocol.peerId)) && !isRoomKey(entry.key)
-    if (entry.isKept) this.#date(receipt)
+    date(this.#parts, receipt, entry.isKept)
     const isHeld = !this.#parts.options.durable && !durable && hasServers(this.#parts) && !isRoomKey(entry.key)
     if (this.entries.contains(entry)) this.entries.move(entry, isHeld ? 'held' : 'delivered')
     else {
@@ -337,7 +361,7 @@ export class Outbox implements Overlay, Dispatch {
     if (isRepeated && this.isDevice && !isHeld) this.#sender.doubt(entry)
     if (isHeld) this.#sender.wake(entry.name, false)
     this.#changed(entry)
-    this.#trim()
+    trim(this.entries, this.isDevice, this.#forget)
   }
 
   /** A value contains the edits before it. So the entries that have seen a refused one are refused too, and stand for it from now on. */
@@ -354,7 +378,7 @@ export class Outbox implements Overlay, Dispatch {
       for (const follower of later) this.refused(follower, reason, outcome)
       return
     }
-    const failure = outcome ?? this.#failure(entry, reason)
+    const failure = outcome ?? unasked(this.#parts, entry, reason)
     if (!entry.isAccepted) return this.#withdraw(entry, failure)
     entry.reason = reason
     this.entries.move(entry, 'refused')
@@ -383,7 +407,7 @@ export class Outbox implements Overlay, Dispatch {
   delivered(entry: Entry): void {
     this.entries.move(entry, 'delivered')
     this.#changed(entry)
-    this.#trim()
+    trim(this.entries, this.isDevice, this.#forget)
   }
 
   found(entry: Entry, record: WholeRecord): void {
@@ -392,7 +416,7 @@ export class Outbox implements Overlay, Dispatch {
 
   missing(entry: Entry): void {
     // Owners that knew the write when it was repeated have not lost it. It was deleted, and its tombstone was reaped.
-    if (entry.stage === 'delivered' && (this.#repeated.has(entry) || this.#isOutlived(entry))) return this.#remove(entry)
+    if (entry.stage === 'delivered' && (this.#repeated.has(entry) || isOutlived(this.#parts, entry))) return this.#remove(entry)
     this.#parts.metrics.count('outbox.resent')
     entry.receipt = undefined
     entry.mayBeStored = true
@@ -446,8 +470,10 @@ export class Outbox implements Overlay, Dispatch {
 
   /** Neither the disk nor the network has taken an entry. Those that it was to replace take their place again. */
   #notStored(entry: Entry, { code, message }: StoreError): void {
-    const isInDoubt = entry.mayBeStored || this.#followersOf(entry).length > 0
     const restored = this.#rows.takeReplaced(entry).filter(earlier => this.#rows.isStored(earlier))
+    // A draft of the write goes on in its place.
+    const isDrafted = restored.some(({ isDraft }) => isDraft)
+    const isInDoubt = entry.mayBeStored || isDrafted || this.#followersOf(entry).length > 0
     for (const caller of this.#callers.take(entry)) {
       const details = { requestId: caller.request }
       if (caller.stored === true) caller.resolve(this.#storedHere(caller))
@@ -489,62 +515,13 @@ export class Outbox implements Overlay, Dispatch {
     this.#callers.stored(entry, this.#rows.isStored(entry) ? undefined : failure)
   }
 
-  /** Forgets the oldest delivered writes, a sixteenth at a time: a `Map` finds its oldest entry more slowly after each deletion. */
-  #trim(): void {
-    const { delivered } = this.entries.at
-    const [countMax, bytesMax] = this.isDevice ? [keptWritesMax, keptWriteBytesMax] : [recentWritesMax, recentWriteBytesMax]
-    const isWithin = (share: number): boolean => delivered.size <= countMax * share && delivered.bytes <= bytesMax * share
-    if (isWithin(1)) return
-    for (const oldest of delivered.entries.values()) {
-      if (isWithin(15 / 16)) return
-      this.entries.remove(oldest)
-      this.#rows.update(oldest)
-    }
-  }
-
-  #date(receipt: Receipt): void {
-    receipt.wallMs = Math.max(Math.floor(this.#parts.clock.wallMs()), 1)
-    receipt.clusterMs = this.#parts.protocol.clusterMs
-  }
-
-  /**
-   * True for a delivered write that may have been deleted and reaped since. For half a grace period that cannot have happened. The wall
-   * clock may be set, and cluster time stands still on a device that is away, so both must agree that the write is young.
-   */
-  #isOutlived({ receipt, isKept }: Entry): boolean {
-    if (receipt === undefined) return false
-    const { clock, protocol } = this.#parts
-    if (clock.monotonicMs() - receipt.atMs < recentMs && receipt.absences === protocol.absences) return false
-    const ageMs = Math.max(Math.abs(clock.wallMs() - receipt.wallMs), protocol.clusterMs - receipt.clusterMs)
-    return !isKept || ageMs >= protocol.tombstoneGraceMs / 2
+  /** The confirmed state has such a write, so the view does not change. */
+  readonly #forget = (entry: Entry): void => {
+    this.entries.remove(entry)
+    this.#rows.update(entry)
   }
 
   #storedHere({ entry, request, options }: Pick<Caller, 'entry' | 'request' | 'options'>): PutOutcome {
-    const { protocol } = this.#parts
-    const { key, name, receipt } = entry
-    const [self, owners] = [protocol.peerId, protocol.owners(key)]
-    const isOwn = request === entry.request
-    const others = this.entries.of(name).filter(other => other !== entry && other.stage === 'waiting')
-    return {
-      ...this.#failure(entry, 'ok'),
-      mayHaveHappened: true,
-      request,
-      dot: (isOwn ? receipt?.dot : undefined) ?? provisionalDot(request),
-      stamp: receipt?.stamp ?? 1,
-      wallTime: hybridTime(entry.madeAtMs, []),
-      coordinator: self,
-      acknowledged: [self],
-      hinted: owners.includes(self) ? [] : [self],
-      durable: entry.stage === 'delivered' && hasServers(this.#parts),
-      siblings: 1 + others.filter(other => !entry.hasSeen(other) && !other.hasSeen(entry)).length,
-      w: Math.min(protocol.writeQuorum(key, options.w), Math.max(owners.length, 1))
-    }
-  }
-
-  /** The outcome of a write that no peer was asked to take. */
-  #failure({ key, request }: Entry, status: PutOutcome['status']): PutOutcome {
-    const { protocol, options } = this.#parts
-    const outcome = { kind: 'put', status, mayHaveHappened: false, coordinator: undefined, durable: false, request, w: options.w } as const
-    return { ...nothingWritten, ...outcome, n: protocol.owners(key).length }
+    return storedHere(this.#parts, this.entries, entry, request, options.w)
   }
 }

@@ -106,7 +106,12 @@ export class SyncStates {
     // A write that its caller has called off has not failed, and neither has one that goes on from the outbox.
     if (error.code === 'ERR_ABORTED' && error.outcome === 'none') return
     if (error.outcome !== 'none' && this.#peer.outbox.entries.ofKey(key).some(({ stage }) => stage === 'waiting')) return
+    this.noteFailure(key)
+  }
+
+  noteFailure(key: Uint8Array): void {
     for (const scope of scopesOf(key)) this.#failed.set(scope, true)
+    this.news()
   }
 
   stop(): void {

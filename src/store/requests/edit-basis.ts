@@ -8,13 +8,25 @@
 import { emptyRecord } from '../../core/versions/record.ts'
 import { aborted } from '../engine/calls.ts'
 import type { Run } from '../engine/run.ts'
+import { mustFit } from '../input/key-input.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { LocalView } from '../local/local-view.ts'
+import type { Entry, Write } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
+import { atMost } from '../runtime/wait.ts'
 import type { Reading, Reads } from './reads.ts'
 
-/** Whether an edit waits for a connection that is on its way: always, only for a key that the device knows, or not even for a read. */
-export type Patience = 'always' | 'if-known' | 'never'
+/**
+ * When an edit waits for the owners.
+ * - `always`: also for a connection that is on its way.
+ * - `if-known`: for such a connection only if the device knows the key.
+ * - `if-online`: never for such a connection.
+ * - `never`: the edit is made already.
+ */
+export type Patience = 'always' | 'if-known' | 'if-online' | 'never'
+
+/** How long a write waits for the owners' answer before a draft of it is stored. On a quick link that saves a commit. */
+const draftAfterMs = 20
 
 export class EditBasis {
   readonly #run: Run
@@ -34,12 +46,35 @@ export class EditBasis {
     return isDirect ? this.#reads.read(key, request) : this.#onDevice(key, request, patience)
   }
 
+  /**
+   * Stores a draft of a write if `read` is slow. A put or a delete means the same whatever the owners have, so a reload need not lose it.
+   * `drafted` makes it of what the view has. A failure here is left to the real write.
+   */
+  async draft(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    read: Promise<Reading>,
+    drafted: (local: Reading) => Promise<Write | undefined>
+  ): Promise<Entry | undefined> {
+    const { clock, tickets } = this.#run
+    const isOver = (): boolean => true
+    if (!this.#outbox.takes(key, request) || (await atMost(clock, draftAfterMs, read.then(isOver, isOver))) === true) return undefined
+    try {
+      tickets?.mustGrant('write', key)
+      const write = await drafted(await this.#local(key, request))
+      mustFit(write?.value?.length ?? 0)
+      return write && this.#outbox.draft(write)
+    } catch {
+      return undefined
+    }
+  }
+
   async #onDevice(key: Uint8Array, request: CheckedRequestOptions, patience: Patience): Promise<Reading> {
     const { connectivity, tickets } = this.#run
     const { signal } = request
     const isDecided = (): boolean => connectivity.isReaching || connectivity.isOffline
     tickets?.mustGrant('read', key)
-    if (!isDecided() && patience !== 'never' && (patience === 'always' || (await this.#view.find(key)) !== undefined))
+    if (!isDecided() && (patience === 'always' || (patience === 'if-known' && (await this.#view.find(key)) !== undefined)))
       await connectivity.when(isDecided, signal)
     if (signal?.aborted === true) throw aborted(undefined, signal)
     // An edit that the calling tab has made already is on the screen, so it must reach the disk whatever the link does.
@@ -63,6 +98,7 @@ export class EditBasis {
     }
   }
 
+  /** What the view has, without the network. */
   async #local(key: Uint8Array, { r }: CheckedRequestOptions): Promise<Reading> {
     const found = await this.#view.find(key)
     const { record = emptyRecord, confirmed = emptyRecord, isCurrent = false } = found ?? {}

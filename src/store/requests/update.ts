@@ -8,14 +8,16 @@ import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { withoutValue, type RequestId } from '../../core/identifiers.ts'
 import { RecentMap } from '../../core/recent-map.ts'
-import { folded, retryIdOf } from '../../core/request-names.ts'
+import { folded, retryIdOf, storedRequest } from '../../core/request-names.ts'
 import { indeterminateEditsMax, seenWritesMax } from '../../core/limits.ts'
 import { compareDots } from '../../core/versions/dot.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import { maximalSiblings, nothingSeen, seenOf, type Seen } from '../../core/versions/record.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
+import type { Entry, Write } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
+import { provisionalDot } from '../outbox/provisional.ts'
 import type { EditBasis, Patience } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
 import { earlierUpdate } from './retries.ts'
@@ -26,7 +28,6 @@ import { isRepetition, type WriteParts, type Writes } from './write.ts'
 
 /** Times that `update` reads and merges again while other writers keep adding siblings. */
 const updateRoundsMax = 8
-
 /** All of an update's write but its value. */
 interface WritePlan {
   readonly seen: Seen
@@ -37,6 +38,8 @@ interface WritePlan {
 export interface UpdateRound {
   readonly siblings: readonly SiblingInfo[]
   readonly plan: WritePlan
+  /** The owners have not answered yet. The write of this round is only stored, in case the page ends before the real round. */
+  readonly isDraft?: boolean
 }
 
 export interface PlannedWrite extends WritePlan {
@@ -72,10 +75,18 @@ export class Updates {
   async run(key: Uint8Array, change: Change, request: CheckedRequestOptions, turn: Turn): Promise<PutResult> {
     const unsent = this.#repeatedInOutbox(key, request, turn)
     if (unsent !== undefined) return unsent
-    const reading = await this.#basis.read(key, request, change.patience)
-    const repeated = this.#repeated(key, reading, request, turn)
-    if (repeated !== undefined) return repeated
-    let written = await this.#round(key, reading, change, request, turn)
+    const read = this.#basis.read(key, request, change.patience)
+    const isPut = change.patience === 'if-known'
+    const draft = isPut ? await this.#basis.draft(key, request, read, local => this.#drafted(key, local, change, request)) : undefined
+    let written: PutResult
+    try {
+      const reading = await read
+      const repeated = this.#repeated(key, reading, request, turn)
+      if (repeated !== undefined) return await repeated
+      written = await this.#round(key, reading, change, request, turn, draft)
+    } finally {
+      if (draft !== undefined) await this.#outbox.dropDraft(draft)
+    }
     for (let round = 2; written.siblings > 1 && round <= updateRoundsMax; round++) {
       this.#run.metrics.count('update.conflict')
       try {
@@ -89,6 +100,29 @@ export class Updates {
       }
     }
     return written
+  }
+
+  /** The real write is made afterwards, because it must replace what the owners have. */
+  async #drafted(key: Uint8Array, local: Reading, { decide }: Change, request: CheckedRequestOptions): Promise<Write> {
+    const { siblings } = resultOf(this.#run, key, local)
+    const { seen, value, requestId, expiresAtMs } = await decide({ siblings, plan: this.#plan(local, siblings, request), isDraft: true })
+    return { key, seen, value, request: storedRequest(requestId, value), isUpdate: request.requestId !== undefined, expiresAtMs }
+  }
+
+  #plan(
+    { record }: Reading,
+    siblings: readonly SiblingInfo[],
+    { requestId, expiresAtMs }: CheckedRequestOptions,
+    draft?: Entry
+  ): WritePlan {
+    const { context, writes } = seenOf(record)
+    // The next leading tab may find the draft, and get this write too.
+    const drafted = draft === undefined ? [] : [{ request: draft.request, dot: provisionalDot(draft.request) }]
+    return {
+      seen: { context, writes: [...drafted, ...writes].slice(0, seenWritesMax) },
+      requestId: requestId ?? this.#writes.nextRequest(),
+      expiresAtMs: expiresAtMs ?? keptExpiryMs(siblings)
+    }
   }
 
   /** `undefined` if a later write has merged the siblings already. */
@@ -131,19 +165,22 @@ export class Updates {
       .then(written => writeResult(this.#run, key, own === undefined ? seen : nothingSeen, { ...written, ...own }))
   }
 
-  async #round(key: Uint8Array, reading: Reading, change: Change, request: CheckedRequestOptions, turn: Turn): Promise<PutResult> {
+  async #round(
+    key: Uint8Array,
+    reading: Reading,
+    change: Change,
+    request: CheckedRequestOptions,
+    turn: Turn,
+    draft?: Entry
+  ): Promise<PutResult> {
     const isBlind = change.patience !== 'always' && reading.status === 'quorum' && !mustBeMet(request, 'r')
     const { siblings } = isBlind ? resultOf(this.#run, key, reading) : readResult(this.#run, key, reading, request)
-    const plan: WritePlan = {
-      seen: seenOf(reading.record),
-      requestId: request.requestId ?? this.#writes.nextRequest(),
-      expiresAtMs: request.expiresAtMs ?? keptExpiryMs(siblings)
-    }
+    const plan = this.#plan(reading, siblings, request, draft)
     const unsent = this.#outbox.entries.ofKey(key).filter(({ stage }) => stage === 'waiting')
     const write = await change.decide({ siblings, plan })
     if (unsent.some(({ stage }) => stage === 'refused')) throw madeToRefused()
     // Another id than the plan's is that of an earlier attempt, which makes this write a retry.
-    return this.#write(key, write, request, write.requestId === plan.requestId ? request.requestId : write.requestId, turn)
+    return this.#write(key, write, request, write.requestId === plan.requestId ? request.requestId : write.requestId, turn, draft)
   }
 
   async #write(
@@ -151,11 +188,12 @@ export class Updates {
     write: PlannedWrite,
     request: CheckedRequestOptions,
     retryId: RequestId | undefined,
-    turn: Turn
+    turn: Turn,
+    draft?: Entry
   ): Promise<PutResult> {
     const { seen, value, requestId, expiresAtMs } = write
     const options = { ...request, requestId: retryId, expiresAtMs: value === undefined ? 0 : expiresAtMs }
-    const origin = { isEdit: true, isUpdate: request.requestId !== undefined, firstId: requestId, entered: turn.end }
+    const origin = { isEdit: true, isUpdate: request.requestId !== undefined, firstId: requestId, draft, entered: turn.end }
     try {
       const written = await this.#writes.put(key, seen, value, options, origin)
       return writeResult(this.#run, key, isRepetition(request, written) ? nothingSeen : seen, written)

@@ -9,9 +9,10 @@ import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import { waits } from '../../protocol/partition/routing.ts'
 import type { DeleteResult } from '../api/requests.ts'
 import { aborted, type BeginCall } from '../engine/calls.ts'
+import { mustFit } from '../input/key-input.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { Entry, Write } from '../outbox/entry.ts'
-import type { Outbox } from '../outbox/outbox.ts'
+import type { Making, Outbox } from '../outbox/outbox.ts'
 import type { EditBasis } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
 import { getError, putError } from './results.ts'
@@ -29,9 +30,7 @@ export interface WriteParts {
 }
 
 /** How a write came about, if not by a plain put. */
-export interface Origin {
-  /** It is the write of an update, which was made to a fresh read. */
-  readonly isEdit?: boolean
+export interface Origin extends Making {
   /** It counts once even if a retry has another value. */
   readonly isUpdate?: boolean
   /** The id for a request that has none and is no retry. */
@@ -74,6 +73,8 @@ export class Writes {
    */
   put(key: Uint8Array, seen: Seen, value: Uint8Array | undefined, options: CheckedRequestOptions, origin = plain): Promise<PutOutcome> {
     const { signal, requestId, expiresAtMs = 0 } = options
+    // The values of collections are made by their formats, and have not been measured yet.
+    mustFit(value?.length ?? 0)
     this.#run.tickets?.mustGrant('write', key)
     const finished = (): Write => {
       const request = storedRequest(requestId ?? origin.firstId ?? this.nextRequest(), value)
@@ -81,7 +82,7 @@ export class Writes {
     }
     if (!this.#outbox.takes(key, options)) return this.#direct(key, value?.length ?? 0, finished, options)
     if (signal?.aborted === true) throw aborted(undefined, signal)
-    const outcome = this.#outbox.put(finished(), options, origin.isEdit === true)
+    const outcome = this.#outbox.put(finished(), options, origin)
     origin.entered?.()
     return this.answer(key, outcome, options)
   }
@@ -94,7 +95,35 @@ export class Writes {
   /** Deletes what the caller has `seen`. With `isBlind` the caller gave no context. */
   async delete(key: Uint8Array, seen: Seen, isBlind: boolean, request: CheckedRequestOptions, origin = plain): Promise<DeleteResult> {
     // With a context, the read only tells whether there is anything to delete.
-    const current = await this.#basis.read(key, request, isBlind || request.force ? 'always' : 'never')
+    const read = this.#basis.read(key, request, isBlind || request.force ? 'always' : 'if-online')
+    const draft = await this.#basis.draft(key, request, read, async ({ record }) => {
+      const covered = request.force ? seenOf(record, seen) : seen
+      // A retry must not cover what was written since its first attempt, and only the owners' answer can tell a retry.
+      if (covered.context.vector.size === 0 || request.named.includes('requestId')) return undefined
+      return {
+        key,
+        seen: covered,
+        value: undefined,
+        request: storedRequest(this.nextRequest(), undefined),
+        isUpdate: false,
+        expiresAtMs: 0
+      }
+    })
+    try {
+      return await this.#deleteAfter(await read, key, seen, isBlind, request, { ...origin, draft })
+    } finally {
+      if (draft !== undefined) await this.#outbox.dropDraft(draft)
+    }
+  }
+
+  async #deleteAfter(
+    current: Reading,
+    key: Uint8Array,
+    seen: Seen,
+    isBlind: boolean,
+    request: CheckedRequestOptions,
+    origin: Origin
+  ): Promise<DeleteResult> {
     const found = resultOf(this.#run, key, current)
     const { record, status, from } = current
     // The values that the caller read existed. They are gone only if the replies cover its whole context and have no value.

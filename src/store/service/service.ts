@@ -83,6 +83,7 @@ export function serviceOf(peer: Lifecycle) {
         return () => peer.run.events.removeEventListener(name, listener)
       }),
     sync: (caller: AskedCaller<SyncState>, scope: CheckedScope) => notifying(caller, peer.sync.live(scope).subscribe),
+    writeFailed: (_caller: Caller, key: Uint8Array) => peer.sync.noteFailure(key),
     outbox: async (_caller: Caller) => {
       peer.mustRun()
       return unsentWrites(peer.outbox.entries)

@@ -185,7 +185,7 @@ function writes(tab: Tab): Careful {
       }
       const attempt = (): typeof decide => {
         let rounds = 0
-        return round => (rounds++ === 0 ? (first ??= decide(round)) : decide(round))
+        return round => (round.isDraft === true ? back(round) : rounds++ === 0 ? (first ??= decide(round)) : decide(round))
       }
       return tab.calls.run('update', [key, patience, sent(request)], { ...waitOf(request), attempt, requestId: () => requestId })
     }

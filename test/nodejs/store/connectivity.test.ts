@@ -13,7 +13,7 @@ async function deadAddress(): Promise<string> {
 }
 
 /** What the peer says once it has tried its address. */
-async function complaintOf(peer: Peer): Promise<unknown> {
+async function complaintOf(peer: Peer): Promise<object> {
   await expect.poll(() => peer.status().joinFailures, { timeout: 20_000 }).toHaveLength(1)
   const { state, joinFailures } = peer.status()
   return { state, sync: peer.sync().snapshot(), failures: joinFailures.map(({ address, reason }) => ({ address, reason })) }
@@ -46,5 +46,5 @@ test('a peer still dials an address given to join() after its storage was lost a
   await rm(storage, { recursive: true })
   await errorOf(() => peer.put('k', undefined, 'v'))
   await reopened
-  expect(await complaintOf(peer)).toEqual(before)
+  expect(await complaintOf(peer)).toEqual({ ...before, sync: 'refused' })
 })

@@ -7,6 +7,7 @@
  */
 import { absenceBugs } from './absence-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
+import { outboxBugs } from './outbox-bugs.ts'
 import { presenceBugs } from './presence-bugs.ts'
 import { viewBugs } from './view-bugs.ts'
 
@@ -29,6 +30,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...editBugs,
   ...presenceBugs,
   ...viewBugs,
+  ...outboxBugs,
   // Data types and expiry.
   {
     name: 'upgrades-add-up',

@@ -9,7 +9,7 @@ import type { Peer } from '../../../src/store/api/peer.ts'
 import { counter, flag, record, text } from '../../../src/store/collections/data-types/data-types.ts'
 import { json } from '../../../src/store/collections/json-codec.ts'
 import { isProvisional } from '../../../src/store/outbox/provisional.ts'
-import { ada, addTab, ben, clusterOf, cutOff, hintsLeft } from '../../setup/cast.ts'
+import { ada, addTab, aRequest, ben, clusterOf, cutOff, hintsLeft } from '../../setup/cast.ts'
 import { long } from '../../setup/sample.ts'
 import { guardedCluster, own } from './authority.ts'
 
@@ -93,14 +93,28 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
   test('has an edit on its disk long before a silent link is noticed', async () => {
     const scene = await begin()
     const { cluster, device } = scene
+    await cluster.ask(device, peer => counts(peer).put('old', 1))
     cluster.network.isolate(device, true)
-    await cluster.ask(device, async peer => void peer.put('u:note', null, 'typed').catch(() => undefined))
-    await cluster.run(50)
+    const edits = (peer: Peer) => [peer.put('u:note', null, 'typed'), counts(peer).put('new', 7), counts(peer).delete('old')]
+    await cluster.ask(device, async peer => void Promise.allSettled(edits(peer)))
+    await cluster.run(100)
     cluster.crash(device, 'lost')
     cluster.network.reconnect(device)
     await cluster.restart(device)
     await deliver(scene)
     expect(await texts(cluster, ada, 'u:note')).toEqual(['typed'])
+    expect((await cluster.ask(ada, peer => counts(peer).entries())).entries).toMatchObject([{ id: 'new', value: 7 }])
+  })
+
+  test('replaces a value that it has never read by a put over a slow link, and leaves no draft behind', async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    await cluster.ask(ada, peer => counts(peer).put('n', 5))
+    cluster.network.quality = { ...cluster.network.quality, delayMinMs: 150, delayMaxMs: 150 }
+    await cluster.ask(device, peer => counts(peer).put('n', 7))
+    await cluster.restart(device)
+    await cluster.run(10_000)
+    expect((await cluster.ask(ada, peer => counts(peer).get('n'))).values).toEqual([7])
   })
 
   test('makes an edit just after a start to what the server has', async () => {
@@ -129,24 +143,31 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     const { cluster, device } = scene
     await cluster.ask(device, peer => counts(peer).put('n', 0))
     await cutOff(cluster, device)
+    const add = (edit: number) =>
+      cluster.ask(device, peer => counts(peer).update('n', (n = 0) => n + 1, edit % 2 === 0 ? {} : { requestId: aRequest(edit) }))
     for (let edit = 0; edit < 50; edit++) {
-      await cluster.ask(device, peer => counts(peer).update('n', (n = 0) => n + 1))
+      await add(edit)
       if (edit % 20 === 0) await cluster.restart(device)
     }
+    await add(45)
     expect(await cluster.ask(device, peer => peer.outbox())).toMatchObject([{ list: 'u', item: 'n', state: 'waiting' }])
     await deliver(scene)
     const { value, values } = await cluster.ask(ada, peer => counts(peer).get('n'))
     expect([value, values.length]).toEqual([50, 1])
   })
 
-  test('loses no edit that follows one whose answer was lost', async () => {
+  test.each(['online', 'offline'])('loses no edit that follows one that was made %s, and whose answer was lost', async made => {
     const scene = await begin()
     const { cluster, device } = scene
     await cluster.ask(device, peer => peer.put('u:note', null, 'a'))
     const { context } = await cluster.ask(device, peer => peer.get('u:note'))
-    loseReplies(scene)
+    if (made === 'offline') await cutOff(cluster, device)
+    cluster.withholds = ({ message }) => message.type === 'put-result' || message.type === 'replicate'
     await cluster.ask(device, peer => peer.put('u:note', context, 'ab'))
-    expect(cluster.copyValues(ada, 'u:note')).toEqual(['ab'])
+    cluster.heal()
+    expect(await cluster.runUntil(() => cluster.copyValues(ada, 'u:note')[0] === 'ab')).toBe(true)
+    cluster.partition([device], [ada])
+    cluster.withholds = () => false
     await cluster.restart(device)
     // More edits than a put can name.
     for (const letter of 'cdefghijklmn') await cluster.ask(device, peer => peer.update('u:note', (_, [last]) => `${last?.text}${letter}`))

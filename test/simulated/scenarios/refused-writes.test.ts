@@ -106,12 +106,13 @@ test('owners that have not seen the new ticket yet do not refuse a write for goo
 test('refused writes hold no permitted one back', async () => {
   const { cluster, client, grant, refused, heal } = await begin()
   await cutOff(cluster, client)
-  for (let row = 0; row < 1200; row += 20)
+  // More than the outbox sends at a time.
+  for (let row = 0; row < 400; row += 20)
     await cluster.ask(client, peer => Promise.all(Array.from({ length: 20 }, (_, at) => counts(peer).put(`row-${row + at}`, 1))))
   await cluster.ask(client, peer => peer.put('own:note', null, 'mine'))
   await grant(false)
   await heal()
-  expect([cluster.keys(ada), (await refused()).length]).toEqual([['own:note'], 1200])
+  expect([cluster.keys(ada), (await refused()).length]).toEqual([['own:note'], 400])
 })
 
 test('a refusal takes along the edits that contain it, and is in doubt if an attempt got no reply', async () => {

@@ -1,0 +1,40 @@
+/** The outcomes that the outbox gives by itself, in the form of those that come from the protocol. */
+import type { RequestId } from '../../core/identifiers.ts'
+import { hybridTime } from '../../core/versions/hybrid-clock.ts'
+import type { PutOutcome } from '../../protocol/machine/effect.ts'
+import { nothingWritten } from '../../protocol/wire/refusals.ts'
+import type { Run } from '../engine/run.ts'
+import { hasServers } from '../engine/servers.ts'
+import type { Entries } from './entries.ts'
+import type { Entry } from './entry.ts'
+import { provisionalDot } from './provisional.ts'
+
+type Parts = Omit<Run, 'seal'>
+
+/** The outcome of a write that no peer was asked to take. */
+export function unasked({ protocol, options }: Parts, { key, request }: Entry, status: PutOutcome['status']): PutOutcome {
+  const outcome = { kind: 'put', status, mayHaveHappened: false, coordinator: undefined, durable: false, request, w: options.w } as const
+  return { ...nothingWritten, ...outcome, n: protocol.owners(key).length }
+}
+
+/** The outcome of a write that is on this device's disk. `request` is that of the entry, or of a write that the entry stands for. */
+export function storedHere(parts: Parts, entries: Entries, entry: Entry, request: RequestId, w: number): PutOutcome {
+  const { protocol } = parts
+  const { key, name, receipt } = entry
+  const [self, owners] = [protocol.peerId, protocol.owners(key)]
+  const others = entries.of(name).filter(other => other !== entry && other.stage === 'waiting')
+  return {
+    ...unasked(parts, entry, 'ok'),
+    mayHaveHappened: true,
+    request,
+    dot: (request === entry.request ? receipt?.dot : undefined) ?? provisionalDot(request),
+    stamp: receipt?.stamp ?? 1,
+    wallTime: hybridTime(entry.madeAtMs, []),
+    coordinator: self,
+    acknowledged: [self],
+    hinted: owners.includes(self) ? [] : [self],
+    durable: entry.stage === 'delivered' && hasServers(parts),
+    siblings: 1 + others.filter(other => !entry.hasSeen(other) && !other.hasSeen(entry)).length,
+    w: Math.min(protocol.writeQuorum(key, w), Math.max(owners.length, 1))
+  }
+}

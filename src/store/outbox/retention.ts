@@ -1,0 +1,41 @@
+/** How long, and how many, delivered writes stay in the outbox. */
+import { keptWriteBytesMax, keptWritesMax, recentWriteBytesMax, recentWritesMax, tombstoneGraceMsMin } from '../../core/limits.ts'
+import type { Run } from '../engine/run.ts'
+import type { Entries } from './entries.ts'
+import type { Entry, Receipt } from './entry.ts'
+
+type Parts = Pick<Run, 'clock' | 'protocol'>
+
+/** How long every acknowledged write is shown. No tombstone can be reaped in that time. */
+const recentMs = tombstoneGraceMsMin / 2
+
+/** Notes when a write was acknowledged. Only one that `isKept` needs the times that hold over a reload. */
+export function date({ clock, protocol }: Parts, receipt: Receipt, isKept: boolean): void {
+  receipt.atMs = clock.monotonicMs()
+  receipt.absences = protocol.absences
+  if (!isKept) return
+  receipt.wallMs = Math.max(Math.floor(clock.wallMs()), 1)
+  receipt.clusterMs = protocol.clusterMs
+}
+
+/**
+ * True for a delivered write that may have been deleted and reaped since. For half a grace period that cannot have happened. The wall clock
+ * may be set, and cluster time stands still on a device that is away, so both must agree that the write is young.
+ */
+export function isOutlived({ clock, protocol }: Parts, { receipt, isKept }: Entry): boolean {
+  if (receipt === undefined) return false
+  if (clock.monotonicMs() - receipt.atMs < recentMs && receipt.absences === protocol.absences) return false
+  const ageMs = Math.max(Math.abs(clock.wallMs() - receipt.wallMs), protocol.clusterMs - receipt.clusterMs)
+  return !isKept || ageMs >= protocol.tombstoneGraceMs / 2
+}
+
+/** Gives the oldest delivered writes to `forget`, a sixteenth at a time: a `Map` finds its oldest entry more slowly after each deletion. */
+export function trim({ at: { delivered } }: Entries, isDevice: boolean, forget: (entry: Entry) => void): void {
+  const countMax = isDevice ? keptWritesMax : recentWritesMax
+  const bytesMax = isDevice ? keptWriteBytesMax : recentWriteBytesMax
+  if (delivered.size <= countMax && delivered.bytes <= bytesMax) return
+  for (const oldest of delivered.entries.values()) {
+    if (delivered.size <= (countMax * 15) / 16 && delivered.bytes <= (bytesMax * 15) / 16) return
+    forget(oldest)
+  }
+}

@@ -1,0 +1,120 @@
+/** The planted bugs of a device's outbox. */
+import type { PlantedBug } from './planted-bugs.ts'
+
+const foundBy = 'simulated/scenarios/outbox.test.ts'
+const byRefusals = 'simulated/scenarios/refused-writes.test.ts'
+
+export const outboxBugs: readonly PlantedBug[] = [
+  {
+    name: 'entry-leaves-at-acknowledgement',
+    breaks: 'an own write disappears between its acknowledgement and its echo',
+    file: 'store/outbox/entries.ts',
+    find: "entry.stage === 'delivered' && this.#isOutlived(entry)",
+    replace: "entry.stage === 'delivered' || this.#isOutlived(entry)",
+    foundBy
+  },
+  {
+    name: 'new-id-after-reload',
+    breaks: 'an entry that may have been sent is a new write after a reload',
+    file: 'store/outbox/entry-row.ts',
+    find: 'new Entry(number, row, row.madeAtMs)',
+    replace: 'new Entry(number, { ...row, request: `ffff${row.request.slice(4)}` as RequestId }, row.madeAtMs)',
+    foundBy
+  },
+  {
+    name: 'edit-folded-into-sent-entry',
+    breaks: 'an entry that may have been sent is replaced, so its dot is never superseded',
+    file: 'store/outbox/outbox.ts',
+    find: ' && !other.mayBeStored && ',
+    replace: ' && ',
+    foundBy
+  },
+  {
+    name: 'sent-before-marked',
+    breaks: 'after a reload, an entry that was sent counts as never sent',
+    file: 'store/outbox/outbox.ts',
+    find: 'this.#rows.isKnown(entry) ? this.#rows.save(entry) : undefined',
+    replace: 'undefined',
+    foundBy
+  },
+  {
+    name: 'dot-not-passed-on',
+    breaks: 'an edit conflicts with the own edit before it',
+    file: 'store/outbox/outbox.ts',
+    find: 'other.inherit(entry)',
+    replace: 'void other',
+    foundBy
+  },
+  {
+    name: 'provisional-dot-is-sent',
+    breaks: 'owners get dots that nobody has minted',
+    file: 'store/outbox/outbox.ts',
+    find: 'entry.seen = withoutProvisional(write.seen)',
+    replace: 'entry.seen = { ...withoutProvisional(write.seen), context: write.seen.context }',
+    foundBy
+  },
+  {
+    name: 'edit-made-to-kept-copy',
+    breaks: 'an edit just after a start undoes what others did meanwhile',
+    file: 'store/requests/edit-basis.ts',
+    find: 'connectivity.isReaching || connectivity.isOffline',
+    replace: 'connectivity.isReaching || connectivity.isOnItsOwn',
+    foundBy
+  },
+  {
+    name: 'lost-write-not-sent-again',
+    breaks: 'a device gives up the last copy of its write to a server that has lost it',
+    file: 'store/outbox/outbox.ts',
+    find: 'else if (!entry.isIn(record)) this.#sender.doubt(entry)',
+    replace: 'else if (!entry.isIn(record)) this.#remove(entry)',
+    foundBy
+  },
+  {
+    name: 'delivered-write-never-ages',
+    breaks: 'a device shows its own write after somebody has deleted it and the tombstone was reaped',
+    file: 'store/outbox/retention.ts',
+    find: 'ageMs >= protocol.tombstoneGraceMs / 2',
+    replace: 'ageMs < 0',
+    foundBy
+  },
+  {
+    name: 'held-write-is-on-the-server',
+    breaks: 'a write that only tabs have counts as safe',
+    file: 'store/outbox/outbox.ts',
+    find: '!durable && hasServers(this.#parts)',
+    replace: '!durable && !hasServers(this.#parts)',
+    foundBy
+  },
+  {
+    name: 'refusal-takes-nothing-along',
+    breaks: 'edits that contain a refused one are not refused with it',
+    file: 'store/outbox/outbox.ts',
+    find: 'const later = this.#followersOf(entry)',
+    replace: 'const later = this.#followersOf(entry).slice(0, 0)',
+    foundBy: byRefusals
+  },
+  {
+    name: 'expired-login-discards',
+    breaks: 'a week of offline work is thrown away when the login has expired',
+    file: 'store/outbox/outbox.ts',
+    find: 'if (!entry.isAccepted) return this.#withdraw',
+    replace: "if (!entry.isAccepted || reason === 'forbidden') return this.#withdraw",
+    foundBy: byRefusals
+  },
+  {
+    name: 'full-disk-is-a-refusal',
+    breaks: 'a write leaves the view because a server was full for a while',
+    file: 'store/outbox/sender.ts',
+    find: 'refusalReasons.find(each => each === status)',
+    replace: "refusalReasons.find(each => each === (status === 'full' ? 'max-keys' : status))",
+    foundBy: byRefusals
+  },
+  {
+    name: 'refusal-denies-doubt',
+    breaks: 'a refused write whose earlier attempt may be stored is reported as not stored',
+    file: 'store/outbox/refusals.ts',
+    find: "mayBeStored ? 'indeterminate' : 'none'",
+    replace: "mayBeStored ? 'none' : 'none'",
+    foundBy: byRefusals
+  }
+]
