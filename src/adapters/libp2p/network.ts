@@ -301,7 +301,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     const session = new Session(peer, describe(peer, connection), this.#sessionsSeen++, connection, {
       clock,
       afterTurn: run => transports.afterTurn(run),
-      events: this.#sessionEvents(connection)
+      events: this.#sessionEvents(connection),
+      isClient: () => this.#handlers?.clients?.has(peer) === true
     })
     this.#sessions.set(connection.id, session)
   }

@@ -55,6 +55,8 @@ export interface SessionOptions {
   readonly clock: Clock
   readonly afterTurn: LaneOptions['afterTurn']
   readonly events: SessionEvents
+  /** True if the other end is a client. Nothing here waits for one, so sending to it is no reason to ping it. @default false */
+  readonly isClient?: () => boolean
 }
 
 interface Settle {
@@ -140,7 +142,7 @@ export class Session {
 
   send(lane: LaneName, encode: (out: Writer) => void): boolean {
     if (this.#state !== 'open') return false
-    this.#heartbeat?.sending()
+    if (this.#options.isClient?.() !== true) this.#heartbeat?.sending()
     return this.#lanes[lane]?.send(encode) ?? false
   }
 
