@@ -214,6 +214,7 @@ test('presence follows visitors with wrong clocks as they come, change, leave an
   await cluster.run(8000)
   expect(a.shown).toEqual(['A0', 'A0,B0', 'A0,B0,C0', 'A0,B1,C0', 'A0,B1', 'A0'])
   cluster.crash(ada)
+  await cluster.run(8000)
   const late = await enter(ben, 'D')
   await cluster.run(20_000)
   expect(late.shown).toEqual(['D0'])
