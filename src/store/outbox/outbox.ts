@@ -337,8 +337,9 @@ export class Outbox implements Overlay, Dispatch {
     const { dot, stamp, wallTime, durable, acknowledged } = outcome
     if (dot === undefined) return
     const isRepeated = wallTime === 0
-    // A caller's retry may have a newer context than the attempt that was written.
-    if (isRepeated && !wasSent) [entry.seen, entry.follows] = [nothingSeen, []]
+    // A caller's retry may have a newer context than the attempt that was written. A write with a fresh id has only met two coordinators.
+    const hasFreshId = this.optionsOf(entry)?.named.includes('requestId') === false
+    if (isRepeated && !wasSent && !hasFreshId) [entry.seen, entry.follows] = [nothingSeen, []]
     const receipt = new Receipt(dot, stamp, isRepeated ? hybridTime(entry.madeAtMs, []) : wallTime)
     const isHere = protocol.holds(entry.key)
     entry.receipt = receipt
