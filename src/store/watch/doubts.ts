@@ -76,7 +76,7 @@ export class Doubts {
     const held = items().all.get(name)
     if (held === undefined || !this.#doubts.has(name)) return
     const { key, record, said, learnedMs } = held
-    const areAll = (replied: readonly string[]): boolean => peer.run.protocol.countedOwners(key).every(owner => replied.includes(owner))
+    const areAll = (replied: readonly string[]): boolean => peer.run.protocol.owners(key).every(owner => replied.includes(owner))
     const found = await this.#reads.key(
       key,
       () => record,

@@ -46,6 +46,14 @@ export const viewBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'absent-owner-is-overruled',
+    breaks: 'a write leaves the screen while the only server that has it is away',
+    file: 'store/watch/doubts.ts',
+    find: 'protocol.owners(key)',
+    replace: 'protocol.countedOwners(key)',
+    foundBy
+  },
+  {
     name: 'window-skips-its-owner',
     breaks: 'a window never shows a write that the followed owner had before the others',
     file: 'store/watch/watch-reads.ts',

@@ -9,7 +9,7 @@ import type { Collection, LiveEntries } from '../../../src/store/api/collections
 import type { WatchRangeOptions } from '../../../src/store/api/requests.ts'
 import { cursorKey } from '../../../src/store/local/kept-rows.ts'
 import { utf8 } from '../../../src/store/runtime/text.ts'
-import { ada, addTab, clusterOf, cutOff, holders } from '../../setup/cast.ts'
+import { ada, addTab, ben, clusterOf, cutOff, holders } from '../../setup/cast.ts'
 
 type Notes = Pick<Collection<string>, 'put' | 'delete' | 'live' | 'liveEntry' | 'entries' | 'get'>
 
@@ -154,26 +154,40 @@ describe('a live list', () => {
     expect((await show(cluster, device)).ids()).toHaveLength(7)
   })
 
-  test('does not bring an old value back as a sibling when its item was deleted, reaped and written anew', async () => {
+  test('does not bring an old value back when its item was deleted and reaped, whether or not it was written anew', async () => {
     const cluster = await clusterOf(2, { tombstoneGraceMs: 60_000 })
-    await add(cluster, 0, 1)
+    await add(cluster, 0, 2)
     const device = await addTab(cluster, 0)
     await show(cluster, device)
     await cluster.stop(device)
-    await notesAt(cluster, ada, notes => notes.delete(idOf(0)))
-    expect(await cluster.runUntil(() => holders(cluster, `notes/${idOf(0)}`).length === 0, 300_000)).toBe(true)
-    await notesAt(cluster, ada, notes => notes.put(idOf(0), 'anew'))
+    await notesAt(cluster, ada, notes => Promise.all([notes.delete(idOf(0)), notes.delete(idOf(1))]))
+    expect(await cluster.runUntil(() => cluster.keys(ada).length + cluster.keys(ben).length === 0, 300_000)).toBe(true)
+    await notesAt(cluster, ben, notes => notes.put(idOf(0), 'anew'))
     cluster.start(device)
-    const counts: number[] = []
+    const current = new Set<string>()
     await cluster.ask(device, async peer => {
       void (async () => {
-        for await (const { entries } of peer.watchRange('notes')) counts.push(entries[0]?.values.length ?? 0)
+        for await (const { entries, from } of peer.watchRange('notes'))
+          if (from === 'owners') current.add(entries.map(({ itemText, values }) => `${itemText} has ${values.length}`).join())
       })()
     })
     await cluster.run(20_000)
-    expect(new Set(counts)).toEqual(new Set([1]))
+    expect([...current]).toEqual([`${idOf(0)} has 1`])
     await cutOff(cluster, device)
-    expect((await notesAt(cluster, device, notes => notes.get(idOf(0)))).value).toBe('anew')
+    expect((await notesAt(cluster, device, notes => notes.entries())).entries).toEqual([{ id: idOf(0), value: 'anew' }])
+  })
+
+  test('keeps a write while the only one of two servers that has it is away', async () => {
+    const cluster = await clusterOf(2)
+    const device = await addTab(cluster, 0)
+    const [first = ada] = cluster.owners(`notes/${idOf(0)}`)
+    const screen = await show(cluster, device)
+    cluster.withholds = ({ to, message }) => to !== first && (message.type === 'replicate' || message.type === 'handoff')
+    await notesAt(cluster, first, notes => notes.put(idOf(0), 'alone', { w: 1 }))
+    await cluster.run(1000)
+    cluster.crash(first)
+    await cluster.run(90_000)
+    expect(screen.ids()).toEqual([idOf(0)])
   })
 
   test.each([undefined, { limit: 3, reverse: true }])('drops a write that all owners have lost, with the options %o', async options => {
@@ -333,11 +347,11 @@ test('a live value follows a read that finds its key deleted and reaped, althoug
   await notesAt(cluster, first, notes => notes.delete('tea'))
   await cluster.run(1.5 * tombstoneGraceMs)
   expect(entry.snapshot().value).toBe('half price')
-  // With this owner away, no read of all owners can settle the matter.
-  cluster.crash(stale)
   cluster.heal()
   cluster.peer(device).pause(20_000, 'asleep')
-  await cluster.run(30_000)
+  await cluster.run(19_000)
+  expect(holders(cluster, 'notes/tea')).toEqual([])
+  await cluster.run(10_000)
   expect((await notesAt(cluster, device, notes => notes.get('tea'))).value).toBeUndefined()
   await cluster.run(100)
   expect(entry.snapshot().value).toBeUndefined()
