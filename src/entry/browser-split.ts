@@ -3,7 +3,7 @@
  *
  * @packageDocumentation
  */
-import { rebuilding } from '../adapters/indexeddb/earlier-database.ts'
+import { rebuilding } from '../adapters/indexeddb/rebuilding.ts'
 import { rowMigration } from '../store/disk/row-migration.ts'
 import type { Peer } from '../store/api/peer.ts'
 import type { PeerOptions } from '../store/api/options.ts'

@@ -40,7 +40,7 @@ import type { RefusedWrite, SyncScope, SyncState, UnsentWrite } from './api/sync
 import type { BackupSource, ForgetOptions, ForgetResult, ImportOptions, ImportResult } from './api/device.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from './api/members.ts'
 import { planChange } from './cluster/change-plan.ts'
-import { placement, ringInfo } from './cluster/peer-view.ts'
+import { placement, ringInfo } from './cluster/ring-view.ts'
 import { deleteList } from './collections/clearing.ts'
 import { Collections } from './collections/collection.ts'
 import { Editor } from './collections/editor.ts'

@@ -52,23 +52,6 @@ export async function connect(name: string, { mayCreate, onLost }: ConnectOption
   }
 }
 
-/** Opens a database of any version; `undefined` if there is none. */
-export async function connectIfThere(name: string): Promise<IDBPDatabase | undefined> {
-  let isAbsent = false
-  try {
-    return await openDB(name, undefined, {
-      upgrade(_database, _oldVersion, _newVersion, transaction) {
-        isAbsent = true
-        void unwatched(transaction.done)
-        transaction.abort()
-      }
-    })
-  } catch (error) {
-    if (isAbsent) return undefined
-    throw unavailableError(name, error)
-  }
-}
-
 /** Throws `ERR_IDB_UNAVAILABLE` where the platform has no IndexedDB at all. */
 export function assertIndexedDb(location: string): void {
   if (typeof indexedDB === 'undefined') throw unavailableError(location, new Error('there is none here'))

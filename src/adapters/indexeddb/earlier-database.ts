@@ -1,8 +1,6 @@
 /** Tells whether a storage's database is of the first format, or in the middle of being rebuilt, and loads the code for that only then. */
 import type { IDBPDatabase } from 'idb'
-import { MigrationCode } from '../../core/migration-code.ts'
 import { copyNameOf } from './connection.ts'
-import type * as Rebuilding from './first-database.ts'
 
 /** Both formats have version 1, and differ in their object stores. */
 export function isFirstFormat({ objectStoreNames: stores }: IDBPDatabase): boolean {
@@ -14,5 +12,3 @@ export async function mayHaveCopy(location: string): Promise<boolean> {
   if (!('databases' in IDBFactory.prototype)) return true
   return (await indexedDB.databases()).some(({ name }) => name === copyNameOf(location))
 }
-
-export const rebuilding: MigrationCode<typeof Rebuilding> = new MigrationCode()

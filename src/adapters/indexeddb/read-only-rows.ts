@@ -2,7 +2,7 @@
 import { unwrap } from 'idb'
 import type { Storage } from '../../ports/storage.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
-import { connectIfThere } from './connection.ts'
+import { connectIfThere } from './connect-if-there.ts'
 import { damagedError, unavailableError } from './indexeddb-error.ts'
 import { readLog, readRows, readStretch, stretches, type LoggedRows, type ReadStretch } from './stored-rows.ts'
 

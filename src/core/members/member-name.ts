@@ -7,7 +7,7 @@
 import { StoreError } from '../errors.ts'
 import { bareToken } from '../pasted-text.ts'
 import type { MemberRecord } from './member-record.ts'
-import { isGone } from './member-record.ts'
+import { isGone } from './member-status.ts'
 
 export type Named = Pick<MemberRecord, 'status'> & { readonly peerId: string }
 

@@ -18,9 +18,7 @@ import { asPeerId, type PeerId, type ReplicaId } from '../identifiers.ts'
 import { identifierBytes, peerIdBytesMax } from '../identifiers.ts'
 import { addressBytesMax, memberAddressesMax, nameBytesMax, weightMax } from '../limits.ts'
 import { checkTicket, ticketBytesMax, type Admittance } from './ticket.ts'
-
-/** `joining`, `up` and `leaving` peers store data; `left` departed voluntarily; `evicted` was declared gone. */
-export type MemberStatus = 'joining' | 'up' | 'leaving' | 'left' | 'evicted'
+import { type MemberStatus, isGone } from './member-status.ts'
 
 /** A member record as it is signed. */
 export interface UnsignedMember {
@@ -131,11 +129,6 @@ export function isFirstRun({ incarnation, sequence }: Pick<UnsignedMember, 'inca
 export function isPassing(member: UnsignedMember): boolean {
   const { weight, durable, status } = member
   return weight === 0 && !durable && status !== 'evicted' && (member.incarnation === 0 || isFirstRun(member))
-}
-
-/** True if the peer left or was evicted. */
-export function isGone(status: MemberStatus): boolean {
-  return status === 'left' || status === 'evicted'
 }
 
 /** The departure number after `last`. */

@@ -12,34 +12,21 @@
  * Tokens of the first format have the same version byte, and differ in their context (`first-format.ts`). One that was read from a
  * collection's entry is bound to the plain key that the entry had then, and holds for both keys.
  */
-import { concatBytes, equalBytes, fromBase64Url } from '../bytes.ts'
-import { truncated } from './causal-context.ts'
-import { encodeUtf8, Reader, Writer } from '../codec.ts'
+import { equalBytes, fromBase64Url } from '../bytes.ts'
+import { encodeUtf8, Reader } from '../codec.ts'
 import { crc32 } from '../crc32.ts'
 import { isStoreError, StoreError } from '../errors.ts'
-import { hmacSha256, hmacSha256With } from '../hash.ts'
-import { contextTokenActorsMax, contextTokenBytesMax } from '../limits.ts'
+import { hmacSha256 } from '../hash.ts'
+import { contextTokenBytesMax } from '../limits.ts'
 import { plainKeyOf, readFirstContext } from './first-format.ts'
 import { nothingSeen, nothingSuperseded, type Seen } from './record.ts'
-import { readSeen, writeSeen } from './record-codec.ts'
+import { readSeen } from './record-codec.ts'
+import { VERSION, MAC_BYTES, type ContextSeal, sealWithKey, macOf } from './context-seal.ts'
 
-const VERSION = 1
 const HEAD_BYTES = 9
-const MAC_BYTES = 16
 const CRC_BYTES = 4
 const OVERHEAD_BYTES: number = HEAD_BYTES + MAC_BYTES + CRC_BYTES
 const READ_AGAIN = 'Read again to get a fresh context.'
-
-/** The key that seals the contexts of one cluster. Made once by {@link contextSeal}. */
-export interface ContextSeal {
-  readonly cluster: string
-  /** Names cluster and secret, in 32 bits. */
-  readonly tag: number
-  readonly key: Uint8Array
-  readonly mac: (bytes: Uint8Array) => Uint8Array
-  /** Other seals that are accepted during a secret rotation. @default none */
-  readonly others?: readonly ContextSeal[]
-}
 
 /**
  * The seal of a cluster.
@@ -50,23 +37,6 @@ export function contextSeal(cluster: string, secret?: Uint8Array): ContextSeal {
   const label = encodeUtf8(`dynamesh context of ${secret === undefined ? 'open' : 'secret'} cluster ${cluster}`)
   const key = hmacSha256(secret ?? label, label)
   return sealWithKey(cluster, crc32(hmacSha256(key, label)), key)
-}
-
-/** A seal from its stored parts. */
-export function sealWithKey(cluster: string, tag: number, key: Uint8Array): ContextSeal {
-  return { cluster, tag, key, mac: hmacSha256With(key) }
-}
-
-/** Seals what a caller has seen of `key`. An oversized context is truncated to its most recent actors. */
-export function sealContext(seal: ContextSeal, key: Uint8Array, { context, writes }: Seen): Uint8Array {
-  const out = new Writer(128)
-  out.raw(VERSION_BYTES)
-  out.uint32(seal.tag)
-  out.uint32(crc32(key))
-  writeSeen(out, { context: truncated(context, [], contextTokenActorsMax, contextTokenActorsMax), writes })
-  out.raw(macOf(seal, key, out.view()))
-  out.uint32(crc32(out.view()))
-  return out.finish()
 }
 
 /**
@@ -91,14 +61,6 @@ export function openContext(seal: ContextSeal, key: Uint8Array, token: Uint8Arra
   const seen = firstFormatContext(sealed)
   if (seen === undefined) throw foreign('another key')
   return seen
-}
-
-const VERSION_BYTES: Uint8Array = Uint8Array.of(VERSION)
-
-/** The key comes first, length-prefixed, so that no other split of the same bytes has the same MAC. */
-function macOf(seal: ContextSeal, key: Uint8Array, sealed: Uint8Array): Uint8Array {
-  const length = Uint8Array.of(key.length >>> 24, key.length >>> 16, key.length >>> 8, key.length)
-  return seal.mac(concatBytes(length, key, sealed)).subarray(0, MAC_BYTES)
 }
 
 function tokenBytes(token: Uint8Array | string): Uint8Array {

@@ -8,7 +8,9 @@
 import { mix } from '../ring/token.ts'
 import type { CausalContext } from './causal-context.ts'
 import type { Dot } from './dot.ts'
+import type { StoredRecord } from './record.ts'
 import type { VectorEntry } from './version-vector.ts'
+import { toHex } from '../bytes.ts'
 
 interface Hashed {
   readonly context: CausalContext
@@ -53,4 +55,9 @@ function addWords(first: number, second: number): void {
   const low = mix((((state[1] as number) ^ second) + high) | 0)
   state[0] = mix(high ^ low)
   state[1] = low
+}
+
+/** Hash of a record: 64 bits as 16 hexadecimal digits. */
+export function recordHash(record: StoredRecord): string {
+  return toHex(recordHashBytes(record))
 }

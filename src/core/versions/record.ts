@@ -17,7 +17,7 @@
  * ({@link maximalSiblings}). Merging ignores this: the second dot stays stored until the next put drops both. A writer also lists the
  * requests that it has seen ({@link Seen}), because the coordinator may hold neither dot, or only the other one.
  */
-import { toHex, compareBytes } from '../bytes.ts'
+import { compareBytes } from '../bytes.ts'
 import type { CausalContext } from './causal-context.ts'
 import { afterPut, covers, emptyContext, equalContexts, joinContexts, nextStamp, truncated, withDots } from './causal-context.ts'
 import type { Dot } from './dot.ts'
@@ -26,7 +26,6 @@ import { assert } from '../errors.ts'
 import { withoutValue, type RequestId } from '../identifiers.ts'
 import { contextActorsMax, seenWritesMax, supersededWritesMax } from '../limits.ts'
 import { appended, filtered, mapped } from '../short-list.ts'
-import { recordHashBytes } from './record-hash.ts'
 
 /** The size of a value that is not in memory: it has a row of its own on the disk, or another peer has it. */
 export interface ValueSize {
@@ -230,11 +229,6 @@ export function valueBytes(record: StoredRecord): number {
   let bytes = 0
   for (const { value } of record.siblings) bytes += value?.length ?? 0
   return bytes
-}
-
-/** Hash of a record: 64 bits as 16 hexadecimal digits (`record-hash.ts`). */
-export function recordHash(record: StoredRecord): string {
-  return toHex(recordHashBytes(record))
 }
 
 function supersededBy<Value extends ValueSize>(

@@ -11,7 +11,7 @@
 import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { reapBatchMax } from '../../core/limits.ts'
-import { recordHash } from '../../core/versions/record.ts'
+import { recordHash } from '../../core/versions/record-hash.ts'
 import type { HintedHandoff } from '../handoff/hinted-handoff.ts'
 import type { ScannedRow } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'

@@ -1,7 +1,8 @@
 /** Takes the copies that another peer hands off, for whatever reason, and acknowledges those that are durable. */
 import type { PeerId } from '../../core/identifiers.ts'
 import { bytesAtHand, isWhole, sizesOnly, siblingsAlone } from '../../core/versions/record-values.ts'
-import { recordHash, type StoredRecord } from '../../core/versions/record.ts'
+import type { StoredRecord } from '../../core/versions/record.ts'
+import { recordHash } from '../../core/versions/record-hash.ts'
 import { isMintedBy } from '../access/client-writes.ts'
 import type { Gate } from '../access/gate.ts'
 import type { Io } from '../machine/io.ts'

@@ -1,7 +1,7 @@
 /** The rings and the neighbours of the newest view. They are cached, because most view changes in a large cluster affect neither. */
 import type { PeerId } from '../../core/identifiers.ts'
 import { membersMax } from '../../core/limits.ts'
-import { isGone } from '../../core/members/member-record.ts'
+import { isGone } from '../../core/members/member-status.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import { createRing, type Ring, type RingMember, type RingOptions } from '../../core/ring/ring.ts'
 import { Machine, type Io } from '../machine/io.ts'

@@ -9,7 +9,8 @@
 import { toMapKey } from '../../core/bytes.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'
 import { reapBatchMax, reapedRememberedMax, reapedRememberedMs } from '../../core/limits.ts'
-import { recordHash, type StoredRecord } from '../../core/versions/record.ts'
+import type { StoredRecord } from '../../core/versions/record.ts'
+import { recordHash } from '../../core/versions/record-hash.ts'
 import { Machine } from '../machine/io.ts'
 import type { ReapEntry } from '../wire/messages.ts'
 

@@ -7,8 +7,8 @@
  */
 import type { Dot } from '../../core/versions/dot.ts'
 import { valueReadsMax } from '../../core/limits.ts'
-import { valueBytes, type Sibling, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
-import { isAtHand, isWhole, sizeOnly, toldWhole, withoutEvent, withValues } from '../../core/versions/record-values.ts'
+import { valueBytes, type Sibling } from '../../core/versions/record.ts'
+import { isAtHand, isWhole, sizeOnly, withoutEvent } from '../../core/versions/record-values.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
 import { valueKey, type LocalRow } from '../machine/storage-layout.ts'
@@ -41,21 +41,6 @@ export function withValueRows(
   for (const sibling of before?.record.siblings ?? [])
     if (!isAtHand(sibling) && !named.has(nameOf(sibling.dot))) operations.push({ type: 'delete', key: valueKey(key, sibling.dot) })
   return { row: after === undefined ? undefined : { ...after, record: { context: after.record.context, siblings } }, operations }
-}
-
-/** Keys of a copy's value rows, in order. For code that reads the storage directly. */
-export function valueRowsOf(key: Uint8Array, record: StoredRecord): readonly Uint8Array[] {
-  return record.siblings.flatMap(sibling => (isAtHand(sibling) ? [] : [valueKey(key, sibling.dot)]))
-}
-
-/** Fills in the values that were read from {@link valueRowsOf}. A write whose value is missing is left out. */
-export function withStoredValues(record: StoredRecord, values: readonly (Uint8Array | undefined)[]): WholeRecord {
-  const elsewhere = record.siblings.filter(sibling => !isAtHand(sibling))
-  const found = elsewhere.flatMap((sibling, index) => {
-    const value = values[index]
-    return value === undefined ? [] : [{ ...sibling, value }]
-  })
-  return toldWhole(withValues(record, found))
 }
 
 export class ValueReader extends Machine<{

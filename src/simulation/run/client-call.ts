@@ -4,7 +4,8 @@ import { assert, isStoreError, StoreError, type ErrorCode } from '../../core/err
 import { requestOf, type PeerId, type RequestId } from '../../core/identifiers.ts'
 import { retryIdOf, storedRequest } from '../../core/request-names.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'
-import { openContext, sealContext, type ContextSeal } from '../../core/versions/context-token.ts'
+import { openContext } from '../../core/versions/context-token.ts'
+import { sealContext, type ContextSeal } from '../../core/versions/context-seal.ts'
 import { parseDot } from '../../core/versions/dot.ts'
 import {
   maximalSiblings,

@@ -1,12 +1,9 @@
-/** What a peer shows of itself and its cluster: members, ring, status. Read-only. */
-import { toHex } from '../../core/bytes.ts'
+/** What a peer shows of itself and its cluster: members and status. Read-only. */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MemberRecord } from '../../core/members/member-record.ts'
-import { partitionOf, position } from '../../core/ring/position.ts'
-import type { Ring } from '../../core/ring/ring.ts'
 import type { ConnectionInfo } from '../../ports/network.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
-import type { KeyPlacement, PeerStatus, RingInfo } from '../api/status.ts'
+import type { PeerStatus } from '../api/status.ts'
 import type { MemberInfo } from '../api/members.ts'
 import type { Connectivity } from '../engine/connectivity.ts'
 
@@ -26,25 +23,6 @@ export function memberInfo(peer: RingPeer, record: MemberRecord, connections: re
     connection: connections.find(connection => connection.peer === record.peerId),
     partitionsOwned: peer.ring().partitionsOf(record.peerId).length
   }
-}
-
-const rings = new WeakMap<Ring, RingInfo>()
-
-/** The ring with the owners of every partition; made once per ring. */
-export function ringInfo(ring: Ring): RingInfo {
-  const known = rings.get(ring)
-  if (known !== undefined) return known
-  const owners = Array.from({ length: ring.partitions }, (_, partition) => ring.owners(partition))
-  const info = { digest: ring.digest, partitions: ring.partitions, replicas: ring.replicas, owners, warnings: ring.warnings }
-  rings.set(ring, info)
-  return info
-}
-
-/** Where a key lives in the ring. */
-export function placement(ring: Ring, key: Uint8Array): KeyPlacement {
-  const at = position(key)
-  const partition = partitionOf(at, ring.partitions)
-  return { key, position: toHex(at), partition, owners: ring.owners(partition), preferenceList: ring.preferenceList(partition) }
 }
 
 /** The state of a running peer. */

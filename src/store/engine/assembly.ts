@@ -1,8 +1,9 @@
 /** Makes the protocol's state, the network and the seal of a run from the options and from what the storage holds. */
 import { toHex } from '../../core/bytes.ts'
-import { contextSeal, type ContextSeal } from '../../core/versions/context-token.ts'
+import { contextSeal } from '../../core/versions/context-token.ts'
+import type { ContextSeal } from '../../core/versions/context-seal.ts'
 import type { ReplicaId } from '../../core/identifiers.ts'
-import { isGone } from '../../core/members/member-record.ts'
+import { isGone } from '../../core/members/member-status.ts'
 import { prng } from '../../core/prng.ts'
 import { gravesBytesMaxDefault, membersMax, partBytesMaxDefault } from '../../core/limits.ts'
 import type { Identity } from '../../ports/identity.ts'

@@ -1,5 +1,5 @@
 /** The parts of a started peer. Functions pick from it what they need. */
-import type { ContextSeal } from '../../core/versions/context-token.ts'
+import type { ContextSeal } from '../../core/versions/context-seal.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Metrics } from '../../ports/metrics.ts'
 import type { Random } from '../../ports/random.ts'

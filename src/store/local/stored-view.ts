@@ -14,7 +14,7 @@ import { isWhole, siblingsAlone, siblingsFrom } from '../../core/versions/record
 import type { Clock } from '../../ports/clock.ts'
 import type { Storage } from '../../ports/storage.ts'
 import { decodeRow, keptKey, keyOfRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
-import { valueRowsOf, withStoredValues } from '../../protocol/replica/value-rows.ts'
+import { valueRowsOf, withStoredValues } from '../../protocol/replica/stored-values.ts'
 import { intactRows, intactValues } from '../disk/intact-rows.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { breather } from '../runtime/breather.ts'

@@ -11,7 +11,7 @@ import { isRoomKey } from '../../core/room-key.ts'
 import { dropHints, hintedKeys } from '../engine/client-hints.ts'
 import type { Run } from '../engine/run.ts'
 import type { Outbox } from './outbox.ts'
-import { withoutDots } from './provisional.ts'
+import { withoutDots } from './seen-without.ts'
 
 /** `copyOf` reads the replica. A key whose writes cannot be stored keeps its hints. */
 export async function adoptEarlierWrites(

@@ -1,5 +1,5 @@
 /** The results of a running peer. Each has a context that is sealed for its key, so that a caller cannot forge one or use it for another. */
-import { sealContext } from '../../core/versions/context-token.ts'
+import { sealContext } from '../../core/versions/context-seal.ts'
 import { seenAfterPut, seenOf, type Seen, type WholeRecord } from '../../core/versions/record.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import type { GetResult, PutResult, RangeChange, RangeEntry, WatchChange } from '../api/requests.ts'
@@ -9,7 +9,8 @@ import { itemOf } from '../local/stored-view.ts'
 import { textOf } from '../runtime/text.ts'
 import type { RangeReading } from './ranges.ts'
 import type { Reading } from './reads.ts'
-import { getError, getResult, itemResult, putError, putResult, watchChange, type Shown } from './results.ts'
+import { getError, putError, putResult } from './results.ts'
+import { getResult, itemResult, watchChange, type Shown } from './read-results.ts'
 
 type Sealer = Pick<Run, 'protocol' | 'seal'>
 

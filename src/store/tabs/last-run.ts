@@ -2,7 +2,7 @@
  * A row that lets the next page start before the peer's code has arrived: who the peer is, whom it knew, and the key that seals contexts.
  * It counts only for the same library version and options, which are then known to be good.
  */
-import { sealWithKey, type ContextSeal } from '../../core/versions/context-token.ts'
+import { sealWithKey, type ContextSeal } from '../../core/versions/context-seal.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
 import { textOf, utf8 } from '../runtime/text.ts'

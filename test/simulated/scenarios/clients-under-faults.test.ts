@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { prng, type Prng } from '../../../src/core/prng.ts'
-import { recordHash } from '../../../src/core/versions/record.ts'
+import { recordHash } from '../../../src/core/versions/record-hash.ts'
 import { sample } from '../../setup/sample.ts'
 import { guardedCluster, own, type GuardedCluster } from './authority.ts'
 import { hintsLeft } from '../../setup/cast.ts'

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { recordHash } from '../../../src/core/versions/record.ts'
+import { recordHash } from '../../../src/core/versions/record-hash.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { PutAnswer } from '../../../src/simulation/run/client-call.ts'

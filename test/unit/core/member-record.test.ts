@@ -5,7 +5,8 @@ import { equalBytes } from '../../../src/core/bytes.ts'
 import { Reader, Writer } from '../../../src/core/codec.ts'
 import { isStoreError } from '../../../src/core/errors.ts'
 import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
-import type { MemberRecord, MemberStatus, UnsignedMember } from '../../../src/core/members/member-record.ts'
+import type { MemberRecord, UnsignedMember } from '../../../src/core/members/member-record.ts'
+import type { MemberStatus } from '../../../src/core/members/member-status.ts'
 import {
   checkMember,
   encodeMember,

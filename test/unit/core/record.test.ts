@@ -14,9 +14,9 @@ import {
   maximalSiblings,
   mergeRecords,
   putSibling,
-  recordHash,
   writeOf
 } from '../../../src/core/versions/record.ts'
+import { recordHash } from '../../../src/core/versions/record-hash.ts'
 import { encodeRecord } from '../../../src/core/versions/record-codec.ts'
 import { sample } from '../../setup/sample.ts'
 import type { Operation, SystemOptions } from './causal-history-model.ts'

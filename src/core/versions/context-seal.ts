@@ -1,0 +1,49 @@
+/** Makes the tokens that `context-token.ts` describes and opens. A page loads this file before the engine. */
+import { concatBytes } from '../bytes.ts'
+import { truncated } from './causal-context.ts'
+import { Writer } from '../codec.ts'
+import { crc32 } from '../crc32.ts'
+import { hmacSha256With } from '../hash.ts'
+import { contextTokenActorsMax } from '../limits.ts'
+import type { Seen } from './record.ts'
+import { writeSeen } from './record-codec.ts'
+
+export const VERSION = 1
+
+export const MAC_BYTES = 16
+
+/** The key that seals the contexts of one cluster. Made once by `contextSeal`. */
+export interface ContextSeal {
+  readonly cluster: string
+  /** Names cluster and secret, in 32 bits. */
+  readonly tag: number
+  readonly key: Uint8Array
+  readonly mac: (bytes: Uint8Array) => Uint8Array
+  /** Other seals that are accepted during a secret rotation. @default none */
+  readonly others?: readonly ContextSeal[]
+}
+
+/** A seal from its stored parts. */
+export function sealWithKey(cluster: string, tag: number, key: Uint8Array): ContextSeal {
+  return { cluster, tag, key, mac: hmacSha256With(key) }
+}
+
+/** Seals what a caller has seen of `key`. An oversized context is truncated to its most recent actors. */
+export function sealContext(seal: ContextSeal, key: Uint8Array, { context, writes }: Seen): Uint8Array {
+  const out = new Writer(128)
+  out.raw(VERSION_BYTES)
+  out.uint32(seal.tag)
+  out.uint32(crc32(key))
+  writeSeen(out, { context: truncated(context, [], contextTokenActorsMax, contextTokenActorsMax), writes })
+  out.raw(macOf(seal, key, out.view()))
+  out.uint32(crc32(out.view()))
+  return out.finish()
+}
+
+const VERSION_BYTES: Uint8Array = Uint8Array.of(VERSION)
+
+/** The key comes first, length-prefixed, so that no other split of the same bytes has the same MAC. */
+export function macOf(seal: ContextSeal, key: Uint8Array, sealed: Uint8Array): Uint8Array {
+  const length = Uint8Array.of(key.length >>> 24, key.length >>> 16, key.length >>> 8, key.length)
+  return seal.mac(concatBytes(length, key, sealed)).subarray(0, MAC_BYTES)
+}

@@ -1,0 +1,83 @@
+/** A record as callers see it. A page loads this file before the engine. */
+import { formatDot } from '../../core/versions/dot.ts'
+import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
+import { writerOf, type ReplicaId } from '../../core/identifiers.ts'
+import { maximalSiblings, type Sibling, type WholeRecord } from '../../core/versions/record.ts'
+import type { Context } from '../api/keys.ts'
+import type { GetResult, RangeEntry, SiblingInfo, WatchChange } from '../api/requests.ts'
+import type { Reading } from './reads.ts'
+import { textOf } from '../runtime/text.ts'
+
+/** Finds the member that has a replica. */
+interface Writers {
+  ofReplica(replica: ReplicaId): { readonly peerId: string } | undefined
+}
+
+/** The siblings that callers see, deletes included. Values are copies. */
+function siblingInfos(record: WholeRecord, view: Writers): readonly SiblingInfo[] {
+  return maximalSiblings(record).map(sibling => siblingInfo(sibling, view))
+}
+
+function siblingInfo({ dot, request, value, wallTime, expiresAtMs }: Sibling<Uint8Array>, view: Writers): SiblingInfo {
+  const writerReplica = writerOf(request)
+  const bytes = value?.slice()
+  return {
+    value: bytes,
+    text: bytes === undefined ? undefined : textOf(bytes),
+    writer: view.ofReplica(writerReplica)?.peerId,
+    writerReplica,
+    wallTimeMs: wallTimeMs(wallTime),
+    hybridTime: wallTime,
+    expiresAt: expiresAtMs,
+    requestId: request,
+    dot: formatDot(dot)
+  }
+}
+
+/** Seals a context once, when it is asked for: most reads are never written back, and a seal costs more than the rest of the result. */
+export type SealedContext = () => Uint8Array
+
+const seal = Symbol('seal')
+
+/** One getter for all results. A getter of its own would keep each result alive until the next full garbage collection. */
+const contextProperty = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [seal]: SealedContext }): Uint8Array {
+    return this[seal]()
+  }
+}
+
+export function withContext<Result>(result: Result, context: SealedContext): Result & { readonly context: Context } {
+  let sealed: Uint8Array | undefined
+  Object.defineProperty(result, seal, { value: () => (sealed ??= context()) })
+  return Object.defineProperty(result, 'context', contextProperty) as Result & { readonly context: Context }
+}
+
+/** What callers see of a key. */
+export type Shown = Pick<Reading, 'record' | 'from'>
+
+export function getResult(outcome: Shown & Pick<Reading, 'replied' | 'r' | 'n'>, view: Writers, context: SealedContext): GetResult {
+  const { values, texts, siblings, from } = contents(outcome, view)
+  return withContext({ values, texts, siblings, from, replied: outcome.replied, r: outcome.r, n: outcome.n }, context)
+}
+
+export function watchChange(key: Uint8Array, reading: Shown, view: Writers, context: SealedContext): WatchChange {
+  return withContext({ key: key.slice(), ...contents(reading, view) }, context)
+}
+
+/** An item of a list, without what a tab can make of its siblings by itself. */
+export function itemResult(
+  item: Uint8Array,
+  record: WholeRecord,
+  view: Writers,
+  context: SealedContext
+): Pick<RangeEntry, 'item' | 'siblings' | 'context'> {
+  return withContext({ item, siblings: siblingInfos(record, view) }, context)
+}
+
+function contents({ record, from }: Shown, view: Writers): Pick<GetResult, 'values' | 'texts' | 'siblings' | 'from'> {
+  const siblings = siblingInfos(record, view)
+  const live = siblings.filter(({ value }) => value !== undefined)
+  return { values: live.map(({ value }) => value as Uint8Array), texts: live.map(({ text }) => text), siblings, from }
+}
