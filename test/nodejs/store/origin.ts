@@ -1,6 +1,6 @@
 /** Tabs that share a peer, in one process: Node.js has Web Locks and BroadcastChannel too. */
 import { afterEach } from 'vitest'
-import { memoryStorage, nodejsPlatform, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import { memoryStorage, nodejsPlatform, type Peer, type PeerOptions, type Storage } from '../../../src/entry/nodejs.ts'
 import { checkPeerOptions } from '../../../src/store/input/options.ts'
 import { libraryVersion } from '../../../src/store/tabs/channel.ts'
 import { lead, type Term } from '../../../src/store/tabs/leader.ts'
@@ -17,12 +17,18 @@ afterEach(async () => {
 /** Each freezes a tab, and returns a function that wakes it so many milliseconds later by its wall clock. */
 export const freezers = new WeakMap<Peer, () => (afterMs: number) => void>()
 
-/** Returns a function that opens a tab of a new origin. */
-export function origin(): (more?: Partial<PeerOptions>, version?: string) => Promise<Peer> {
-  const [name, storage, platform] = [crypto.randomUUID(), memoryStorage(), nodejsPlatform()]
+/** Returns a function that opens a tab of a new origin. A tab gets the code of the peer when `loaded` resolves. */
+export function origin(
+  storage: Storage = memoryStorage(),
+  loaded?: () => Promise<void>
+): (more?: Partial<PeerOptions>, version?: string) => Promise<Peer> {
+  const [name, platform] = [crypto.randomUUID(), nodejsPlatform()]
   return async (more, version = libraryVersion) => {
     const options = { cluster: 'tabs', storage: 'tabs', durable: false, listen: [], partitions: 64, ...more }
-    const load = async () => (term: Term) => lead({ ...platform, storage: () => storage }, options, term)
+    const load = async () => {
+      await loaded?.()
+      return (term: Term) => lead({ ...platform, storage: () => storage }, options, term)
+    }
     const page = { sleptMs: 0, away: (): void => undefined, back: (): void => undefined }
     const clock = { ...platform.clock, wallMs: () => platform.clock.wallMs() + page.sleptMs }
     const onLifecycle = (away: () => void, back: () => void): (() => void) => {
