@@ -21,7 +21,7 @@ export const restoreCommand: Command = {
   description: [
     'The file may be compressed with gzip. All of it is checked first. Then each copy goes to its owners. Later writes and deletes stay, and a second restore changes nothing.',
     'To rebuild a lost server, run `dynamesh start` on an empty folder and restore into it. It is a new peer with a new replica; evict the old one.',
-    'A cluster forgets deletes after a day by default, so a backup of about that age can bring deleted values back. It is refused without --stale.'
+    'A backup that is about a day old, by default, is refused without --stale. With --stale restore it brings back values that were deleted more than a day ago.'
   ],
   arguments: [{ name: 'FILE', required: true }],
   flags: {

@@ -1,6 +1,7 @@
 /**
  * A *voucher* is another owner that holds all of this peer's copies of a partition: it sent them, or anti-entropy found them there. If this
- * peer is away while tombstones are reaped, a copy that the voucher no longer holds was deleted.
+ * peer is away while tombstones are reaped, a copy that the voucher no longer holds was deleted. That matters only for deletes without
+ * graves (`discard.ts`).
  *
  * Being an owner is not enough. An owner that was met a moment ago may never have received the writes that were made here.
  */

@@ -25,7 +25,7 @@ export interface Routing {
   isJoining(peer: PeerId): boolean
   /** True while this peer hands over its copies to leave for good. */
   isLeaving(): boolean
-  /** True while this peer doubts or discards its copies after a long absence, and serves none. */
+  /** True while this peer doubts its copies after a long absence, and serves none. */
   isClosed(): boolean
 }
 

@@ -4,7 +4,8 @@
  * Owners drop a tombstone one after the other, and messages about the key may still be under way. A slower owner could bring the tombstone
  * back, and a delayed repair the value. So a write that the remembered context covers is ignored. Any other write is new, and is stored.
  *
- * This memory is bounded in time and size, and lost at a restart. A record that arrives later is merged like any other.
+ * This memory is bounded in time and size, and lost at a restart. A tombstone that arrives later is stored and reaped again, and a value
+ * meets its grave (`graves.ts`).
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'

@@ -6,7 +6,7 @@ export type BackupSource = Uint8Array | Blob | Iterable<Uint8Array> | AsyncItera
 export interface ImportOptions {
   /**
    * What to do with stale copies: those of a backup that is nearly as old as `tombstoneGraceMs`, and kept copies of values that old. They
-   * may have been deleted since, and the cluster no longer knows. `'restore'` takes them, and so brings such values back. `'skip'` leaves
+   * may have been deleted since, and their tombstones reaped. `'restore'` takes them, and so brings such values back. `'skip'` leaves
    * them out. Writes that the exporting peer had not delivered are never left out.
    * @default an old backup is refused, and stale kept copies are skipped
    */

@@ -10,6 +10,8 @@ import type { GetAnswer, PutAnswer } from '../../../src/simulation/run/client-ca
 
 export class AcknowledgedWrites {
   readonly problems: string[] = []
+  /** True if a replaced or deleted value is there at the end. */
+  hasReturned = false
   readonly #history = new CausalHistory()
   readonly #all: TrueWrite[] = []
   /** Requests that were sent more than once. */
@@ -100,9 +102,11 @@ export class AcknowledgedWrites {
     // A retried request may come back when more writes followed than a context names.
     if (isRepeated && writes.length - writes.indexOf(write) > seenWritesMax) return
     const replacing = writes.filter(({ state, seen }) => state === 'acknowledged' && seen.has(write.request))
-    if (this.#forgetsGraves && replacing.some(({ value }) => value === undefined)) return
     const later = replacing.find(each => !this.#mayBeLost(each))
-    if (later !== undefined) this.problems.push(`RETURNED: ${write.key} ends with ${nameOf(write)}, which was replaced by ${nameOf(later)}`)
+    if (later === undefined) return
+    this.hasReturned = true
+    if (!this.#forgetsGraves || replacing.every(({ value }) => value !== undefined))
+      this.problems.push(`RETURNED: ${write.key} ends with ${nameOf(write)}, which was replaced by ${nameOf(later)}`)
   }
 
   /** Acknowledged values missing from `values`. A value seen by a write of unknown outcome may be missing. */

@@ -3,6 +3,7 @@
  * everything that was acknowledged must be there. `simulate` has more kinds of faults and checks more, but nearly all of its faults are
  * short. Here peers are away for longer than the tombstone grace period, several at a time, while the ring changes.
  */
+import { reapedRememberedMs } from '../../../src/core/limits.ts'
 import { prng, type Prng } from '../../../src/core/prng.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { listProblems } from '../../../src/simulation/checks/list-checks.ts'
@@ -25,6 +26,8 @@ export interface StoryResult {
   readonly problems: readonly string[]
   /** What happened, and when. */
   readonly steps: readonly string[]
+  /** For a story whose peers keep no graves: whether a deleted value came back, which is then allowed. */
+  readonly withoutGraves: 'returned' | 'stayed' | undefined
 }
 
 const list = 'list'
@@ -50,8 +53,12 @@ export async function runStory({ seed, steps: asked }: StoryOptions): Promise<St
   callers.stop()
   await scene.rest()
   if (!(await cluster.runUntil(() => callers.isDone, answeredWithinMs))) problems.push('UNANSWERED: some calls never end')
-  await checkEnd(cluster, writes, [...keys, ...callers.quietKeys])
-  return { problems, steps: scene.told }
+  // Without graves, owners only ignore a value whose tombstone they have just reaped. They take it when they have forgotten that.
+  const written = [...keys, ...callers.quietKeys]
+  if (setting.forgetsGraves && divergences(cluster, written).length > 0) await cluster.run(reapedRememberedMs + answeredWithinMs)
+  await checkEnd(cluster, writes, written)
+  const outcome = writes.hasReturned ? 'returned' : 'stayed'
+  return { problems, steps: scene.told, withoutGraves: setting.forgetsGraves ? outcome : undefined }
 }
 
 function drawSteps(random: Prng): readonly Step[] {

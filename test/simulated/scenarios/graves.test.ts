@@ -76,18 +76,25 @@ describe('a deleted value does not come back', () => {
     expect(await valuesAtRest(cluster, [...keys, 'theirs'])).toEqual([])
   })
 
-  test('beside an offline write of the same key, which arrives alone', async () => {
-    const cluster = await forgetful(3)
-    await writeAll(cluster, ['k'])
-    cluster.partition([ada, ben], [cyd])
-    await cluster.run(6000)
-    expect((await cluster.put(cyd, 'k', 'offline', { quorum: 1 })).status).toBe('ok')
-    expect(cluster.copyValues(cyd, 'k')).toEqual(['offline', 'old'])
-    await deleteWithout(cluster, [cyd], ['k'])
-    cluster.heal()
-    expect(await valuesAtRest(cluster, ['k'])).toEqual(['offline'])
-    expect(cluster.copy(ada, 'k')?.siblings).toHaveLength(1)
-  })
+  test.each(['handoff', 'fetch-graves'])(
+    'beside an offline write of the same key, which arrives alone, also with a late %s',
+    async late => {
+      const cluster = await forgetful(3)
+      await writeAll(cluster, ['k'])
+      cluster.partition([ada, ben], [cyd])
+      await cluster.run(6000)
+      expect((await cluster.put(cyd, 'k', 'offline', { quorum: 1 })).status).toBe('ok')
+      expect(cluster.copyValues(cyd, 'k')).toEqual(['offline', 'old'])
+      await deleteWithout(cluster, [cyd], ['k'])
+      // Only the graves outlast a restart.
+      for (const peer of [ada, ben]) await cluster.restart(peer)
+      const untilMs = cluster.time.nowMs + 15_000
+      cluster.withholds = ({ message }) => message.type === late && cluster.time.nowMs < untilMs
+      cluster.heal()
+      expect(await valuesAtRest(cluster, ['k'])).toEqual(['offline'])
+      expect(cluster.copy(ada, 'k')?.siblings).toHaveLength(1)
+    }
+  )
 
   test('beside a value that the key got after the delete was reaped', async () => {
     const cluster = await forgetful(3)
@@ -190,8 +197,11 @@ describe('graves', () => {
       await writeAll(cluster, names)
       await deleteWithout(cluster, [], names)
     }
+    let stored = 0
+    cluster.observer = { becameDurable: (_peer, batch) => void (stored += batch.filter(({ key }) => key[0] === prefixes.grave[0]).length) }
     await cluster.restart(ada)
     await cluster.run(20_000)
+    expect(stored).toBe(0)
     const rows = cluster.peer(ada).storage.rows(prefixes.grave)
     expect(rows.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0)).toBeLessThanOrEqual(gravesBytesMax)
     expect([rows.length, gravesAt(cluster, ben)]).toEqual([later.length, keys.length + later.length])
