@@ -87,7 +87,7 @@ export class Editor {
       if (made === undefined) this.#edits.show(edit)
       // The value may have been deleted since the change saw it. The edit keeps that value, and so it keeps its expiry.
       const isGone = made !== undefined && siblings.every(sibling => sibling.value === undefined)
-      return { ...plan, value, expiresAtMs: isGone ? (made?.own.expiresAt ?? 0) : plan.expiresAtMs }
+      return { ...plan, value, isMergedByReaders: true, expiresAtMs: isGone ? (made?.own.expiresAt ?? 0) : plan.expiresAtMs }
     }
     // An edit that is made already gains nothing by waiting for a connection, and a reload meanwhile would lose it.
     const patience = made !== undefined ? 'never' : change.isPut ? 'if-known' : 'always'

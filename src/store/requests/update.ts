@@ -45,6 +45,8 @@ export interface UpdateRound {
 export interface PlannedWrite extends WritePlan {
   /** `undefined` deletes. */
   readonly value: Uint8Array | undefined
+  /** True if every reader merges the key's siblings, so that a further round would only tidy them up. */
+  readonly isMergedByReaders?: boolean
 }
 
 export interface Change {
@@ -78,15 +80,23 @@ export class Updates {
     const read = this.#basis.read(key, request, change.patience)
     const isPut = change.patience === 'if-known'
     const draft = isPut ? await this.#basis.draft(key, request, read, local => this.#drafted(key, local, change, request)) : undefined
+    let isMergedByReaders = false
+    const decide = async (round: UpdateRound): Promise<PlannedWrite> => {
+      const write = await change.decide(round)
+      isMergedByReaders = write.isMergedByReaders === true
+      return write
+    }
     let written: PutResult
     try {
       const reading = await read
       const repeated = this.#repeated(key, reading, request, turn)
       if (repeated !== undefined) return await repeated
-      written = await this.#round(key, reading, change, request, turn, draft)
+      written = await this.#round(key, reading, { ...change, decide }, request, turn, draft)
     } finally {
       if (draft !== undefined) await this.#outbox.dropDraft(draft)
     }
+    // A tidying write is no edit, and yet it would win over a concurrent delete. A device's write may be under way for long.
+    if (isMergedByReaders && this.#outbox.takes(key, request)) return written
     for (let round = 2; written.siblings > 1 && round <= updateRoundsMax; round++) {
       this.#run.metrics.count('update.conflict')
       try {

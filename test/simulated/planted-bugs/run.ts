@@ -6,6 +6,7 @@
  *   npm run long -- planted-bugs --seeds 500         the seeds 1 to 500 for each bug (default 2,000)
  *   npm run long -- planted-bugs --at 26,28          these seeds
  *   npm run long -- planted-bugs --workers 1         processes at a time (default: one for each core)
+ *   npm run long -- planted-bugs --devices --only NAME   searches with the runs on devices, also for a bug that has a test
  *   npm run long -- planted-bugs --keep              writes down which seed found which bug
  *
  * A bug that seeds rarely reach is found by a test (`foundBy`). Seeds that found bugs before (`finding-seeds.json`) are tried first;
@@ -26,6 +27,7 @@ const { values } = parseArgs({
     only: { type: 'string', multiple: true },
     seeds: { type: 'string', default: '2000' },
     at: { type: 'string' },
+    devices: { type: 'boolean', default: false },
     keep: { type: 'boolean', default: false },
     workers: { type: 'string', default: `${availableParallelism()}` }
   }
@@ -34,7 +36,8 @@ const seeds = Number(values.seeds)
 const range = values.at?.split(',').map(Number) ?? Array.from({ length: seeds }, (_, index) => index + 1)
 const workers = Number(values.workers)
 const known: Record<string, number> = { ...findingSeeds }
-const bugs = plantedBugs.filter(({ name }) => values.only === undefined || values.only.includes(name))
+const named = plantedBugs.filter(({ name }) => values.only === undefined || values.only.includes(name))
+const bugs = values.devices ? named.map(({ foundBy: _test, ...bug }): PlantedBug => ({ ...bug, devices: true })) : named
 const isUsable = Number.isInteger(seeds) && seeds > 0 && Number.isInteger(workers) && workers > 0 && bugs.length > 0
 
 if (isUsable) {
@@ -44,7 +47,8 @@ if (isUsable) {
   const cleanWithDevices = await control(true)
   const seconds = (performance.now() - startedAt) / 1000
   console.log(`\n${found} of ${bugs.length} planted bugs were found within ${range.length} seeds, in ${seconds.toFixed(0)} s`)
-  if (values.keep) await writeFile(new URL('finding-seeds.json', import.meta.url), `${JSON.stringify(sorted(known), undefined, 2)}\n`)
+  if (values.keep && !values.devices)
+    await writeFile(new URL('finding-seeds.json', import.meta.url), `${JSON.stringify(sorted(known), undefined, 2)}\n`)
   process.exitCode = clean && cleanWithDevices && found === bugs.length ? 0 : 1
 } else {
   console.error(
