@@ -109,6 +109,8 @@ function login(to: Login): DeviceAction {
   return (fault, device) => {
     if (device.profile.role !== 'client' || device.login !== 'user') return undefined
     const forMs = 2 * drawDuration(fault)
+    // Only what was accepted offline is refused later. An edit that is made online fails at once.
+    if (device.outage === undefined && fault.random.below(2) === 0) cut(fault, device, 'offline', forMs / 2)
     device.setLogin(to)
     fault.cluster.time.after(forMs, () => device.setLogin('user'))
     return `for ${forMs} ms`

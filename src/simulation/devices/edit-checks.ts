@@ -34,9 +34,7 @@ export class EditChecks {
     const isReady = screens.some(({ isCurrent }) => isCurrent) || (isOffline && screens.length > 0)
     // An edit takes its turn behind the earlier ones of its entry.
     const isBehind = scene.edits.at(edit).some(other => other !== edit && other.device === edit.device && isWaiting(other))
-    // A put asks the owners what it replaces only if they can be reached.
-    const isBlind = edit.kind === 'create' && (isOffline || page.peer.status().connections.length === 0)
-    if (isBehind || !(isReady || isBlind)) return
+    if (isBehind || !(isReady || (edit.kind === 'create' && !device.hadLoginTrouble))) return
     this.#soon(device, page, edit, () => {
       if (edit.kind === 'update' && edit.madeAtMs === Infinity)
         scene.found('UNSHOWN', `${device.name} has not made #${edit.number} after ${atOnceMs} ms, though it shows the entry`, edit, [edit])

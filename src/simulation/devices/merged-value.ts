@@ -40,7 +40,7 @@ function tagsOf(edits: readonly Edit[]): readonly string[] {
 
 /**
  * An edit of a map's key that no removal has seen keeps the key, with all that its writer saw in it. A change that was removed, and that
- * was concurrent with one that stays, may count or not.
+ * was concurrent with one that stays, may count or not, and so may what its writer saw.
  */
 function quantities(name: string, edits: readonly Edit[]): readonly (number | undefined)[] {
   const changes = edits.filter(({ change }) => change.addToGood?.name === name)
@@ -49,9 +49,15 @@ function quantities(name: string, edits: readonly Edit[]): readonly (number | un
     changes.filter(edit => isKnown(edit) && !removals.some(removal => isKnown(removal) && removal.saw.has(edit)))
   const counted = new Set(staying(() => true))
   if (counted.size === 0) return [undefined]
-  // The loop also visits what it adds.
-  for (const { saw } of counted) for (const edit of staying(each => saw.has(each))) counted.add(edit)
-  const optional = changes.filter(edit => !counted.has(edit) && [...counted].some(other => !other.saw.has(edit) && !edit.saw.has(other)))
+  const addWhatTheySaw = (some: Set<Edit>): void => {
+    // The loop also visits what it adds.
+    for (const { saw } of some) for (const edit of staying(each => saw.has(each))) some.add(edit)
+  }
+  addWhatTheySaw(counted)
+  const isConcurrent = (edit: Edit): boolean => [...counted].some(other => !other.saw.has(edit) && !edit.saw.has(other))
+  const concurrent = new Set(changes.filter(edit => !counted.has(edit) && isConcurrent(edit)))
+  addWhatTheySaw(concurrent)
+  const optional = [...concurrent].filter(edit => !counted.has(edit))
   const totals = new Set([sum([...counted], ({ change }) => change.addToGood?.by)])
   for (const { change } of optional) for (const total of [...totals]) totals.add(total + (change.addToGood?.by ?? 0))
   return [...totals]
