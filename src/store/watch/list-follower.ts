@@ -177,7 +177,8 @@ export class ListFollower implements Source {
     this.#attempt = attempt
     for await (const page of feed) {
       const hasLostOwner = attempt.source !== undefined && (page.owner !== attempt.source.owner || !hasSource(page))
-      if (!this.isWhole && (page.reset || hasLostOwner)) break
+      // A list that has become whole since its feed began reads no ranges, so it needs a feed that has the items.
+      if (this.isWhole ? page.isNotice === true : page.reset || hasLostOwner) break
       await this.#apply(attempt, page)
     }
     if (!ended.signal.aborted) this.#giveUp()

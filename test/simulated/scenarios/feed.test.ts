@@ -245,6 +245,20 @@ test('with owners of wire version 1 a reader gets the same changes by reading ag
   expect([reader.resets, late.resets, sent.length > 0]).toEqual([2, 1, true])
 })
 
+test('a watch goes on when the owners that it has followed are rolled back to wire version 1', async () => {
+  const { cluster, owners, other } = await followed()
+  let shown: unknown
+  void cluster.peer(other).call(async peer => {
+    for await (const { entries } of peer.watchRange(list)) shown = entries.map(({ itemText }) => itemText)
+  })
+  await cluster.run(3000)
+  for (const owner of owners) cluster.peer(other).ringPeer?.wireVersions.set(owner, 1)
+  cluster.withholds = ({ message }) => message.type === 'list-changed'
+  await cluster.run(60_000)
+  await write(cluster, owners[0], { c: '3' })
+  expect(shown).toEqual(['a', 'b', 'c'])
+})
+
 describe('a reader that crashes before it saves its cursor', () => {
   test.each([0, 3 * graceMs])('loses an item that was deleted meanwhile, %i ms later', async awayMs => {
     const { cluster, other, reader } = await followed(undefined, { tombstoneGraceMs: graceMs })
