@@ -3,7 +3,7 @@ import type { PlantedBug } from './planted-bugs.ts'
 
 export const editBugs: readonly PlantedBug[] = [
   {
-    name: 'edit-made-to-kept-copy',
+    name: 'edit-made-to-kept-screen',
     breaks: 'an edit just after a start undoes what others did meanwhile',
     file: 'store/collections/editor.ts',
     find: 'isKnown && (isEditable ||',
