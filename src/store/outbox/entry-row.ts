@@ -1,17 +1,18 @@
 /** The row of an entry: `o` and the entry's number. */
-import type { RequestId } from '../../core/identifiers.ts'
-import { identifierBytes } from '../../core/identifiers.ts'
+import { pooledBytes, pooledCopy } from '../../core/bytes.ts'
+import { Writer } from '../../core/codec.ts'
+import { identifierBytes, type RequestId } from '../../core/identifiers.ts'
 import { frameBytesMax, valueBytesMax } from '../../core/limits.ts'
 import { readDot, writeDot } from '../../core/versions/context-codec.ts'
 import { readSeen, writeSeen } from '../../core/versions/record-codec.ts'
 import type { StorageRow } from '../../ports/storage.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
-import { bool, bytes, hex, list, needed, nested, optionalBytes, rowCodec, uint, word } from '../../protocol/wire/fields.ts'
+import { bool, bytes, codecOf, hex, list, needed, nested, optionalBytes, rowCodec, uint, word } from '../../protocol/wire/fields.ts'
 import { Entry, Receipt, refusalReasons, stages } from './entry.ts'
 
 const numberBytes = 6
 
-const entryRow = rowCodec('an entry of the outbox', {
+const fields = {
   key: needed(bytes(1, frameBytesMax)),
   seen: needed(nested(2, 'Seen', writeSeen, readSeen)),
   value: optionalBytes(3, valueBytesMax),
@@ -29,10 +30,13 @@ const entryRow = rowCodec('an entry of the outbox', {
   wallTime: uint(14),
   wallMs: uint(15),
   clusterMs: uint(16)
-})
+}
+const entryRow = rowCodec('an entry of the outbox', fields)
+/** Rows are encoded one at a time and then copied, so small ones share a buffer. */
+const scratch = { codec: codecOf('an entry of the outbox', fields), out: new Writer(), bytesMax: 64 * 1024 } as const
 
 export function entryKey({ number }: Entry): Uint8Array {
-  const key = new Uint8Array(1 + numberBytes)
+  const key = pooledBytes(1 + numberBytes)
   key.set(prefixes.outbox)
   for (let at = numberBytes, rest = number; rest > 0; at--, rest = Math.floor(rest / 256)) key[at] = rest % 256
   return key
@@ -42,8 +46,28 @@ export function encodeEntry(entry: Entry): Uint8Array {
   const { key, seen, value, request, isUpdate, expiresAtMs, madeAtMs, follows, stage, mayBeStored, receipt } = entry
   const { stamp = 0, wallTime = 0, wallMs = 0, clusterMs = 0 } = receipt ?? {}
   const reason = entry.reason === undefined ? 0 : refusalReasons.indexOf(entry.reason) + 1
-  const write = { key, seen, value, request, isUpdate, expiresAtMs, madeAtMs, follows }
-  return entryRow.encode({ ...write, stage, mayBeStored, reason, dot: receipt, stamp, wallTime, wallMs, clusterMs })
+  const row = {
+    key,
+    seen,
+    value,
+    request,
+    isUpdate,
+    expiresAtMs,
+    madeAtMs,
+    follows,
+    stage,
+    mayBeStored,
+    reason,
+    dot: receipt,
+    stamp,
+    wallTime,
+    wallMs,
+    clusterMs
+  }
+  if (entry.bytes > scratch.bytesMax) return entryRow.encode(row)
+  scratch.out.reset()
+  scratch.codec.write(scratch.out, row)
+  return pooledCopy(scratch.out.view())
 }
 
 /** `undefined` for a row that is no entry. */

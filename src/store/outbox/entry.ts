@@ -82,6 +82,8 @@ export class Entry implements Write {
   isAccepted = false
   /** False for a delivered write that is remembered only briefly, and has no row. */
   isKept = true
+  /** True if its caller has chosen its request id, so that it may be a retry of a write that owners know. */
+  hasCallersId = false
   /** True if it was stored ahead of the owners' answer, in place of a write that had yet to be made. */
   isDraft = false
   receipt: Receipt | undefined

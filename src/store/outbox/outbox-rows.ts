@@ -2,14 +2,20 @@
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
 import { commitBytesMax } from '../../core/limits.ts'
+import type { Clock } from '../../ports/clock.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from '../disk/intact-rows.ts'
 import { decodeEntry, encodeEntry, entryKey } from './entry-row.ts'
 import type { Entry } from './entry.ts'
+import { Lingering } from './lingering.ts'
+
+/** In a stream of puts: how long a first row waits for the acknowledgement, and the row of a delivered write for later writes to push it out. */
+const lingerMs = { sent: 50, delivered: 2000 } as const
 
 interface RowParts {
   readonly storage: Storage
+  readonly clock: Clock
   /** False for an entry whose row is to be deleted. */
   needsRow(entry: Entry): boolean
   /** The row of an entry was written or deleted, or with `failure` was not. */
@@ -34,11 +40,15 @@ export class OutboxRows {
   readonly #stored = new Set<number>()
   /** By entry: those whose place it takes. Their rows go in the commit that writes its own. */
   readonly #replaced = new Map<number, readonly Entry[]>()
+  readonly #sent: Lingering
+  readonly #delivered: Lingering
   #waiting: { readonly entry: Entry; readonly resolve: () => void }[] = []
   #flushing: Promise<void> | undefined
 
   constructor(parts: RowParts) {
     this.#parts = parts
+    this.#sent = new Lingering(parts.clock, lingerMs.sent, entry => this.update(entry))
+    this.#delivered = new Lingering(parts.clock, lingerMs.delivered, entry => this.update(entry))
   }
 
   /** The entries of earlier runs. A row that cannot be read is reported to `damaged`. */
@@ -65,9 +75,20 @@ export class OutboxRows {
 
   /** Writes or deletes the entry's row, as it needs. */
   update(entry: Entry): void {
+    this.#sent.delete(entry)
+    this.#delivered.delete(entry)
     if (!this.#parts.needsRow(entry) && !this.isKnown(entry)) return void this.#changed.delete(entry.number)
     this.#changed.set(entry.number, entry)
     this.#flushing ??= this.#flush()
+  }
+
+  /** Like {@link update}, for an entry in a stream of puts. A row that is on the disk already must not stay outdated, so it does not wait. */
+  updateLater(entry: Entry): void {
+    const isDelivered = entry.stage === 'delivered'
+    const mayWait = isDelivered ? entry.isKept : entry.stage === 'waiting' && entry.mayBeStored
+    if (!mayWait || this.isKnown(entry) || this.#changed.get(entry.number) !== undefined) return this.update(entry)
+    this.#sent.delete(entry)
+    ;(isDelivered ? this.#delivered : this.#sent).add(entry)
   }
 
   /** Like {@link update}. Resolves when the row is as it should be, or the storage has failed. */
@@ -93,6 +114,8 @@ export class OutboxRows {
 
   /** Resolves when all changes so far have been written, or have failed. */
   async flushed(): Promise<void> {
+    this.#sent.release()
+    this.#delivered.release()
     await this.#flushing
   }
 

@@ -68,6 +68,7 @@ export class Outbox implements Overlay, Dispatch {
     this.isDevice = !options.durable && (protocol.isClient || options.weight > 0)
     this.#rows = new OutboxRows({
       storage,
+      clock: parts.clock,
       needsRow: entry => (this.entries.contains(entry) ? entry.stage !== 'delivered' || entry.isKept : this.#drafts.has(entry)),
       written: (entry, failure) => this.#written(entry, failure),
       makeRoom: () => {
@@ -176,14 +177,14 @@ export class Outbox implements Overlay, Dispatch {
     if (others.filter(other => other.stage === 'waiting' && !entry.hasSeen(other)).length >= siblingsMax)
       return Promise.resolve(unasked(this.#parts, entry, 'too-many-siblings'))
     this.mustHaveRoom(entry.bytes, replaced)
-    if (replaced.length > 0 && options.named.includes('requestId')) entry = this.#renamed(entry)
+    entry.hasCallersId = options.named.includes('requestId')
+    if (replaced.length > 0 && entry.hasCallersId) entry = this.#renamed(entry)
     this.entries.add(entry)
     for (const other of replaced) this.#replace(other, entry)
     if (draft !== undefined && this.#drafts.delete(draft)) this.#rows.replace(draft, entry)
     const outcome = this.#callers.wait(entry, write.request, options, isEdit)
-    this.#rows.update(entry)
-    this.view?.changed(entry.key)
     this.#sender.wake(entry.name, true)
+    this.#changed(entry)
     return outcome
   }
 
@@ -339,8 +340,7 @@ export class Outbox implements Overlay, Dispatch {
     if (dot === undefined) return
     const isRepeated = wallTime === 0
     // A caller's retry may have a newer context than the attempt that was written. A write with a fresh id has only met two coordinators.
-    const hasFreshId = this.optionsOf(entry)?.named.includes('requestId') === false
-    if (isRepeated && !wasSent && !hasFreshId) [entry.seen, entry.follows] = [nothingSeen, []]
+    if (isRepeated && !wasSent && entry.hasCallersId) [entry.seen, entry.follows] = [nothingSeen, []]
     const receipt = new Receipt(dot, stamp, isRepeated ? hybridTime(entry.madeAtMs, []) : wallTime)
     const isHere = protocol.holds(entry.key)
     entry.receipt = receipt
@@ -504,7 +504,8 @@ export class Outbox implements Overlay, Dispatch {
   }
 
   #changed(entry: Entry): void {
-    this.#rows.update(entry)
+    if (this.#sender.isStreaming && this.entries.contains(entry)) this.#rows.updateLater(entry)
+    else this.#rows.update(entry)
     this.view?.changed(entry.key)
     if (!this.#parts.options.durable && this.entries.at.waiting.size === 0) this.onNews?.()
   }

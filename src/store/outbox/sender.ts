@@ -10,6 +10,7 @@ import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
 import type { Run } from '../engine/run.ts'
 import { hasServers, reachableServers, serverCopies } from '../engine/servers.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
+import { pause } from '../runtime/wait.ts'
 import type { Entries } from './entries.ts'
 import { refusalReasons, type Entry, type RefusalReason } from './entry.ts'
 
@@ -17,6 +18,8 @@ import { refusalReasons, type Entry, type RefusalReason } from './entry.ts'
 const pauseMs = { first: 250, longest: 15_000 } as const
 /** The slowest link that a large value is given time for. */
 const bytesPerMsMin = 2
+/** Writes under way that make a stream. No user types into so many keys at once. */
+const streamWritesMin = 12
 /** Attempts after which owners are believed that deny a grant which the ticket here has. */
 const forbiddenTriesMax = 6
 
@@ -62,6 +65,10 @@ export class Sender {
   constructor(parts: SenderParts, outbox: Dispatch) {
     this.#parts = parts
     this.#outbox = outbox
+  }
+
+  get isStreaming(): boolean {
+    return this.#busy.size >= streamWritesMin
   }
 
   /** The key has something new to do. */
@@ -150,6 +157,8 @@ export class Sender {
     const wasSent = entry.mayBeStored
     if (!this.#isGranted('write', entry)) {
       this.#outbox.refused(entry, 'forbidden', undefined)
+      // This takes no request, so a week of refused work would otherwise be one long step.
+      await pause(this.#parts.clock, 0)
       return true
     }
     const marked = wasSent ? undefined : this.#outbox.markSent(entry)

@@ -15,11 +15,11 @@ export async function storedOverlay(rows: Pick<Storage, 'scan'>): Promise<OwnWri
   return entries
 }
 
-/** True if an entry waits for a server. */
-export async function hasUnsentEntries(rows: Pick<Storage, 'scan'>): Promise<boolean> {
+/** True if an entry waits for a server, or with `orGrant` for a ticket that has its grant. */
+export async function hasUnsentEntries(rows: Pick<Storage, 'scan'>, orGrant = false): Promise<boolean> {
   for await (const row of rows.scan({ prefix: prefixes.outbox })) {
-    const stage = decodeEntry(row)?.stage
-    if (stage === 'waiting' || stage === 'held') return true
+    const { stage, reason } = decodeEntry(row) ?? {}
+    if (stage === 'waiting' || stage === 'held' || (orGrant && reason === 'forbidden')) return true
   }
   return false
 }

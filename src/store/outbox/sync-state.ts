@@ -12,12 +12,14 @@ import { hasServers, reachableServers } from '../engine/servers.ts'
 import type { CheckedScope } from '../input/call-input.ts'
 import { whereCopiesAre } from '../local/unsent.ts'
 import { live, type Live } from '../runtime/live.ts'
-import { untilAborted } from '../runtime/wait.ts'
+import { pause, untilAborted } from '../runtime/wait.ts'
 import type { Entry, Stage } from './entry.ts'
 import type { Outbox } from './outbox.ts'
 
 /** How often subscribed states are computed. Too many events bear on them to follow each. */
 const checkEveryMs = 250
+/** A longer list of refused writes is compared only that often too. */
+const promptRefusalsMax = 2000
 
 /** One key, or all keys that begin with a prefix. Both are given by {@link toMapKey}. */
 interface Scope {
@@ -78,7 +80,9 @@ export class SyncStates {
   readonly news = (): void => {
     if (this.#hasNews || this.#states.size + this.#listeners.size === 0) return
     this.#hasNews = true
-    void Promise.resolve().then(() => {
+    const { run, outbox } = this.#peer
+    const isLong = outbox.entries.at.refused.size > promptRefusalsMax && !this.#isStopped
+    void (isLong ? pause(run.clock, checkEveryMs) : Promise.resolve()).then(() => {
       this.#hasNews = false
       for (const listener of this.#listeners) listener()
       if (this.#saving.size === 0) this.#check()

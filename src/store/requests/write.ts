@@ -161,8 +161,8 @@ export class Writes {
     const ended = (outcome: PutOutcome): PutOutcome | Promise<PutOutcome> => {
       const { status, acknowledged, n, request } = outcome
       if (status !== 'ok' && !(status === 'quorum' && acknowledged.length > 0 && mayStandAlone)) return this.#failed(key, outcome, options)
-      const isRetry = isRepetition(options, outcome)
-      if (this.#run.platform.inspection?.hides(request) !== true) this.#outbox.acknowledged(entry, outcome, !isRetry)
+      entry.hasCallersId = options.requestId !== undefined
+      if (this.#run.platform.inspection?.hides(request) !== true) this.#outbox.acknowledged(entry, outcome, false)
       const w = Math.min(counted, Math.max(n, 1))
       return this.#succeeded(key, status === 'ok' && w === outcome.w ? outcome : { ...outcome, status: 'ok', w }, options)
     }

@@ -42,7 +42,7 @@ export async function sendForClosedTabs(peer: Pick<Peer, 'status'>, tabs: Closed
 async function isOwing(storage: Storage): Promise<boolean> {
   await storage.open()
   try {
-    if ((await hasUnsentEntries(storage)) || (await someRows(storage, prefixes.hint)) > 0) return true
+    if ((await hasUnsentEntries(storage, true)) || (await someRows(storage, prefixes.hint)) > 0) return true
     return (await someRows(storage, prefixes.row)) > 0 && (await someRows(storage, prefixes.member)) < 2
   } finally {
     await storage.close()
@@ -54,6 +54,8 @@ async function sendAll(peer: Pick<Peer, 'stop'>, storage: Storage, mayGoOn: () =
   const untilMs = clock.monotonicMs() + timeoutMs
   const hasWrites = async (): Promise<boolean> => (await someRows(storage, prefixes.row)) > 0 || hasUnsentEntries(storage)
   try {
+    // The peer may just be taking refused entries up again.
+    await pause(clock, lookEveryMs)
     while (mayGoOn() && clock.monotonicMs() < untilMs && (await hasWrites())) await pause(clock, lookEveryMs)
   } finally {
     await peer.stop()
