@@ -157,13 +157,21 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     return listener.takesHints?.(record) === false ? 'hints-full' : undefined
   }
 
+  /** The row, with its tombstone put back if the put is a retry of a buried write. */
+  #unearthed(row: LocalRow | undefined, write: PutCall, graves: readonly StoredRecord[]): LocalRow | undefined | 'wait' {
+    const record = recordForRetry(row, write, graves)
+    if (record === undefined) return row
+    const epoch = row?.epoch ?? this.parts.lease.take()
+    if (epoch === undefined) return 'wait'
+    this.io.count('graves.retried')
+    return { epoch, minted: row?.minted ?? 0, record }
+  }
+
   #mint(from: PeerId, held: LocalRow | undefined, write: PutCall, listener: MintListener): RowChange | 'wait' | Limit {
     const graves = this.parts.graves.of(write.key)
     if (graves === 'wait') return graves
-    const unearthed = recordForRetry(held, write, graves)
-    const epoch = unearthed && (held?.epoch ?? this.parts.lease.take())
-    if (unearthed !== undefined && epoch === undefined) return 'wait'
-    const row = unearthed === undefined || epoch === undefined ? held : { epoch, minted: held?.minted ?? 0, record: unearthed }
+    const row = this.#unearthed(held, write, graves)
+    if (row === 'wait') return row
     const record = row?.record ?? this.parts.reaped.contextOf(write.key) ?? emptyRecord
     const earlier = row && (writeOf(record, write.request) ?? this.#metBefore(record, write))
     const repeated = row && earlier && repeat(row, earlier, listener, this.parts.replica.partBytesMax)

@@ -49,6 +49,8 @@ export class DeleteChecks {
   readonly #leadMs = new Map<string, number>()
   /** Hashes of the tombstones that a peer was told to drop, or told others to drop, by peer and key. */
   readonly #orders = new Map<string, Set<string>>()
+  /** Peers that are about to put a tombstone back, to answer a retry of a write that it deleted. */
+  readonly #retried = new Set<PeerId>()
   /** Copies that were reaped, and that were discarded. */
   readonly counts: { reaped: number; discarded: number } = { reaped: 0, discarded: 0 }
 
@@ -82,6 +84,7 @@ export class DeleteChecks {
   reported(peer: PeerId, event: ProtocolEvent): void {
     if (event.type === 'tombstone-reaped') this.#reaped(peer, event.key, event.record)
     else if (event.type === 'key-discarded') this.counts.discarded += 1
+    else if (event.type === 'counted' && event.name === 'graves.retried') this.#retried.add(peer)
   }
 
   /** Tombstones that are left anywhere. */
@@ -133,8 +136,9 @@ export class DeleteChecks {
     const reaping = this.#reapings.get(nameOf(peer, key))
     if (reaping === undefined || reaping.startedAtMs !== this.#parts.cluster.peer(peer).startedAtMs) return
     if (this.#parts.cluster.time.nowMs - reaping.atMs >= reapedRememberedMs) return
-    if (record.siblings.every(({ dot }) => covers(reaping.context, dot)))
-      this.#parts.found(`${peer} takes back what it reaped of ${keyText(key)}: ${describeRecord(record)}`)
+    if (!record.siblings.every(({ dot }) => covers(reaping.context, dot))) return
+    if (isDeleted(record) && this.#retried.delete(peer)) this.#reapings.delete(nameOf(peer, key))
+    else this.#parts.found(`${peer} takes back what it reaped of ${keyText(key)}: ${describeRecord(record)}`)
   }
 
   #reaped(peer: PeerId, key: Uint8Array, record: StoredRecord): void {

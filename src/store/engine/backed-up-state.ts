@@ -25,8 +25,10 @@ export async function restoreGraves(run: Run, graves: readonly Grave[], signal: 
 /** Waits until the reachable owners have the graves that are here, for `timeoutMs` at most. They get the rest in the background. */
 export async function gravesDelivered({ ringPeer, driver, clock, options }: Run, signal: AbortSignal | undefined): Promise<void> {
   const isOwed = (): boolean => otherMembers(ringPeer).some(member => ringPeer.graveExchange.owes(member))
-  for (let waitedMs = 0; waitedMs < options.timeoutMs && signal?.aborted !== true && driver.step(isOwed) === true; waitedMs += lookEveryMs)
+  for (let waitedMs = 0; waitedMs < options.timeoutMs; waitedMs += lookEveryMs) {
+    if (signal?.aborted === true || driver.step(isOwed) !== true) return
     await pause(clock, lookEveryMs)
+  }
 }
 
 /** The copies, in which each value that the owners have buried is a new write. Only so can it come back. */

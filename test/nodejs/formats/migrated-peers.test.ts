@@ -1,7 +1,8 @@
 /** Real peers on storages that the first release wrote. */
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describe, expect, test, vi } from 'vitest'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { describe, expect, test } from 'vitest'
 import { asContext, filesystemStorage, json, memoryStorage, type Peer, type PeerOptions, type Storage } from '../../../src/entry/nodejs.ts'
 import { repairData } from '../../../src/platforms/nodejs/nodejs-repair.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
@@ -220,7 +221,8 @@ describe('five peers, one of which had missed writes and deletes', () => {
     for (const key of written) await first.delete(key, (await first.get(key)).context)
     const siblingsAt = async (peer: Peer): Promise<number> =>
       (await Promise.all(written.map(key => peer.get(key)))).flatMap(({ siblings }) => siblings).length
-    await vi.waitFor(() => expect(peers.map(peer => peer.status().keys)).toEqual(peers.map(() => 0)), { timeout: 150_000, interval: 500 })
+    // Reaping takes longer than `until` waits.
+    while (peers.some(peer => peer.status().keys > 0)) await sleep(500)
     await upgrade(late)
     await until(() => peers.every(peer => reachableMembers(peer) === peers.length && peer.members().every(({ status }) => status === 'up')))
     await until(() => peers.every(peer => peer.status().keys === 0))
