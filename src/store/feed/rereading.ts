@@ -11,6 +11,7 @@ import type { FollowedPage } from '../../protocol/feed/follower.ts'
 import { checkOf, plus } from '../../protocol/feed/list-sums.ts'
 import type { CallOutcome } from '../../protocol/machine/effect.ts'
 import { watchName, type Watched } from '../../protocol/requests/watch-server.ts'
+import type { KeyCopy } from '../../protocol/wire/messages.ts'
 import type { Protocol } from '../engine/protocol.ts'
 import type { Watchers } from '../engine/reporter.ts'
 import type { Run } from '../engine/run.ts'
@@ -102,17 +103,9 @@ export class Rereading {
       }
       const found = await this.#ask(range)
       if (found?.kind !== 'range' || found.status !== 'ok') return false
-      const changed: Item[] = []
-      for (const { key, record } of found.entries) {
-        gone.delete(toMapKey(key))
-        if (checkOf(key, record) === (this.#checks.get(toMapKey(key))?.check ?? 0)) continue
-        if (kind === 'now') this.#note(key, checkOf(key, record))
-        else {
-          const whole = isWhole(record) ? record : await this.#get(key)
-          if (whole === undefined) return false
-          changed.push({ key, record: whole })
-        }
-      }
+      for (const { key } of found.entries) gone.delete(toMapKey(key))
+      const changed = await this.#changedAmong(found.entries)
+      if (changed === undefined) return false
       const last = found.isEnd ? undefined : found.entries.at(-1)?.key
       if (last === undefined && kind === 'changes') for (const { key } of gone.values()) changed.push({ key, record: emptyRecord })
       for (const { key, record } of changed) this.#note(key, checkOf(key, record))
@@ -125,6 +118,21 @@ export class Rereading {
       if (reset || changed.length > 0) yield { ...page, items: changed, reset }
       from = concatBytes(last, Uint8Array.of(0))
     }
+  }
+
+  /** The items that the reader must be given, with their values; `undefined` if the owners did not answer. */
+  async #changedAmong(entries: readonly KeyCopy[]): Promise<Item[] | undefined> {
+    const changed: Item[] = []
+    for (const { key, record } of entries) {
+      if (checkOf(key, record) === (this.#checks.get(toMapKey(key))?.check ?? 0)) continue
+      if (this.#next === 'now') this.#note(key, checkOf(key, record))
+      else {
+        const whole = isWhole(record) ? record : await this.#get(key)
+        if (whole === undefined) return undefined
+        changed.push({ key, record: whole })
+      }
+    }
+    return changed
   }
 
   #note(key: Uint8Array, check: number): void {

@@ -1,7 +1,7 @@
 /** The pure parts of a feed: packed pages, cursors, and the sums of a list. */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { concatBytes } from '../../../src/core/bytes.ts'
+import { concatBytes, equalBytes } from '../../../src/core/bytes.ts'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import type { Actor } from '../../../src/core/identifiers.ts'
 import { cursorStatesMax } from '../../../src/core/limits.ts'
@@ -30,9 +30,7 @@ function written(record: WholeRecord, counter: number, value: string | undefined
 test('packed bytes unpack to themselves, and repeats make them smaller', () => {
   const pieces = fc.array(fc.uint8Array({ maxLength: 12, max: 3 }), { minLength: 1, maxLength: 5 })
   const repeating = pieces.chain(some => fc.array(fc.constantFrom(...some), { maxLength: 60 })).map(some => concatBytes(...some))
-  fc.assert(
-    fc.property(fc.oneof(fc.uint8Array(), repeating), bytes => void expect([...unpack(pack(bytes), bytes.length)]).toEqual([...bytes]))
-  )
+  fc.assert(fc.property(fc.oneof(fc.uint8Array(), repeating), bytes => equalBytes(unpack(pack(bytes), bytes.length), bytes)))
   expect(pack(encodeUtf8('{"title":"tea"}'.repeat(100))).length).toBeLessThan(30)
 })
 
