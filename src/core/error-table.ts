@@ -267,7 +267,7 @@ export interface ErrorTable {
    */
   ERR_MEMBER_RECORD_INVALID: 'ProtocolError'
   /**
-   * The cluster has as many members, or as many revocations in force, as it may.
+   * The cluster has as many members, revocations in force, or clients with tickets that `expireTickets` has ended, as it may.
    * @remedy Let members leave, or evict those that are gone. In place of a revocation, let the peer's last ticket expire.
    */
   ERR_MEMBERS_FULL: 'LimitError'
@@ -301,6 +301,11 @@ export interface ErrorTable {
    * @remedy Give it the cluster's secret or a new ticket. The message says who refused, and why.
    */
   ERR_NOT_ADMITTED: 'NotAdmittedError'
+  /**
+   * An operator has revoked this peer. It is the code of `status().refusal`, and the `cause` of the `ERR_NOT_ADMITTED` of `createPeer`.
+   * @remedy Save the unsent writes (`peer.outbox()`), and sign the user out. No ticket lets this peer id in again.
+   */
+  ERR_REVOKED: 'NotAdmittedError'
   /**
    * The peer's ticket has no grant or role for this call. Or `revoke` with `onlyClient` was given a member.
    * @remedy Issue a ticket that allows the call, and call `renewTicket()`.

@@ -75,6 +75,7 @@ const CODES: { readonly [Code in ErrorCode]: readonly [errorClass: ErrorTable[Co
   ERR_MEMBER_REACHABLE: ['InvalidArgumentError', false],
   ERR_DUPLICATE_IDENTITY: ['ProtocolError', false],
   ERR_NOT_ADMITTED: ['NotAdmittedError', false],
+  ERR_REVOKED: ['NotAdmittedError', false],
   ERR_FORBIDDEN: ['NotAdmittedError', false],
   ERR_CLUSTER_CONFIG_MISMATCH: ['ConfigError', false],
   ERR_CONFIG: ['ConfigError', false],

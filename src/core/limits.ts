@@ -300,7 +300,7 @@ export const bulkCreditBytes: number = 4 * 1024 * 1024
 /** Bytes that may wait to be sent to one peer in one lane; past it `send` returns false and the message is lost. */
 export const laneQueueBytesMax: number = 8 * 1024 * 1024
 /** Longest hello in bytes; a longer one is malformed. (*wire*) */
-export const helloBytesMax: number = 64 * 1024
+export const helloBytesMax: number = 128 * 1024
 /** Inbound connections that are not admitted yet, in total; past it the oldest of the address that has the most is ended. */
 export const strangersMax = 256
 /** Inbound connections from one address that wait for a handshake, and as many that are in one; past it the oldest is ended. */
@@ -326,7 +326,7 @@ export const dialsOfHostPerMinuteMax = 120
 /** Secrets that a cluster accepts at the same time, during a rotation. (*wire*) */
 export const clusterKeysMax = 4
 /** Grants that one ticket holds; `issueTicket` refuses more with `ERR_OPTIONS`. (*wire*) */
-export const grantsMax = 32
+export const grantsMax = 1024
 /** Longest lifetime of a client's ticket, and so the time for which its revocation must be remembered. */
 export const clientTicketMsMax: number = 30 * 86_400_000
 /** Clients that are connected to one peer. They do not count among its other connections. */
@@ -339,6 +339,10 @@ export const forwardedClientsMax = 65_536
 export const forwardedIdleMs = 300_000
 /** Revocations that a peer remembers. */
 export const revocationsMax = 16_384
+/** Clients whose earlier tickets a peer remembers as expired; past it `expireTickets` fails with `ERR_MEMBERS_FULL`. */
+export const cutoffsMax = 65_536
+/** Time that a connected client has to show a new ticket after `expireTickets`; past it the client is disconnected. */
+export const cutoffGraceMs = 3000
 /** Revocations in one message. */
 export const revocationBatchMax = 256
 /** Parts of the list of revocations that are compared separately. */

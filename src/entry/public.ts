@@ -59,7 +59,16 @@ export type { BackupProgress, BackupSource, ForgetOptions, ForgetResult, ImportO
 export type { MoveCount, MoveProgress } from '../protocol/machine/move-progress.ts'
 export type { PartitionMove, RingChange, RingHealth, Spread } from '../core/ring/change-plan.ts'
 export type { Role } from '../core/members/ticket.ts'
-export type { RevokeOptions, RevokeResult, TicketGrant, TicketInfo, TicketOptions, TicketSource } from '../store/api/access.ts'
+export type {
+  ExpireTicketsOptions,
+  ExpireTicketsResult,
+  RevokeOptions,
+  RevokeResult,
+  TicketGrant,
+  TicketInfo,
+  TicketOptions,
+  TicketSource
+} from '../store/api/access.ts'
 export type { Logger } from '../ports/logger.ts'
 export type { JoinFailure, Link } from '../store/api/status.ts'
 export type { ConnectionInfo, IceServer, Obstacle } from '../ports/network.ts'

@@ -14,6 +14,7 @@ import type { Ring } from '../core/ring/ring.ts'
 import { Absence } from './absence/absence.ts'
 import { Departure } from './absence/departure.ts'
 import { GraveExchange } from './absence/grave-exchange.ts'
+import { Cutoffs, type CutoffsOptions } from './access/cutoffs.ts'
 import { Gate } from './access/gate.ts'
 import { Revocations, type RevocationsOptions } from './access/revocations.ts'
 import { AntiEntropy } from './anti-entropy/anti-entropy.ts'
@@ -77,7 +78,8 @@ import { Equivocations } from './replica/equivocations.ts'
 import { forgeryIn } from './replica/forged-messages.ts'
 
 /** Who a peer is, what its storage holds, and its limits. */
-export interface RingPeerOptions extends MembershipOptions, RevocationsOptions, Pick<NeighbourhoodOptions, 'ringOf' | 'neighboursMax'> {
+export interface RingPeerOptions
+  extends MembershipOptions, RevocationsOptions, CutoffsOptions, Pick<NeighbourhoodOptions, 'ringOf' | 'neighboursMax'> {
   readonly configuration: ClusterConfiguration
   /** First epoch that was never leased. */
   readonly epochLease: number
@@ -121,6 +123,7 @@ export class RingPeer implements Routing {
   readonly admission: AdmissionControl
   readonly gate: Gate
   readonly revocations: Revocations
+  readonly cutoffs: Cutoffs
   readonly time: ClusterTime
   readonly clocks: ServerClocks
   readonly detector: FailureDetector
@@ -181,6 +184,7 @@ export class RingPeer implements Routing {
     this.admission = new AdmissionControl(this)
     this.gate = new Gate(this, options)
     this.revocations = new Revocations(this, options)
+    this.cutoffs = new Cutoffs(this, options)
     this.time = new ClusterTime(contactRow, options.tombstoneGraceMs)
     this.clocks = new ServerClocks(this)
     this.detector = new FailureDetector(this)
@@ -236,6 +240,7 @@ export class RingPeer implements Routing {
     this.membership.start()
     this.transfer.start()
     this.revocations.start()
+    this.cutoffs.start()
     new AntiEntropy(this).start()
     for (const task of [this.logs.run(), this.index.run(), this.#reaper.run(), scrub(this.io, this.damaged)]) spawn(task)
     this.damaged.found(this.#damagedAtStart)
@@ -288,6 +293,8 @@ export class RingPeer implements Routing {
       case 'tickets':
         this.revocations.receive(from, message)
         return this.gate.renewed(from, message.ticket)
+      case 'cutoffs':
+        return this.cutoffs.receive(from, message)
       case 'clock':
         return this.clocks.told(from, message)
       case 'visit':
@@ -333,6 +340,7 @@ export class RingPeer implements Routing {
     const isMember = this.gate.connected(peer, greeting)
     this.clocks.connected(peer)
     this.revocations.connected(peer)
+    this.cutoffs.connected(peer)
     if (!isMember) return
     this.absence.met(peer, greeting?.timeMs)
     this.recognition.connected(peer, greeting?.member)

@@ -5,7 +5,7 @@
  * A page loads this file before the engine, so it must import nothing that runs the protocol.
  */
 import { StoreError } from '../core/errors.ts'
-import type { RevokeOptions, RevokeResult } from './api/access.ts'
+import type { ExpireTicketsOptions, ExpireTicketsResult, RevokeOptions, RevokeResult } from './api/access.ts'
 import type { ChangesOptions, ListChanges } from './api/changes.ts'
 import type {
   CodecCollection,
@@ -46,7 +46,16 @@ import { Collections } from './collections/collection.ts'
 import { Editor } from './collections/editor.ts'
 import { presenceOf } from './collections/presence.ts'
 import { chunksOf } from './device/backup-source.ts'
-import { checkEviction, checkForgetting, checkImport, checkListing, checkRevocation, checkScope, checkSignal } from './input/call-input.ts'
+import {
+  checkCutoff,
+  checkEviction,
+  checkForgetting,
+  checkImport,
+  checkListing,
+  checkRevocation,
+  checkScope,
+  checkSignal
+} from './input/call-input.ts'
 import { checkChanges } from './input/changes-input.ts'
 import { contextInput, keyBytes, valueBytes } from './input/key-input.ts'
 import { checkJoinList, checkRange, checkRequestOptions, type CheckedRequestOptions, type requestOptions } from './input/options.ts'
@@ -242,6 +251,12 @@ export class PublicPeer extends EventTarget implements Peer {
     this.#link.mustRun()
     const { name, onlyClient, signal } = checkRevocation(peer, options)
     return this.#link.call('revoke', { signal }, name, onlyClient)
+  }
+
+  async expireTickets(peerId: string, options?: ExpireTicketsOptions): Promise<ExpireTicketsResult> {
+    this.#link.mustRun()
+    const { lifetimeMs, signal } = checkCutoff(peerId, options)
+    return this.#link.call('expireTickets', { signal }, peerId, lifetimeMs)
   }
 
   renewTicket(): Promise<void> {

@@ -296,6 +296,12 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     isEnd: fc.boolean(),
     hasGaps: fc.boolean()
   }),
+  cutoffs: fc.record({
+    type: fc.constant('cutoffs'),
+    notes: fc.array(fc.record({ peer, atMs: fc.nat(), untilMs: fc.nat(), issuer: peer, signature: key, ticket: key }), { maxLength: 2 }),
+    digests: fc.uint8Array({ minLength: 256, maxLength: 256 }),
+    isAnswer: fc.boolean()
+  }),
   tickets: fc.record({
     type: fc.constant('tickets'),
     ticket: key,

@@ -2,7 +2,7 @@
  * How a command reaches the ring: through the control socket of a peer that runs on this machine, or as a client peer of its own
  * that stores nothing. Both look the same to the command.
  */
-import type { RevokeResult } from '../../entry/public.ts'
+import type { ExpireTicketsResult, RevokeResult } from '../../entry/public.ts'
 import type { DeleteOptions, DeleteResult, GetOptions, GetResult, PutOptions, PutResult } from '../../store/api/requests.ts'
 import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../store/api/status.ts'
 import type { ImportOptions, ImportResult } from '../../entry/public.ts'
@@ -29,6 +29,7 @@ export interface Access extends RingTools {
   planChange(change: MembershipChange): Promise<ChangePlan>
   evict(peer: string, options: EvictOptions): Promise<EvictResult>
   revoke(peer: string, signal: AbortSignal): Promise<RevokeResult>
+  expireTickets(peer: string, signal: AbortSignal): Promise<ExpireTicketsResult>
   close(): Promise<void>
 }
 

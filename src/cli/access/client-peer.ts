@@ -37,7 +37,7 @@ export async function clientPeer(invocation: Invocation, terminal: Terminal, clu
     listen: [],
     logger: terminalLogger(terminal, invocation.switch('verbose'), (text, _message, { code }) => {
       // Skip these warnings: the command either fails with the same message, or joined by another address.
-      if (code !== 'ERR_NOT_ADMITTED' && (code !== 'ERR_BOOTSTRAP_ADDR' || !hasJoined)) terminal.note(text)
+      if (code !== 'ERR_NOT_ADMITTED' && code !== 'ERR_REVOKED' && (code !== 'ERR_BOOTSTRAP_ADDR' || !hasJoined)) terminal.note(text)
     }),
     ...(partitions === undefined ? {} : { partitions }),
     ...(replicas === undefined ? {} : { replicas })
@@ -68,6 +68,7 @@ function peerAccess(peer: Peer, w: number): Access {
     status: async () => peer.status(),
     planChange: async change => peer.planChange(change),
     evict: (member, options) => peer.evict(member, options),
+    expireTickets: (name, signal) => peer.expireTickets(name, { signal }),
     revoke: (name, signal) => peer.revoke(name, { signal }),
     close: () => leave(peer)
   }

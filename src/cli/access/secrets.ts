@@ -14,7 +14,7 @@ import { secretsIn } from './secret-lines.ts'
 /** Variable that holds the secret. */
 export const secretVariable = 'DYNAMESH_SECRET'
 const keyVariable = 'DYNAMESH_KEY'
-const fileBytesMax = 64 * 1024
+const fileBytesMax = 256 * 1024
 
 type EntryOptions = Pick<PeerOptions, 'secret' | 'open' | 'authority' | 'ticket'>
 

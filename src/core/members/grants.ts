@@ -4,7 +4,7 @@
  * A grant names a prefix of paths. The path of a plain key is the key, and that of `[list, item]` is `list/item`. A prefix ends only at a
  * separator, `/` or `:`, so `user:4` covers `user:4/cart` and `['user:4', 'cart']`, and nothing of `user:42`.
  */
-import { concatBytes, equalBytes } from '../bytes.ts'
+import { concatBytes, toMapKey } from '../bytes.ts'
 import { partsOf } from '../ring/two-part-key.ts'
 
 /** Rights to the keys under `prefix`; an empty one stands for all keys. */
@@ -29,11 +29,42 @@ export function grantsList(grants: readonly Grant[], prefix: Uint8Array): boolea
   return parts?.[1].length === 1 && grantsPath(grants, 'read', concatBytes(...parts))
 }
 
-function grantsPath(grants: readonly Grant[], right: Right, path: Uint8Array): boolean {
-  return grants.some(grant => grant[right] && isUnder(path, grant.prefix))
+/** True if `after` lets its holder read all that `before` did. */
+export function keepsReading(before: readonly Grant[], after: readonly Grant[]): boolean {
+  return before.every(({ read, prefix }) => !read || grantsPath(after, 'read', prefix))
 }
 
-function isUnder(path: Uint8Array, prefix: Uint8Array): boolean {
-  const [last = SLASH, next = SLASH] = [prefix.at(-1), path[prefix.length]]
-  return (last === SLASH || next === SLASH || next === COLON) && equalBytes(path.subarray(0, prefix.length), prefix)
+function grantsPath(grants: readonly Grant[], right: Right, path: Uint8Array): boolean {
+  return grantsOver(grants, path).some(grant => grant[right])
+}
+
+/** The grants that cover a path. It looks up each place where a prefix may end, so it costs the same however many grants there are. */
+function grantsOver(grants: readonly Grant[], path: Uint8Array): readonly Grant[] {
+  const { byPrefix, lengths } = indexOf(grants)
+  const name = toMapKey(path)
+  const found: Grant[] = []
+  for (let length = 0; length <= path.length; length++) {
+    const [last, next] = [length === 0 ? SLASH : path[length - 1], length === path.length ? SLASH : path[length]]
+    if ((last === SLASH || next === SLASH || next === COLON) && lengths.has(length))
+      found.push(...(byPrefix.get(name.slice(0, length)) ?? []))
+  }
+  return found
+}
+
+interface Index {
+  readonly byPrefix: ReadonlyMap<string, readonly Grant[]>
+  /** The lengths of the prefixes. A key that is full of separators must not cost a lookup for each. */
+  readonly lengths: ReadonlySet<number>
+}
+
+const indexes = new WeakMap<readonly Grant[], Index>()
+
+function indexOf(grants: readonly Grant[]): Index {
+  const known = indexes.get(grants)
+  if (known !== undefined) return known
+  const byPrefix = new Map<string, readonly Grant[]>()
+  for (const grant of grants) byPrefix.set(toMapKey(grant.prefix), [...(byPrefix.get(toMapKey(grant.prefix)) ?? []), grant])
+  const index = { byPrefix, lengths: new Set(grants.map(({ prefix }) => prefix.length)) }
+  indexes.set(grants, index)
+  return index
 }

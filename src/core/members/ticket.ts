@@ -56,8 +56,10 @@ const signatureBytesMax = 512
 /** The terms of a ticket that a peer issues to itself from the secret. */
 export const memberTerms: TicketTerms = { role: 'replica', grants: [], expiresMs: 0, issuedMs: 0 }
 
-/** Longest ticket: that of a replica has 66 bytes. */
-export const ticketBytesMax: number = 16 * 1024
+/** Longest ticket of a client. A grant takes its prefix and 8 bytes, so a thousand fit if their prefixes have 90 bytes. */
+export const ticketBytesMax: number = 96 * 1024
+/** Longest ticket of a replica or an operator, which travels to all members. It needs about 80 bytes. */
+export const memberTicketBytesMax: number = 16 * 1024
 
 /** A ticket for `peer`, signed by each of the keys. The same keys and terms always give the same bytes. */
 export function issueTicket(cluster: string, peer: PeerId, issuers: readonly Issuer[], terms: TicketTerms = memberTerms): Uint8Array {
@@ -149,6 +151,8 @@ export function readTicket(bytes: Uint8Array): { readonly terms: TicketTerms; re
   }
   const named = roles[role - 1]
   if (named === undefined) throw new StoreError('ERR_WIRE_MALFORMED', 'A ticket names no role.')
+  if (named !== 'client' && bytes.length > memberTicketBytesMax)
+    throw new StoreError('ERR_WIRE_MALFORMED', 'The ticket of a member is too long.')
   return { terms: { role: named, grants, expiresMs, issuedMs }, signatures }
 }
 

@@ -22,6 +22,12 @@ import { grantsRoom, isGranted, isOwnWrite, type ClientRequest } from './client-
 /** The longest time between two looks at the wall clock, the least between two tickets of a peer, and when a new ticket is sent again. */
 const gateMs = { look: 5000, renewal: 100, repeats: [500, 3000, 10_000] } as const
 
+/** Earlier releases act on the code `ERR_NOT_ADMITTED`, so these refusals keep it. The refused peer tells them apart by their words. */
+export const refusalWords = {
+  revoked: 'Not admitted: the peer was revoked.',
+  cutOff: 'Not admitted: an operator has ended the ticket of the peer, which needs a new one.'
+} as const
+
 interface Pass {
   terms: TicketTerms
   ticket: Uint8Array
@@ -40,6 +46,7 @@ export interface GateParts {
   readonly self: PeerId
   readonly membership: Membership
   readonly revocations: { has(peer: PeerId): boolean }
+  readonly cutoffs: { ends(peer: PeerId, terms: TicketTerms): boolean }
   readonly recognition: { answer(from: PeerId, question: MessageOf<'recognise'>): void }
   readonly absence: { pinged(from: PeerId, ping: MessageOf<'ping'>): void }
 }
@@ -70,11 +77,12 @@ export class Gate extends Machine<GateParts> {
     if (isForwarded && (this.isOpen || termsOf(ticket)?.role !== 'client'))
       return { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: only clients come through a gateway.' }
     if (this.isOpen) return undefined
-    if (this.parts.revocations.has(peer)) return { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: the peer was revoked.' }
+    if (this.parts.revocations.has(peer)) return { code: 'ERR_NOT_ADMITTED', message: refusalWords.revoked }
     const terms = termsOf(ticket)
     if (terms === undefined || hasExpired(terms, wallMs))
       return { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: the ticket of the peer has expired.' }
     if (terms.role !== 'client') return undefined
+    if (this.parts.cutoffs.ends(peer, terms)) return { code: 'ERR_NOT_ADMITTED', message: refusalWords.cutOff }
     if (this.isClient) return { code: 'ERR_NOT_ADMITTED', message: 'Not admitted: clients do not connect to each other.' }
     const [served, most] = isForwarded ? [this.forwarded.size, forwardedClientsMax] : [this.clients.size - this.forwarded.size, clientsMax]
     if (served < most || this.clients.has(peer)) return undefined
@@ -87,7 +95,8 @@ export class Gate extends Machine<GateParts> {
     this.disconnected(peer)
     const ticket = greeting?.member.ticket
     const terms = termsOf(ticket)
-    if (ticket === undefined || terms === undefined || this.parts.revocations.has(peer)) this.disconnect(peer)
+    const { revocations, cutoffs } = this.parts
+    if (ticket === undefined || terms === undefined || revocations.has(peer) || cutoffs.ends(peer, terms)) this.disconnect(peer)
     else {
       const passes = terms.role === 'client' ? this.clients : this.members
       passes.set(peer, { terms, ticket, checkedAtMs: Number.NEGATIVE_INFINITY })
@@ -177,6 +186,7 @@ export class Gate extends Machine<GateParts> {
     const { configuration, verifier } = this.#options
     const terms = checkTicket(ticket, peer, configuration, verifier, this.isClient ? 0 : this.io.now.wallMs)
     if ((terms.role === 'client') !== this.clients.has(peer)) return this.disconnect(peer)
+    if (this.parts.cutoffs.ends(peer, terms)) return
     pass.terms = terms
     pass.ticket = ticket.slice()
     this.#watchExpiry(peer, terms)

@@ -90,6 +90,8 @@ export type ProtocolEvent =
   /** A reachable owner goes on refusing the copies that it is owed. */
   | { readonly type: 'hints-refused'; readonly target: PeerId; readonly count: number }
   | { readonly type: 'revoked'; readonly peer: PeerId }
+  /** The tickets that this client was issued until then no longer count. */
+  | { readonly type: 'cut-off'; readonly atMs: number }
   | { readonly type: 'reachability'; readonly peer: PeerId; readonly reachable: boolean }
   /** The failure detector now checks the peer. */
   | { readonly type: 'reply-overdue'; readonly peer: PeerId }

@@ -5,7 +5,7 @@
 import { Reader, Writer } from '../../core/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { nameBytesMax, partitionsMax, replicasMax } from '../../core/limits.ts'
+import { helloBytesMax, nameBytesMax, partitionsMax, replicasMax } from '../../core/limits.ts'
 import { checkTicket, type Admittance } from '../../core/members/ticket.ts'
 import { checkMember, readMember, encodeMember, type MemberRecord } from '../../core/members/member-record.ts'
 import { codecOf, needed, nested, text, uint } from '../wire/fields.ts'
@@ -40,7 +40,7 @@ export const helloCodec = codecOf('a hello', {
   cluster: text(3, nameBytesMax),
   partitions: uint(4, partitionsMax),
   replicas: uint(5, replicasMax),
-  member: needed(nested<MemberRecord>(6, 'Member', (out, member) => out.raw(encodeMember(member)), readMember, 64 * 1024)),
+  member: needed(nested<MemberRecord>(6, 'Member', (out, member) => out.raw(encodeMember(member)), readMember, helloBytesMax)),
   timeMs: needed(uint(7))
 })
 

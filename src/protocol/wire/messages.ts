@@ -30,7 +30,7 @@ import {
   revocationBranches
 } from '../../core/limits.ts'
 import { encodeMember, readMember, type MemberRecord, signatureBytesMax } from '../../core/members/member-record.ts'
-import { ticketBytesMax } from '../../core/members/ticket.ts'
+import { memberTicketBytesMax, ticketBytesMax } from '../../core/members/ticket.ts'
 import { branchDigestBytes } from '../../core/members/view-branches.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import { positionBytes } from '../../core/ring/position.ts'
@@ -154,7 +154,20 @@ export const parts = {
     /** The issuer's, over the JSON array of "dynamesh revocation 1", the cluster, and the first three fields. */
     signature: bytes(5, signatureBytesMax),
     /** The issuer's. */
-    ticket: bytes(6, ticketBytesMax)
+    ticket: bytes(6, memberTicketBytesMax)
+  },
+  /** Ends the tickets that a client was issued until a time. */
+  Cutoff: {
+    peer: peer(1),
+    /** That time, by the issuer's wall clock. */
+    atMs: uint(2),
+    /** When all those tickets have expired. */
+    untilMs: uint(3),
+    issuer: peer(4),
+    /** The issuer's, over the JSON array of "dynamesh cutoff 1", the cluster, and the first three fields. */
+    signature: bytes(5, signatureBytesMax),
+    /** The issuer's. */
+    ticket: bytes(6, memberTicketBytesMax)
   }
 }
 
@@ -509,6 +522,12 @@ export const messages = {
     /** The digests answer the receiver's. */
     isAnswer: bool(4)
   }),
+  /** Since version 2. Members compare and pass on cutoffs as they do revocations. A client is sent only its own. */
+  cutoffs: message(140, 'member', {
+    notes: list(part(1, 'Cutoff', codecOf('a cutoff', parts.Cutoff)), revocationBatchMax),
+    digests: bytes(2, 4 * revocationBranches, 4 * revocationBranches),
+    isAnswer: bool(3)
+  }),
   /** One step of `dynamesh top` or `dynamesh repair`. Peers in browsers refuse it. */
   inspect: message(22, 'member', {
     id: id(),
@@ -580,6 +599,7 @@ export type PutCall = Omit<MessageOf<'forward-put'>, 'type' | 'id'>
 export type Reply = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] extends 'asked' ? Type : never }[keyof Table]>
 export type ClientMessage = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] extends 'anyone' ? Type : never }[keyof Table]>
 export type Revocation = ValuesOf<typeof parts.Revocation>
+export type Cutoff = ValuesOf<typeof parts.Cutoff>
 export type Stay = ValuesOf<typeof parts.Stay>
 export type RoomChanges = ValuesOf<typeof parts.RoomChanges>
 export type KeyCopy = ValuesOf<typeof parts.KeyCopy>

@@ -4,7 +4,7 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { grantsKey, grantsList, type Right } from '../../core/members/grants.ts'
+import { grantsKey, grantsList, keepsReading, type Right } from '../../core/members/grants.ts'
 import { checkTicket, type TicketTerms } from '../../core/members/ticket.ts'
 import type { Storage } from '../../ports/storage.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
@@ -19,12 +19,16 @@ const ticketKey = metaKey('ticket')
 /** How long a start with a stored ticket waits for a fresh one, the longest fetch, the pauses before a retry, and the longest sleep. */
 const ticketMs = { start: 500, fetch: 30_000, retry: 500, retryMax: 30_000, sleep: 86_400_000 } as const
 
+/** Without a ticket, a device refuses nothing by itself. */
+const everything = { prefix: new Uint8Array(), read: true, write: true }
+
 interface HeldTicket extends TicketParts {
   readonly terms: TicketTerms
 }
 
 interface Listener {
-  renewed(ticket: Uint8Array): void
+  /** `readsLess` is true if the ticket lacks a right to read that the one before had. */
+  renewed(ticket: Uint8Array, readsLess: boolean): void
   failed(error: StoreError): void
 }
 
@@ -41,6 +45,11 @@ export class TicketHolder {
   #listener: Listener | undefined
   #fetching: Promise<StoreError | undefined> | undefined
   #doubtedAtMs = Number.NEGATIVE_INFINITY
+  /** Tickets that were issued until then no longer count. */
+  #cutOffMs = -1
+  /** When the last cutoff led to a fetch, or will. */
+  #cutOffFetchMs = Number.NEGATIVE_INFINITY
+  #cancelCutOff: () => void = () => undefined
   #pauseMs: number = ticketMs.retry
   #cancel: () => void = () => undefined
 
@@ -101,8 +110,22 @@ export class TicketHolder {
     void this.#fetch()
   }
 
+  /** An operator has ended the tickets that were issued until `atMs`. The ticket function is asked until it gives a later one. */
+  cutOff(atMs: number = this.held?.terms.issuedMs ?? 0): void {
+    const { clock } = this.#platform
+    if (atMs <= this.#cutOffMs || this.#stopped.signal.aborted) return
+    this.#cutOffMs = atMs
+    const nowMs = clock.monotonicMs()
+    if (this.#cutOffFetchMs > nowMs) return
+    // While the issuer's clock is behind the operator's, each new ticket is refused again.
+    this.#cutOffFetchMs = Math.max(nowMs, this.#cutOffFetchMs + ticketMs.retry)
+    this.#cancelCutOff()
+    this.#cancelCutOff = clock.schedule(this.#cutOffFetchMs - nowMs, () => void this.renew().catch(() => undefined))
+  }
+
   stop(): void {
     this.#stopped.abort()
+    this.#cancelCutOff()
     this.#cancel()
   }
 
@@ -136,8 +159,9 @@ export class TicketHolder {
     if (this.#hasStarted && this.isClient !== (held.terms.role === 'client'))
       throw new StoreError('ERR_NOT_ADMITTED', `its new role ${held.terms.role} needs a restart`)
     if (this.#stopped.signal.aborted || (this.held !== undefined && ticketText(held) === ticketText(this.held))) return
+    const readsLess = this.isClient && !keepsReading(this.held?.terms.grants ?? [everything], held.terms.grants)
     this.held = held
-    this.#listener?.renewed(held.ticket)
+    this.#listener?.renewed(held.ticket, readsLess)
     // Without the row, the next start waits for a ticket.
     await this.#storage.write([{ type: 'put', key: ticketKey, value: utf8(ticketText(held)) }]).catch(() => undefined)
   }
@@ -166,7 +190,8 @@ export class TicketHolder {
     if (this.#stopped.signal.aborted) return failure
     // If this clock is ahead, fresh tickets look expired, or nearly so.
     const pauseMsMax = failure === undefined ? Math.min(this.#leftMsAt(0) / 2, ticketMs.retryMax) : ticketMs.retryMax
-    if (failure === undefined && this.#leftMs > (isFresh ? pauseMsMax : 0)) this.#pauseMs = 0
+    const counts = (this.held?.terms.issuedMs ?? 0) > this.#cutOffMs
+    if (failure === undefined && counts && this.#leftMs > (isFresh ? pauseMsMax : 0)) this.#pauseMs = 0
     else this.#pauseMs = Math.min(Math.max(2 * this.#pauseMs, ticketMs.retry), pauseMsMax)
     if (failure !== undefined) this.#listener?.failed(failure)
     if (this.#listener !== undefined) this.#schedule()

@@ -8,7 +8,7 @@ import { readTicket, termsOf, ticketBytesMax } from '../../core/members/ticket.t
 import { bareToken } from '../../core/pasted-text.ts'
 
 /** Room for comments and line breaks around the longest ticket. */
-const pastedLengthMax = 64 * 1024
+const pastedLengthMax = 3 * ticketBytesMax
 /** The first byte of every ticket: field 1, a number. */
 const ROLE_TAG = 0x08
 

@@ -27,7 +27,7 @@ export interface TicketOptions {
   readonly peerId: string
   /** A `replica` keeps others' data and may read and write every key. An `operator` may also evict and revoke. @default 'client' */
   readonly role?: Role | undefined
-  /** Up to 32, for a client only. @default none: it may touch no key */
+  /** Up to 1,024, for a client only. @default none: it may touch no key */
   readonly grants?: readonly TicketGrant[] | undefined
   /** Milliseconds until it expires: at least 1,000, for a client at most 30 days. @default an hour for a client, no expiry for others */
   readonly lifetimeMs?: number | undefined
@@ -56,5 +56,22 @@ export interface RevokeResult {
   /** True once another member has it, or this peer is the only one. Otherwise it spreads when this peer next meets a member. */
   readonly confirmed: boolean
   /** What else must be done. With a secret, that is to replace it. */
+  readonly warnings: readonly string[]
+}
+
+/** Options of `expireTickets`. */
+export interface ExpireTicketsOptions {
+  /** The longest `lifetimeMs` of the tickets that this client was issued. The servers remember the call for so long. @default 30 days */
+  readonly lifetimeMs?: number | undefined
+  /** Ends the wait early. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** What `expireTickets` did. */
+export interface ExpireTicketsResult {
+  readonly peerId: string
+  /** True once another member knows of it, or this peer is the only one. Otherwise it spreads when this peer next meets a member. */
+  readonly confirmed: boolean
+  /** What else must be done. Members of release 0.1.0 must be upgraded. */
   readonly warnings: readonly string[]
 }

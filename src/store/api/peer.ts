@@ -1,6 +1,6 @@
 /** The calls of a peer. The other files of this folder have the types of their arguments and results. */
 import type { ClearOptions, ClearResult } from './clearing.ts'
-import type { RevokeOptions, RevokeResult } from './access.ts'
+import type { ExpireTicketsOptions, ExpireTicketsResult, RevokeOptions, RevokeResult } from './access.ts'
 import type { DeviceCalls } from './device.ts'
 import type { Live } from '../runtime/live.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from './members.ts'
@@ -221,6 +221,14 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    * @example await peer.revoke(lost.peerId)
    */
   revoke(peer: string, options?: RevokeOptions): Promise<RevokeResult>
+  /**
+   * Ends the tickets that a client was issued until now. Call it when you have changed the user's grants: the device is told, calls its
+   * `ticket` function, and goes on with what that gives. A device that does not is locked out within seconds, until it has a new ticket.
+   * This needs the role `operator` (`ERR_FORBIDDEN`), and has no effect on a member.
+   *
+   * @example await peer.expireTickets(lost.peerId)
+   */
+  expireTickets(peerId: string, options?: ExpireTicketsOptions): Promise<ExpireTicketsResult>
   /**
    * Calls the `ticket` function now, as after a login or a change of grants. Rejects with `ERR_NOT_ADMITTED` if that gives no ticket.
    *

@@ -53,7 +53,7 @@ export interface HintInfo {
 export interface JoinRefusal {
   /** The peer that refused. */
   readonly peer: string | undefined
-  /** `ERR_NOT_ADMITTED` where the secrets differ or one of the two has none. */
+  /** `ERR_NOT_ADMITTED` where the secrets differ or one of the two has none, and `ERR_REVOKED` if this peer was revoked. */
   readonly code: ErrorCode
   /** What differs, and what to do. */
   readonly message: string

@@ -1,13 +1,15 @@
-/** The call `revoke`. */
+/** The calls `revoke` and `expireTickets`. */
 import { StoreError } from '../../core/errors.ts'
 import { isKeyId, type PeerId } from '../../core/identifiers.ts'
-import { revocationsMax } from '../../core/limits.ts'
+import { cutoffsMax, revocationsMax } from '../../core/limits.ts'
 import { memberNamed } from '../../core/members/member-name.ts'
+import { cutoffsVersion } from '../../protocol/access/cutoffs.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { Run } from '../engine/run.ts'
-import type { RevokeResult } from '../api/access.ts'
+import type { ExpireTicketsResult, RevokeResult } from '../api/access.ts'
 
 const replaceSecret = 'The revoked peer still knows the secret, and can come back under another id. Replace the secret as well.'
+const upgradeMembers = 'Members of release 0.1.0 accept the earlier tickets until those expire. Upgrade them, or revoke the peer.'
 
 /** @throws `ERR_FORBIDDEN` */
 export function mustBeOperator({ gate, membership }: RingPeer, call: string): void {
@@ -15,8 +17,8 @@ export function mustBeOperator({ gate, membership }: RingPeer, call: string): vo
 }
 
 export async function revoke(run: Run, name: string, onlyClient: boolean, signal: AbortSignal | undefined): Promise<RevokeResult> {
-  const { ringPeer, calls, driver, options, clock } = run
-  const { revocations, io } = ringPeer
+  const { ringPeer, options, clock } = run
+  const { revocations } = ringPeer
   if (ringPeer.gate.isOpen)
     throw new StoreError(
       'ERR_SECRET_REQUIRED',
@@ -34,13 +36,46 @@ export async function revoke(run: Run, name: string, onlyClient: boolean, signal
       'ERR_MEMBERS_FULL',
       `${revocationsMax} revocations are in force. Stop issuing tickets to this peer, and let its last one expire.`
     )
+  const confirmed = await published(run, signal, done => revocations.revoke(peerId, options.timeoutMs, done))
+  return { peerId, changed, confirmed, warnings: options.secrets.length > 0 ? [replaceSecret] : [] }
+}
+
+export async function expireTickets(
+  run: Run,
+  name: string,
+  lifetimeMs: number,
+  signal: AbortSignal | undefined
+): Promise<ExpireTicketsResult> {
+  const { ringPeer, options } = run
+  const { cutoffs, gate, wireVersions } = ringPeer
+  if (options.authorities.length === 0)
+    throw new StoreError('ERR_CONFIG', 'expireTickets needs a cluster with an authority: no other has clients with tickets.')
+  mustBeOperator(ringPeer, 'expireTickets')
+  if (!isKeyId(name)) throw new StoreError('ERR_OPTIONS', 'expireTickets needs the whole peer id of a client.')
+  const peerId = name as PeerId
+  if (!cutoffs.hasRoomFor(peerId))
+    throw new StoreError(
+      'ERR_MEMBERS_FULL',
+      `The tickets of ${cutoffsMax} clients were ended lately, and no more can be remembered. Pass lifetimeMs, so that they are forgotten sooner.`
+    )
+  const confirmed = await published(run, signal, done => cutoffs.publish(peerId, lifetimeMs, options.timeoutMs, done))
+  const hasOldMembers = [...gate.members.keys()].some(member => wireVersions.with(member) < cutoffsVersion)
+  return { peerId, confirmed, warnings: hasOldMembers ? [upgradeMembers] : [] }
+}
+
+/** Publishes a note in a step of the protocol. Resolves to true once another member has it. */
+async function published(
+  { ringPeer, calls, driver }: Run,
+  signal: AbortSignal | undefined,
+  publish: (done: (isConfirmed: boolean) => void) => void
+): Promise<boolean> {
   let confirmed = false
   await calls.run({ kind: 'other', signal, bytes: 0, timeoutMs: Number.POSITIVE_INFINITY }, (call, failed) => {
     const done = (isConfirmed: boolean): void => {
       confirmed = isConfirmed
-      io.emit({ kind: 'settle', call, outcome: { kind: 'evict' } })
+      ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'evict' } })
     }
-    driver.begin(() => revocations.revoke(peerId, options.timeoutMs, done), failed)
+    driver.begin(() => publish(done), failed)
   })
-  return { peerId, changed, confirmed, warnings: options.secrets.length > 0 ? [replaceSecret] : [] }
+  return confirmed
 }

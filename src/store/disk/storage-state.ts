@@ -11,6 +11,7 @@ import type { Identity } from '../../ports/identity.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { Random } from '../../ports/random.ts'
 import type { Storage, StorageOperation, StorageRow } from '../../ports/storage.ts'
+import { cutoffKey } from '../../protocol/access/cutoffs.ts'
 import { revocationKey } from '../../protocol/access/revocations.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
 import { contactKey } from '../../protocol/membership/contact-note.ts'
@@ -66,6 +67,7 @@ export interface StorageState {
   readonly contactRow: Uint8Array | undefined
   readonly hintRows: readonly StorageRow[]
   readonly revocationRows: readonly StorageRow[]
+  readonly cutoffRows: readonly StorageRow[]
   /** The minting id that the last run saved for this one. */
   readonly mintingId: Uint8Array | undefined
   /** Storage keys of rows that were found damaged and left out. */
@@ -133,7 +135,8 @@ export async function loadStorageState(
     ...memory,
     hasExpiries,
     view,
-    revocationRows: await loadRevocations(storage, configuration, found),
+    revocationRows: await loadNotes(storage, revocationKey(), configuration, found),
+    cutoffRows: await loadNotes(storage, cutoffKey(), configuration, found),
     hintRows: await collect(intactRows(storage, { prefix: prefixes.hint }, found)),
     damagedRows
   }
@@ -348,13 +351,14 @@ function memberRows(view: MembershipView | undefined): readonly StorageOperation
   return (view?.all() ?? []).map(member => ({ type: 'put', key: memberKey(member.peerId), value: encodeMember(member) }))
 }
 
-/** An open cluster has none. */
-async function loadRevocations(
+/** An operator's notes about peers. An open cluster has none. */
+async function loadNotes(
   storage: Storage,
+  prefix: Uint8Array,
   { keys = [] }: ClusterConfiguration,
   damaged: (key: Uint8Array) => void
 ): Promise<readonly StorageRow[]> {
-  return keys.length === 0 ? [] : collect(intactRows(storage, { prefix: revocationKey() }, damaged))
+  return keys.length === 0 ? [] : collect(intactRows(storage, { prefix }, damaged))
 }
 
 async function loadView(

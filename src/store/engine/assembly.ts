@@ -60,6 +60,7 @@ export function createRingPeer(
     settledRing: state.settledRing,
     hintRows: state.hintRows,
     revocationRows: state.revocationRows,
+    cutoffRows: state.cutoffRows,
     isClient,
     damagedRows: state.damagedRows,
     sums: state.sums,

@@ -4,6 +4,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { greetedPeersMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import type { Admission } from '../../ports/network.ts'
+import { refusalWords } from '../../protocol/access/gate.ts'
 import { encodeHello, judgeHello, type ClusterConfiguration, type Greeting } from '../../protocol/membership/hello.ts'
 import type { PeerHandlers } from './forwarding/parts.ts'
 import type { HelloSeal } from './hello-seal.ts'
@@ -57,7 +58,8 @@ export function handlers(run: Omit<Run, 'seal'>, configuration: ClusterConfigura
     },
     refused: (peer, refusal) => {
       metrics.count('hello.refused')
-      if (refusal.by === 'other' && refusal.code === 'ERR_NOT_ADMITTED') tickets?.doubt()
+      if (refusal.by === 'other' && refusal.message === refusalWords.cutOff) tickets?.cutOff()
+      else if (refusal.by === 'other' && refusal.code === 'ERR_NOT_ADMITTED') tickets?.doubt()
       // If this peer refuses members and has no other connection, the cluster has rotated its secret: this peer is the one locked out.
       const isMember = peer !== undefined && ringPeer.view.get(peer) !== undefined
       if ((!refusal.isGuest || (isMember && !connectivity.isOnline)) && connectivity.refused(peer, refusal)) return

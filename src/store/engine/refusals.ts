@@ -2,6 +2,7 @@
 import { StoreError, type ErrorCode } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Refusal } from '../../ports/network.ts'
+import { refusalWords } from '../../protocol/access/gate.ts'
 import type { JoinRefusal } from '../api/status.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 
@@ -25,13 +26,15 @@ function wordsOf({ cluster, secrets, authorities }: CheckedPeerOptions, peer: Pe
     : `${name} does not know the secret that was given here: it has none, or another one, or its cluster is not called ${JSON.stringify(cluster)}. Give both the same secret and the same name.`
 }
 
-/** What `createPeer` rejects with. */
+/** What `createPeer` rejects with. Programs expect `ERR_NOT_ADMITTED` for a revoked peer too, so there its own code is the cause. */
 export function notAdmitted({ code, message, peer }: JoinRefusal): StoreError {
-  return new StoreError(code, message, { details: { peer } })
+  const error = new StoreError(code, message, { details: { peer } })
+  return code === 'ERR_REVOKED' ? new StoreError('ERR_NOT_ADMITTED', message, { details: { peer }, cause: error }) : error
 }
 
 /** A remote peer can send any code. Unexpected ones become `ERR_CLUSTER_CONFIG_MISMATCH`. */
-function codeOf({ code }: Refusal): ErrorCode {
+function codeOf({ code, message, by }: Refusal): ErrorCode {
+  if (by === 'other' && message === refusalWords.revoked) return 'ERR_REVOKED'
   if (code === 'ERR_NOT_ADMITTED' || code === 'ERR_DUPLICATE_IDENTITY' || code === 'ERR_WIRE_UNSUPPORTED') return code
   return 'ERR_CLUSTER_CONFIG_MISMATCH'
 }

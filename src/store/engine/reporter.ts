@@ -39,7 +39,7 @@ const hintsRefused =
 const unheard = 'No member confirmed that this peer left: members that wait for it are blocked until it is evicted (dynamesh evict).'
 
 export function reporter(
-  { ringPeer, events, metrics, options, connectivity }: Pick<Run, 'ringPeer' | 'events' | 'metrics' | 'options' | 'connectivity'>,
+  { ringPeer, events, metrics, options, connectivity, tickets }: Omit<Run, 'seal'>,
   { watchers, reclaimer, expiry, copies, describe }: Audience
 ): (event: ProtocolEvent) => void {
   // Bounded, because clients keep coming and going. At worst, a forgotten status is reported twice.
@@ -97,6 +97,8 @@ export function reporter(
         })
       case 'revoked':
         return events.emit('peer:revoked', { peer: event.peer })
+      case 'cut-off':
+        return tickets?.cutOff(event.atMs)
       case 'ring-changed':
         connectivity.changed()
         metrics.count('ring.changed')

@@ -1,6 +1,6 @@
 /** Checks and copies the arguments of calls, beside the keys in `key-input.ts` and the options of requests in `options.ts`. */
 import { StoreError } from '../../core/errors.ts'
-import { timeoutMsMax } from '../../core/limits.ts'
+import { clientTicketMsMax, timeoutMsMax } from '../../core/limits.ts'
 import type { ImportOptions } from '../api/device.ts'
 import { kindOf } from '../runtime/text.ts'
 import { keyBytes, partBytes, type contextInput } from './key-input.ts'
@@ -73,6 +73,14 @@ export function checkRevocation(name: unknown, options: unknown): Abortable & { 
   reader.finish()
   if (typeof name !== 'string') throw new StoreError('ERR_OPTIONS', `revoke needs a peer id, got ${kindOf(name)}.`)
   return { name, ...checked }
+}
+
+export function checkCutoff(peerId: unknown, options: unknown): Abortable & { readonly lifetimeMs: number } {
+  const reader = new OptionReader('expireTickets options', options, ['signal', 'lifetimeMs'])
+  const checked = { signal: reader.signal('signal'), lifetimeMs: reader.integer('lifetimeMs', clientTicketMsMax, 1000, clientTicketMsMax) }
+  reader.finish()
+  if (typeof peerId !== 'string') throw new StoreError('ERR_OPTIONS', `expireTickets needs a peer id, got ${kindOf(peerId)}.`)
+  return checked
 }
 
 export function checkImport(options: unknown): Abortable & Pick<ImportOptions, 'stale'> {

@@ -46,6 +46,7 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
   join: { answer: 'nothing', isFrequent: false, isCounted: true, isEndless: false },
   cutNetwork: { answer: 'nothing', isFrequent: false, isCounted: true, isEndless: false },
   revoke: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
+  expireTickets: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   renewTicket: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   evict: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   leave: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false }

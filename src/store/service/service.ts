@@ -6,7 +6,7 @@ import { StoreError } from '../../core/errors.ts'
 import type { ImportOptions } from '../api/device.ts'
 import type { SyncState } from '../api/sync.ts'
 import { evict } from '../cluster/eviction.ts'
-import { revoke } from '../cluster/revoking.ts'
+import { expireTickets, revoke } from '../cluster/revoking.ts'
 import { keysOf } from '../cluster/status.ts'
 import { exportBackup } from '../device/export.ts'
 import { importBackup } from '../device/import.ts'
@@ -109,6 +109,7 @@ export function serviceOf(peer: Lifecycle) {
     join: (_caller: Caller, addresses: readonly string[]) => join(running(), addresses),
     cutNetwork: (_caller: Caller, isCut: boolean) => peer.cutNetwork(isCut),
     revoke: async ({ signal }: Caller, name: string, onlyClient: boolean) => revoke(running(), name, onlyClient, signal),
+    expireTickets: async ({ signal }: Caller, peerId: string, lifetimeMs: number) => expireTickets(running(), peerId, lifetimeMs, signal),
     renewTicket: async (_caller: Caller) => running().tickets?.renew(),
     evict: async ({ signal }: Caller, name: string, isForced: boolean) => evict(running(), name, isForced, signal),
     leave: ({ signal }: Caller) => peer.leave(signal)

@@ -225,10 +225,12 @@ async function startOn(
   void kept.load()
   protocol.start()
   tickets?.keep({
-    renewed: ticket => {
+    renewed: (ticket, readsLess) => {
       protocol.present(ticket)
       network.redial?.()
       outbox.ticketChanged()
+      // Each watch reads again, and so finds out whether it still may.
+      if (readsLess) for (const changed of [...watchers.values()].flatMap(each => [...each])) changed()
     },
     failed: ({ message }) => {
       logger.warn('the ticket could not be renewed', { message })

@@ -32,6 +32,7 @@ test('an operator makes a key, admits an edge peer and revokes a client, and onl
   expect((await errorOf(() => client.get('inbox/1'))).code).toBe('ERR_FORBIDDEN')
   expect(await printed('get', 'inbox/1', '--data', data)).toBe('hello')
   expect((await runCommand(['revoke', client.peerId, '--data', data])).stderr).toMatch(/role operator[^]*--key-file/)
+  expect(await printed('revoke', client.peerId, '--tickets', '--join', address, ...asOperator)).toBe(`${client.peerId} needs a new ticket`)
   expect(await printed('revoke', client.peerId, '--join', address, ...asOperator)).toBe(`${client.peerId} is revoked`)
   await until(client, () => client.status().connections.length === 0)
 

@@ -115,6 +115,7 @@ export class SmallStore {
       if (this.fail !== undefined) throw this.fail
       return { peerId: peer, changed: true }
     },
+    expireTickets: async peerId => ({ peerId, confirmed: true, warnings: [] }),
     revoke: async peer => ({ peerId: peer, changed: true, confirmed: true, warnings: [] }),
     export: () => {
       throw new StoreError('ERR_IO', 'This store makes no backups.')

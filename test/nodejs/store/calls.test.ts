@@ -140,6 +140,7 @@ describe.each(links)('$link', ({ open }) => {
     expect(peer.metrics()).toHaveProperty(['background.recordsPerSecond'])
     expect(await errorOf(() => peer.evict(peerId))).toMatchObject({ code: 'ERR_MEMBER_SELF' })
     expect(await errorOf(() => peer.revoke(peerId))).toMatchObject({ code: 'ERR_SECRET_REQUIRED' })
+    expect(await errorOf(() => peer.expireTickets(peerId))).toMatchObject({ code: 'ERR_CONFIG' })
     await expect(peer.renewTicket()).resolves.toBeUndefined()
   })
 
@@ -209,6 +210,7 @@ describe.each(links)('$link', ({ open }) => {
       peer.update('k', () => 'v', bad),
       peer.evict('k', bad),
       peer.revoke('k', bad),
+      peer.expireTickets('k', bad),
       peer.leave(bad),
       peer.import([], bad),
       peer.forget(bad),

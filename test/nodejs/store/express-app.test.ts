@@ -1,5 +1,5 @@
 /** A public app over real sockets and disks. Its login route and its visitors are the code of the documents. */
-import { randomBytes } from 'node:crypto'
+import { randomBytes, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
@@ -64,7 +64,7 @@ test('two users and a public page: each has only what is theirs, one is revoked 
   )
   for (const visitor of visitors) onTestFinished(() => visitor.stop())
   const [ann, bob, guest] = visitors as [Peer, Peer, Peer]
-  for (const visitor of visitors) await until(visitor, () => visitor.status().connections.length === 3)
+  for (const visitor of visitors) await until(visitor, () => visitor.status().connections.length > 0)
 
   const notes = (peer: Peer, user: string) =>
     peer.collection('user', { of: encrypted(record({ title: text() }), [{ id: '1', key: randomBytes(32) }]) }).in(user)
@@ -93,6 +93,7 @@ test('two users and a public page: each has only what is theirs, one is revoked 
   expect([ended.code, await revoked]).toMatchObject(['ERR_WRITE_QUORUM', { confirmed: true }])
   await until(bob, () => bob.status().refusal !== undefined)
   expect(bob.status().refusal?.message).toMatch(/revoked/)
+  expect(bob.status().refusal?.code).toBe('ERR_REVOKED')
   expect(await bob.put('user:42/late', null, 'x')).toMatchObject({ durable: false })
   for (let line = 0; line < written; line++) expect((await server.get(['user:42:log', `${line}`])).texts).toEqual(['line'])
   expect((await server.get('user:42/late')).texts).toEqual([])
@@ -103,4 +104,52 @@ test('two users and a public page: each has only what is theirs, one is revoked 
     const disk = await bytesBelow(join(folder, `${index}`))
     expect(['Open on Sundays', 'diary', 'Nobody may know', key].map(words => disk.includes(words))).toEqual([true, true, false, false])
   }
+})
+
+interface Boards {
+  ticketFor(user: string, peerId: string): string
+  share(board: string, user: string): Promise<void>
+  remove(board: string, user: string): Promise<void>
+}
+
+test('a board is shared with a user who has a thousand others, and taken away again, also from a device that is offline', async () => {
+  const key = createKey()
+  const settings = { cluster: 'shop', authority: authorityOf(key) }
+  const [server, edge] = (await startCluster(2, () => ({
+    ...settings,
+    ticket: ({ peerId }) => issueTicket(key, { cluster: 'shop', peerId, role: 'operator' })
+  }))) as [Peer, Peer]
+  const boards = (await documented<{ boardsOf: (server: Peer, key: string) => Boards }>('boards.js')).boardsOf(server, key)
+  for (let count = 0; count < 1000; count++) await boards.share(`${randomUUID()}-${randomUUID()}`, 'bob')
+  await server.collection('board', { of: text() }).in('7').put('1', 'Buy milk')
+  const bob = await startPeer({
+    ...settings,
+    durable: false,
+    join: [addressOf(edge)],
+    ticket: ({ peerId }) => boards.ticketFor('bob', peerId)
+  })
+  const cards = bob.collection('board', { of: text() }).in('7').live()
+  const shows = (wanted: string): Promise<void> =>
+    new Promise(resolve => {
+      const look = (): void => ((cards.snapshot().error?.code ?? cards.snapshot().entries[0]?.value) === wanted ? resolve() : undefined)
+      onTestFinished(cards.subscribe(look))
+      look()
+    })
+  await shows('ERR_FORBIDDEN')
+  await boards.share('7', 'bob')
+  await shows('Buy milk')
+  await boards.remove('7', 'bob')
+  await shows('ERR_FORBIDDEN')
+
+  await boards.share('7', 'bob')
+  await shows('Buy milk')
+  bob.cutNetwork(true)
+  await until(bob, () => bob.status().connections.length === 0)
+  for (const edited of ['board:7/title', 'user:bob/name']) await bob.put(edited, null, 'offline')
+  await boards.remove('7', 'bob')
+  bob.cutNetwork(false)
+  await shows('ERR_FORBIDDEN')
+  for await (const { texts } of server.watch('user:bob/name')) if (texts.length > 0) break
+  expect((await bob.outbox()).filter(({ state }) => state === 'refused')).toMatchObject([{ item: 'board:7/title' }])
+  expect((await server.get('board:7/title')).texts).toEqual([])
 })

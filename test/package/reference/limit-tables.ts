@@ -45,6 +45,8 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'clientsMax',
     'forwardedClientsMax',
     'revocationsMax',
+    'cutoffsMax',
+    'cutoffGraceMs',
     'clusterKeysMax',
     'secretLengthMax'
   ],

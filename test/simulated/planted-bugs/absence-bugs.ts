@@ -98,8 +98,8 @@ export const absenceBugs: readonly PlantedBug[] = [
     name: 'revocations-not-restored',
     breaks: 'a rebuilt cluster lets revoked peers in',
     file: 'protocol/access/revocations.ts',
-    find: 'this.#take(valid, written)',
-    replace: 'this.#take(valid.slice(0, 0), written)',
+    find: 'this.#list.take(valid, written)',
+    replace: 'this.#list.take(valid.slice(0, 0), written)',
     foundBy: rebuilt
   }
 ]

@@ -6,6 +6,7 @@
  * loss of others; a copy whose actor was truncated restarts its counter; epochs are leased twice.
  */
 import { absenceBugs } from './absence-bugs.ts'
+import { accessBugs } from './access-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
 import { presenceBugs } from './presence-bugs.ts'
@@ -27,6 +28,7 @@ export interface PlantedBug {
 
 export const plantedBugs: readonly PlantedBug[] = [
   ...absenceBugs,
+  ...accessBugs,
   ...editBugs,
   ...presenceBugs,
   ...viewBugs,

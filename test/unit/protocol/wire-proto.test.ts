@@ -156,6 +156,12 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     hints: 8
   },
   reap: { type: 'reap', id: 7, ring, entries: [{ key, hash: ring }], isOrder: true },
+  cutoffs: {
+    type: 'cutoffs',
+    notes: [{ peer: member.peerId, atMs: 1, untilMs: 2, issuer: member.peerId, signature: key, ticket: key }],
+    digests: new Uint8Array(256),
+    isAnswer: true
+  },
   tickets: {
     type: 'tickets',
     ticket: key,

@@ -23,7 +23,7 @@ const answerBytesMax: number = 4 + headBytesMax + readBytesMax
 /** How long a peer may be silent beyond the request's timeout: longer than the largest plan takes. */
 export const silenceMsDefault: number = 60_000
 /** Operations that may have taken effect even if no answer came. */
-const CHANGES: ReadonlySet<string> = new Set(['put', 'delete', 'evict', 'revoke'])
+const CHANGES: ReadonlySet<string> = new Set(['put', 'delete', 'evict', 'revoke', 'expireTickets'])
 /** Longest line of a list: more than the longest key takes. */
 const lineCharactersMax: number = 64 * 1024
 

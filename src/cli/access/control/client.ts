@@ -2,7 +2,7 @@
  * A command's side of the control socket: the methods of a peer, each as one request. What travels and how is in `call.ts`.
  */
 import { toBase64Url } from '../../../core/bytes.ts'
-import type { RevokeResult } from '../../../entry/public.ts'
+import type { ExpireTicketsResult, RevokeResult } from '../../../entry/public.ts'
 import type { DeleteOptions, DeleteResult, GetOptions } from '../../../store/api/requests.ts'
 import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../../store/api/status.ts'
 import type { ImportResult } from '../../../entry/public.ts'
@@ -47,6 +47,8 @@ export async function controlClient(folder: string, { signal: over, silenceMs }:
     planChange: async change => (await ask('plan', { change })) as ChangePlan,
     evict: async (peer, { force, signal }) =>
       parse(await call(socket, 'evict', { peer, force: force === true }, noBytes, signal)) as unknown as EvictResult,
+    expireTickets: async (peer, signal) =>
+      parse(await call(socket, 'expireTickets', { peer }, noBytes, signal)) as unknown as ExpireTicketsResult,
     revoke: async (peer, signal) => parse(await call(socket, 'revoke', { peer }, noBytes, signal)) as unknown as RevokeResult,
     leave: async (tell, signal) => {
       for await (const line of callLines(socket, 'leave', {}, signal)) tell(JSON.parse(line) as LeaveProgress)

@@ -46,6 +46,7 @@ export type ControlledPeer = Pick<
   | 'planChange'
   | 'evict'
   | 'revoke'
+  | 'expireTickets'
   | 'leave'
   | 'export'
   | 'import'
@@ -79,6 +80,8 @@ const OPERATIONS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
   plan: async ({ peer, head, response }) => sendJson(response, peer.planChange(head['change'] as MembershipChange)),
   evict: async ({ peer, head, signal, response }) =>
     sendJson(response, await peer.evict(textField(head, 'peer') ?? '', { force: head['force'] === true, signal })),
+  expireTickets: async ({ peer, head, signal, response }) =>
+    sendJson(response, await peer.expireTickets(textField(head, 'peer') ?? '', { signal })),
   revoke: async ({ peer, head, signal, response }) => sendJson(response, await peer.revoke(textField(head, 'peer') ?? '', { signal })),
   leave: streamLeave
 }

@@ -1,0 +1,114 @@
+/**
+ * A *cutoff* is an operator's note that the tickets which a client was issued until then no longer count. The client is told, and has a
+ * moment to show a new ticket. So the app's server can change a device's grants, in either direction, without locking it out.
+ *
+ * Cutoffs have their own list, message, rows and signed words. So they take no room from revocations, and no release can mistake one for a
+ * revocation. A cutoff is forgotten when the tickets that it ends have expired anyway.
+ */
+import { encodeUtf8 } from '../../core/codec.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { cutoffGraceMs, cutoffsMax } from '../../core/limits.ts'
+import { clockSkewMsMax, type TicketTerms } from '../../core/members/ticket.ts'
+import type { ScannedRow } from '../machine/effect.ts'
+import { Machine, Timer } from '../machine/io.ts'
+import { metaKey } from '../machine/storage-layout.ts'
+import { rowCodec } from '../wire/fields.ts'
+import { parts as wireParts, type Cutoff, type MessageOf } from '../wire/messages.ts'
+import { SignedList, type SignedListOptions, type SignedListParts } from './signed-list.ts'
+
+/** The wire version that added cutoffs. */
+export const cutoffsVersion = 2
+/** Cutoffs end on the hour. So members whose clocks differ a little disagree about their lists only for a moment in each hour. */
+const hourMs = 3_600_000
+/** When a client that has not shown a new ticket is told again. */
+const reminderMs = 1000
+
+/** Without a peer, the prefix of all such rows. */
+export function cutoffKey(peer = ''): Uint8Array {
+  return metaKey(`cutoff/${peer}`)
+}
+
+export interface CutoffsOptions extends SignedListOptions {
+  /** @default none */
+  readonly cutoffRows?: readonly ScannedRow[]
+}
+
+type Said = Pick<Cutoff, 'peer' | 'atMs' | 'untilMs'>
+
+export class Cutoffs extends Machine<SignedListParts> {
+  readonly #list: SignedList<Said>
+  readonly #sweep = new Timer(this.io, () => this.#forgetOutlived())
+
+  constructor(parts: SignedListParts, options: CutoffsOptions) {
+    super(parts)
+    this.#list = new SignedList<Said>(parts, options, options.cutoffRows ?? [], {
+      notesMax: cutoffsMax,
+      since: cutoffsVersion,
+      row: rowCodec('a cutoff', wireParts.Cutoff),
+      rowKey: cutoffKey,
+      signedBytes: said => cutoffBytes(options.configuration.cluster, said),
+      messageOf: news => ({ type: 'cutoffs', ...news }),
+      isForgottenBefore: (a, b) => (a.atMs - b.atMs || a.untilMs - b.untilMs || Number(a.peer > b.peer) - Number(a.peer < b.peer)) < 0,
+      isOutlived: ({ untilMs }) => untilMs <= this.io.now.wallMs,
+      took: cutoff => this.#took(cutoff)
+    })
+  }
+
+  /** True for a client's ticket that no longer counts. A visitor can name a server's id to the app, so other roles are never ended. */
+  ends(peer: PeerId, { role, issuedMs }: TicketTerms): boolean {
+    return role === 'client' && issuedMs <= (this.#list.get(peer)?.atMs ?? -1)
+  }
+
+  hasRoomFor(peer: PeerId): boolean {
+    return this.#list.size < cutoffsMax || this.#list.get(peer) !== undefined
+  }
+
+  start(): void {
+    this.#forgetOutlived()
+    this.#list.start()
+  }
+
+  /** `lifetimeMs` is that of the client's longest ticket. `done` is called once another member has the cutoff, or after `timeoutMs`. */
+  publish(peer: PeerId, lifetimeMs: number, timeoutMs: number, done: (isConfirmed: boolean) => void): void {
+    const known = this.#list.get(peer)
+    const atMs = Math.max(Math.floor(this.io.now.wallMs), (known?.atMs ?? 0) + 1)
+    const untilMs = Math.max(Math.ceil((atMs + lifetimeMs + clockSkewMsMax) / hourMs) * hourMs, known?.untilMs ?? 0)
+    this.#list.publish({ peer, atMs, untilMs }, timeoutMs, done)
+  }
+
+  connected(peer: PeerId): void {
+    this.#list.connected(peer)
+  }
+
+  /** `from` is a member. */
+  receive(from: PeerId, news: MessageOf<'cutoffs'>): void {
+    this.#list.receive(from, news)
+  }
+
+  #took(cutoff: Cutoff): void {
+    const { self, gate } = this.parts
+    const { peer, atMs } = cutoff
+    this.#sweep.by(this.#nextHourMs)
+    if (peer === self && gate.isClient) this.io.report({ type: 'cut-off', atMs })
+    if (!gate.clients.has(peer)) return
+    const isBehind = (): boolean => (gate.clients.get(peer)?.terms.issuedMs ?? Number.POSITIVE_INFINITY) <= atMs
+    // Also a client whose ticket looks newer is told, because its issuer's clock may be ahead of the operator's.
+    this.#list.send(peer, [cutoff])
+    this.io.at(this.nowMs + reminderMs, () => isBehind() && this.#list.send(peer, [cutoff]))
+    this.io.at(this.nowMs + cutoffGraceMs, () => isBehind() && gate.disconnect(peer))
+  }
+
+  #forgetOutlived(): void {
+    this.#list.forgetOutlived()
+    if (this.#list.size > 0) this.#sweep.at(this.#nextHourMs)
+  }
+
+  get #nextHourMs(): number {
+    return this.nowMs + hourMs - (Math.floor(this.io.now.wallMs) % hourMs)
+  }
+}
+
+/** The bytes that the issuer signs. */
+export function cutoffBytes(cluster: string, { peer, atMs, untilMs }: Said): Uint8Array {
+  return encodeUtf8(JSON.stringify(['dynamesh cutoff 1', cluster, peer, atMs, untilMs]))
+}

@@ -1,0 +1,266 @@
+/**
+ * A list of an operator's notes about peers, at most one for each peer. A note is signed, stored, and passed to all connected members.
+ * Members also compare digests of their lists when they connect and every few seconds.
+ *
+ * A full list forgets one note. All peers choose it by the same order and without a clock, so their lists converge.
+ */
+import { equalBytes } from '../../core/bytes.ts'
+import { isStoreError } from '../../core/errors.ts'
+import { sha256 } from '../../core/hash.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { arrivalsMax, revocationBatchMax, revocationBranches } from '../../core/limits.ts'
+import type { MemberSigner } from '../../core/members/member-record.ts'
+import { checkTicket } from '../../core/members/ticket.ts'
+import type { ScannedRow } from '../machine/effect.ts'
+import { Machine, Timer } from '../machine/io.ts'
+import { Semaphore, spawn, type Task } from '../machine/task.ts'
+import { MemberKeeper, type MemberRows } from '../membership/member-keeper.ts'
+import type { Message } from '../wire/messages.ts'
+import type { WireVersions } from '../wire/versions.ts'
+import type { Gate, GateOptions, GateParts } from './gate.ts'
+
+export const compareEveryMs = 2000
+
+interface Signature {
+  readonly issuer: PeerId
+  readonly signature: Uint8Array
+  /** The issuer's. */
+  readonly ticket: Uint8Array
+}
+
+type Signed<Said> = Said & Signature
+
+/** What members tell each other of their lists. */
+export interface ListNews<Note> {
+  readonly notes: readonly Note[]
+  readonly digests: Uint8Array
+  /** The digests answer the receiver's. */
+  readonly isAnswer: boolean
+}
+
+/** What sets one list apart from another. */
+interface NoteKind<Said> {
+  readonly notesMax: number
+  /** The wire version that added its message. */
+  readonly since: number
+  readonly row: { encode(note: Signed<Said>): Uint8Array; decode(stored: Uint8Array): Signed<Said> | undefined }
+  rowKey(peer: PeerId): Uint8Array
+  signedBytes(said: Said): Uint8Array
+  messageOf(news: ListNews<Signed<Said>>): Message
+  /** Of two notes about one peer, the one that is forgotten later replaces the other. */
+  isForgottenBefore(a: Said, b: Said): boolean
+  /** True for a note that is not worth taking any more. */
+  isOutlived?(said: Said): boolean
+  /** A new note takes effect. */
+  took(note: Signed<Said>): void
+  /** A member has passed these new notes on to the others. */
+  passedOn?(notes: readonly Signed<Said>[]): void
+}
+
+export interface SignedListOptions extends GateOptions {
+  readonly signer: MemberSigner
+}
+
+export type SignedListParts = Pick<GateParts, 'io' | 'self' | 'membership'> & { readonly gate: Gate; readonly wireVersions: WireVersions }
+
+export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<SignedListParts> {
+  readonly #options: SignedListOptions
+  readonly #kind: NoteKind<Said>
+  readonly #byPeer = new Map<PeerId, Signed<Said> & { readonly branch: number }>()
+  /** For each branch, the XOR of 4 bytes of its notes' hashes. */
+  readonly #digests = new Uint8Array(4 * revocationBranches)
+  readonly #keeper = new MemberKeeper({ io: this.io, allKept: () => undefined })
+  readonly #timer = new Timer(this.io, () => this.#compare())
+  readonly #checking = new Semaphore(1)
+  /** Callers that wait until another member passes their note back. */
+  readonly #waiting = new Set<{ readonly said: Said; end(isConfirmed: boolean): void }>()
+  #arrivals = 0
+  #turn = 0
+
+  constructor(parts: SignedListParts, options: SignedListOptions, rows: readonly ScannedRow[], kind: NoteKind<Said>) {
+    super(parts)
+    this.#options = options
+    this.#kind = kind
+    for (const note of rows.map(({ value }) => kind.row.decode(value))) if (note !== undefined) this.#add(note)
+  }
+
+  get size(): number {
+    return this.#byPeer.size
+  }
+
+  get(peer: PeerId): Signed<Said> | undefined {
+    return this.#byPeer.get(peer)
+  }
+
+  /** The note that one more would push out. */
+  get nextForgotten(): Said | undefined {
+    return this.size < this.#kind.notesMax ? undefined : this.#firstForgotten()
+  }
+
+  start(): void {
+    if (this.size > 0) this.#timer.after(compareEveryMs)
+  }
+
+  /** `done` is called once another member has the note, or after `timeoutMs`. A peer that is alone waits only for its disk. */
+  publish(said: Said, timeoutMs: number, done: (isConfirmed: boolean) => void): void {
+    const { self, membership } = this.parts
+    const waiter = { said, end: (isConfirmed: boolean): void => (this.#waiting.delete(waiter) ? done(isConfirmed) : undefined) }
+    this.#waiting.add(waiter)
+    this.io.at(this.nowMs + timeoutMs, () => waiter.end(false))
+    const signature = this.#options.signer.sign(this.#kind.signedBytes(said))
+    this.take([{ ...said, issuer: self, signature, ticket: membership.record?.ticket ?? new Uint8Array() }], () => {
+      if (membership.view.present.length === 1 && membership.record?.durable === true)
+        this.io.at(0, () => waiter.end(this.#keeper.isKept(said.peer)))
+    })
+  }
+
+  connected(peer: PeerId): void {
+    const { gate } = this.parts
+    if (this.size > 0 && !gate.isClient && gate.members.has(peer)) this.#sendDigests(peer, false)
+  }
+
+  /** `from` is a member. */
+  receive(from: PeerId, { notes, digests, isAnswer }: ListNews<Signed<Said>>): void {
+    if (this.parts.gate.isOpen) return
+    for (const waiter of this.#waiting)
+      if (notes.some(note => note.peer === waiter.said.peer && !this.#kind.isForgottenBefore(note, waiter.said))) waiter.end(true)
+    // Those beyond the bound come again with a comparison.
+    if (notes.length > 0 && this.#arrivals < arrivalsMax) {
+      this.#arrivals += 1
+      spawn(this.#checking.run(this.#check(notes)), () => (this.#arrivals -= 1))
+    }
+    if (digests.length === 0 || equalBytes(digests, this.#digests)) return
+    const differing = [...this.#byPeer.values()].filter(
+      ({ branch }) => !equalBytes(digestAt(digests, branch), digestAt(this.#digests, branch))
+    )
+    this.send(from, differing)
+    if (!isAnswer) this.#sendDigests(from, true)
+  }
+
+  send(to: PeerId, notes: readonly Signed<Said>[]): void {
+    if (!this.#understands(to)) return
+    const lane = notes.length > revocationBatchMax ? 'bulk' : 'request'
+    for (let at = 0; at < notes.length; at += revocationBatchMax) {
+      const news = { notes: notes.slice(at, at + revocationBatchMax), digests: new Uint8Array(), isAnswer: false }
+      this.io.send(to, this.#kind.messageOf(news), lane)
+    }
+  }
+
+  /** Judges those that are new. One in each step, because a signature takes milliseconds in a browser. */
+  *checked(notes: readonly Signed<Said>[]): Task<{ readonly valid: readonly Signed<Said>[]; readonly refused: number }> {
+    const valid: Signed<Said>[] = []
+    const news = notes.filter(each => this.#isNews(each))
+    for (const note of news) {
+      // A copy, because it outlives its frame.
+      if (this.#isValid(note)) valid.push({ ...note, signature: note.signature.slice(), ticket: note.ticket.slice() })
+      else this.io.count('refused.ERR_FORBIDDEN')
+      yield* this.io.sleep(0)
+    }
+    return { valid, refused: news.length - valid.length }
+  }
+
+  /** Valid notes take effect at once, and are passed on when their write has ended. */
+  take(notes: readonly Signed<Said>[], told?: () => void): void {
+    const { gate } = this.parts
+    const kind = this.#kind
+    const rows: MemberRows[] = []
+    const news: Signed<Said>[] = []
+    for (const note of notes) {
+      if (!this.#isNews(note)) continue
+      const { peer } = note
+      const forgotten = this.#add(note)
+      if (forgotten === peer) continue
+      if (forgotten !== undefined) rows.push(this.#noRow(forgotten))
+      rows.push({ peer, batch: [{ type: 'put', key: kind.rowKey(peer), value: kind.row.encode(note) }] })
+      news.push(note)
+      kind.took(note)
+      this.#timer.by(this.nowMs + compareEveryMs)
+    }
+    this.#keeper.keep(rows, () => {
+      if (gate.isClient) return
+      for (const member of gate.members.keys()) this.send(member, news)
+      kind.passedOn?.(news)
+      told?.()
+    })
+  }
+
+  forgetOutlived(): void {
+    const outlived = [...this.#byPeer.values()].filter(note => this.#kind.isOutlived?.(note) === true)
+    for (const note of outlived) this.#remove(note)
+    this.#keeper.keep(outlived.map(({ peer }) => this.#noRow(peer)))
+  }
+
+  #noRow(peer: PeerId): MemberRows {
+    return { peer, batch: [{ type: 'delete', key: this.#kind.rowKey(peer) }] }
+  }
+
+  #understands(peer: PeerId): boolean {
+    return this.parts.wireVersions.with(peer) >= this.#kind.since
+  }
+
+  #compare(): void {
+    const { gate } = this.parts
+    if (gate.isClient || this.size === 0) return
+    this.#timer.after(compareEveryMs)
+    const peer = [...gate.members.keys()][this.#turn++ % gate.members.size]
+    if (peer !== undefined) this.#sendDigests(peer, false)
+  }
+
+  #sendDigests(to: PeerId, isAnswer: boolean): void {
+    if (this.#understands(to)) this.io.send(to, this.#kind.messageOf({ notes: [], digests: this.#digests.slice(), isAnswer }))
+  }
+
+  *#check(notes: readonly Signed<Said>[]): Task {
+    this.take((yield* this.checked(notes)).valid)
+  }
+
+  /** A note stays valid when its issuer's ticket expires or is revoked. Otherwise new members would let revoked peers in. */
+  #isValid(note: Signed<Said>): boolean {
+    const { configuration, verifier } = this.#options
+    const { issuer, ticket, signature } = note
+    try {
+      checkTicket(ticket, issuer, configuration, verifier)
+      return this.parts.gate.isOperator(ticket) && verifier.verify(issuer, this.#kind.signedBytes(note), signature)
+    } catch (error) {
+      if (!isStoreError(error)) throw error
+      return false
+    }
+  }
+
+  #isNews(note: Said): boolean {
+    const known = this.#byPeer.get(note.peer)
+    return this.#kind.isOutlived?.(note) !== true && (known === undefined || this.#kind.isForgottenBefore(known, note))
+  }
+
+  /** Returns the peer that was forgotten to make room. */
+  #add(note: Signed<Said>): PeerId | undefined {
+    const known = this.#byPeer.get(note.peer)
+    if (known !== undefined) this.#toggleDigest(known)
+    this.#byPeer.set(note.peer, { ...note, branch: this.#toggleDigest(note) })
+    const first = this.size > this.#kind.notesMax ? this.#firstForgotten() : undefined
+    if (first !== undefined) this.#remove(first)
+    return first?.peer
+  }
+
+  #remove(note: Said): void {
+    this.#toggleDigest(note)
+    this.#byPeer.delete(note.peer)
+  }
+
+  /** Returns the note's branch. */
+  #toggleDigest(note: Said): number {
+    const hash = sha256(this.#kind.signedBytes(note))
+    const branch = (hash[4] ?? 0) % revocationBranches
+    const digest = digestAt(this.#digests, branch)
+    digest.set(digest.map((byte, index) => byte ^ (hash[index] ?? 0)))
+    return branch
+  }
+
+  #firstForgotten(): Said {
+    return [...this.#byPeer.values()].reduce((first, other) => (this.#kind.isForgottenBefore(other, first) ? other : first))
+  }
+}
+
+function digestAt(digests: Uint8Array, branch: number): Uint8Array {
+  return digests.subarray(4 * branch, 4 * branch + 4)
+}

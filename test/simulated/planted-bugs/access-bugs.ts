@@ -1,0 +1,55 @@
+/** Planted bugs of taking a grant back. */
+import type { PlantedBug } from './planted-bugs.ts'
+
+const cutoffs = 'simulated/scenarios/cutoffs.test.ts'
+
+export const accessBugs: readonly PlantedBug[] = [
+  {
+    name: 'cutoff-not-checked-in-hello',
+    breaks: 'a device is let in with a ticket that was ended',
+    file: 'protocol/access/gate.ts',
+    find: 'if (this.parts.cutoffs.ends(peer, terms)) return { code',
+    replace: 'if (terms.issuedMs < 0) return { code',
+    foundBy: cutoffs
+  },
+  {
+    name: 'cutoff-not-checked-in-renewal',
+    breaks: 'a device gets a lost grant back by showing its earlier ticket',
+    file: 'protocol/access/gate.ts',
+    find: 'if (this.parts.cutoffs.ends(peer, terms)) return\n',
+    replace: '\n',
+    foundBy: cutoffs
+  },
+  {
+    name: 'cutoff-spares-open-connections',
+    breaks: 'a device keeps a lost grant for as long as it stays connected',
+    file: 'protocol/access/cutoffs.ts',
+    find: 'isBehind() && gate.disconnect(peer)',
+    replace: 'isBehind()',
+    foundBy: cutoffs
+  },
+  {
+    name: 'cutoffs-not-loaded',
+    breaks: 'a restart gives a lost grant back',
+    file: 'protocol/access/cutoffs.ts',
+    find: 'options.cutoffRows ?? []',
+    replace: '[]',
+    foundBy: cutoffs
+  },
+  {
+    name: 'cutoff-ends-members',
+    breaks: 'a visitor who names the id of a server has that server locked out',
+    file: 'protocol/access/cutoffs.ts',
+    find: "role === 'client' && issuedMs",
+    replace: 'issuedMs',
+    foundBy: cutoffs
+  },
+  {
+    name: 'watches-outlive-their-grant',
+    breaks: 'a list stays on the screen, without an error, after its grant was taken back',
+    file: 'store/service/start.ts',
+    find: 'if (readsLess) for',
+    replace: 'if (readsLess && ticket.length === 0) for',
+    foundBy: cutoffs
+  }
+]
