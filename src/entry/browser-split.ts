@@ -34,7 +34,7 @@ rowMigration.provide(() => import('../store/disk/migration/migration.ts'))
  * @example const peer = await createPeer({ cluster: 'shop', storage: 'shop-data' })
  */
 export function createPeer(options: PeerOptions): Promise<Peer> {
-  return startInBrowser(options, importEngine)
+  return startInBrowser(options, importEngine, () => import('../store/outbox/stored-overlay.ts'))
 }
 
 /**

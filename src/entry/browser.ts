@@ -9,6 +9,7 @@ import { rebuilding } from '../adapters/indexeddb/rebuilding.ts'
 import { rowMigration } from '../store/disk/row-migration.ts'
 import * as firstDatabase from '../adapters/indexeddb/first-database.ts'
 import * as migration from '../store/disk/migration/migration.ts'
+import * as storedOutbox from '../store/outbox/stored-overlay.ts'
 import * as engine from '../platforms/browser/browser-engine.ts'
 import { startInBrowser } from '../platforms/browser/browser-start.ts'
 import type { Platform } from '../store/runtime/platform.ts'
@@ -26,7 +27,11 @@ rowMigration.provide(async () => migration)
  * @example const peer = await createPeer({ cluster: 'shop', storage: 'shop-data' })
  */
 export function createPeer(options: PeerOptions): Promise<Peer> {
-  return startInBrowser(options, async () => engine)
+  return startInBrowser(
+    options,
+    async () => engine,
+    async () => storedOutbox
+  )
 }
 
 /**

@@ -7,8 +7,10 @@
  * not limit the record size.
  */
 import { covers } from './causal-context.ts'
-import { mergeRecords, type Sibling, type StoredRecord, compareValues, rivalsOf } from './record.ts'
-import { isAtHand, isWhole, siblingsAlone, sizesOnly, withValues } from './record-values.ts'
+import { mergeRecords, type Sibling, type StoredRecord, compareValues } from './record.ts'
+import { rivalsOf } from './rivals.ts'
+import { isAtHand, isWhole, siblingsAlone, withValues } from './record-values.ts'
+import { sizesOnly } from './record-excerpts.ts'
 
 /** Upper bound on a sibling's encoded overhead, charged again for each superseded write that it lists. */
 const siblingBytes = 64

@@ -4,7 +4,7 @@
  */
 import { emptyContext, withDots } from './causal-context.ts'
 import { compareDots, type Dot } from './dot.ts'
-import { mergeRecords, valueBytes, type Sibling, type StoredRecord, type ValueSize, type WholeRecord, isSameWrite } from './record.ts'
+import { type Sibling, type StoredRecord, type ValueSize, type WholeRecord, isSameWrite } from './record.ts'
 
 /** True for a delete, and for a sibling whose value is in memory. */
 export function isAtHand(sibling: Sibling): sibling is Sibling<Uint8Array> {
@@ -14,17 +14,6 @@ export function isAtHand(sibling: Sibling): sibling is Sibling<Uint8Array> {
 /** True when all values are in memory. */
 export function isWhole(record: StoredRecord): record is WholeRecord {
   return record.siblings.every(isAtHand)
-}
-
-/** The sibling without its value. An empty value takes no room. */
-export function sizeOnly(sibling: Sibling): Sibling {
-  const { value } = sibling
-  return value instanceof Uint8Array && value.length > 0 ? { ...sibling, value: { length: value.length } } : sibling
-}
-
-/** The record without values. */
-export function sizesOnly({ context, siblings }: StoredRecord): StoredRecord {
-  return { context, siblings: siblings.map(sizeOnly) }
 }
 
 /** The siblings from `from` on whose values have together at most `bytesMax`; at least one, if any. */
@@ -42,11 +31,6 @@ export function siblingsFrom(record: StoredRecord, from: Dot | undefined, bytesM
   return siblings.slice(start, end < 0 ? siblings.length : end)
 }
 
-/** A large record with no more than the values at {@link siblingsFrom}; a small one as it is. */
-export function excerpt(record: StoredRecord, from: Dot | undefined, bytesMax: number): StoredRecord {
-  return valueBytes(record) <= bytesMax ? record : withValues(sizesOnly(record), siblingsFrom(record, from, bytesMax))
-}
-
 /** Fills in the values of `record` from `siblings`. Other missing values stay as sizes. Returns the same record if nothing was added. */
 export function withValues(record: StoredRecord, siblings: readonly Sibling[]): StoredRecord {
   if (isWhole(record)) return record
@@ -62,11 +46,6 @@ export function withValues(record: StoredRecord, siblings: readonly Sibling[]): 
   return isChanged ? { context: record.context, siblings: filled } : record
 }
 
-/** Merges two records and keeps the values of both. A plain merge may pick the copy of a sibling that has only a size. */
-export function mergeWithValues(a: StoredRecord, b: StoredRecord): StoredRecord {
-  return withValues(withValues(mergeRecords(a, b), a.siblings), b.siblings)
-}
-
 /** A record that covers only these sorted siblings and the superseded writes that they list. */
 export function siblingsAlone<Value extends ValueSize>(siblings: readonly Sibling<Value>[]): StoredRecord<Value> {
   const seen = siblings.flatMap(({ dot, superseded }) => [dot, ...superseded.map(write => write.dot)])
@@ -76,14 +55,6 @@ export function siblingsAlone<Value extends ValueSize>(siblings: readonly Siblin
 /** The part of a record whose values are in memory. */
 export function toldWhole(record: StoredRecord): WholeRecord {
   return isWhole(record) ? record : siblingsAlone(record.siblings.filter(isAtHand))
-}
-
-/**
- * `record` after one sibling's value was lost locally. The values that it superseded must be able to return, so the context shrinks to the
- * other siblings.
- */
-export function withoutEvent(record: StoredRecord, lost: Dot): StoredRecord {
-  return siblingsAlone(record.siblings.filter(({ dot }) => compareDots(dot, lost) !== 0))
 }
 
 /** Bytes of the values in memory. */

@@ -310,17 +310,3 @@ export function compareValues(a: Sibling, b: Sibling): number {
   const longer = (a.value?.length ?? -1) - (b.value?.length ?? -1)
   return longer === 0 && a.value instanceof Uint8Array && b.value instanceof Uint8Array ? compareBytes(a.value, b.value) : longer
 }
-
-/** The siblings of `a` and `b` that have the same dot and different values. */
-export function rivalsOf(a: StoredRecord, b: StoredRecord): readonly (readonly [Sibling, Sibling])[] {
-  const rivals: [Sibling, Sibling][] = []
-  for (let left = 0, right = 0; left < a.siblings.length && right < b.siblings.length;) {
-    const mine = a.siblings[left] as Sibling
-    const theirs = b.siblings[right] as Sibling
-    const order = compareDots(mine.dot, theirs.dot)
-    if (order === 0 && compareValues(mine, theirs) !== 0) rivals.push([mine, theirs])
-    if (order <= 0) left += 1
-    if (order >= 0) right += 1
-  }
-  return rivals
-}

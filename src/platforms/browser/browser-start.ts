@@ -14,7 +14,11 @@ import { Tab, type TabPlatform } from '../../store/tabs/tab.ts'
 import { browserDefaults } from './browser-defaults.ts'
 import type * as Engine from './browser-engine.ts'
 
-export async function startInBrowser(given: PeerOptions, importEngine: () => Promise<typeof Engine>): Promise<Peer> {
+export async function startInBrowser(
+  given: PeerOptions,
+  importEngine: () => Promise<typeof Engine>,
+  loadOutbox: TabPlatform['loadOutbox']
+): Promise<Peer> {
   // Every browser says true or false. jsdom says nothing, and a peer in memory works there.
   if ('isSecureContext' in globalThis && !globalThis.isSecureContext) {
     throw new StoreError(
@@ -42,6 +46,7 @@ export async function startInBrowser(given: PeerOptions, importEngine: () => Pro
     clock,
     random: systemRandom(),
     rows: readOnlyRows(name),
+    loadOutbox,
     load: 'ServiceWorkerGlobalScope' in globalThis ? undefined : load,
     persist: canAskToPersist() ? async () => void (await navigator.storage.persist()) : undefined,
     onLifecycle: (away, back) => {

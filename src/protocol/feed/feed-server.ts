@@ -17,7 +17,7 @@ import {
   scanPageBytes
 } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
-import { sizesOnly } from '../../core/versions/record-values.ts'
+import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import { emptyRecord, isDeleted, valueBytes } from '../../core/versions/record.ts'
 import type { Gate } from '../access/gate.ts'
 import type { ScannedRow } from '../machine/effect.ts'

@@ -1,6 +1,7 @@
 /** Takes the copies that another peer hands off, for whatever reason, and acknowledges those that are durable. */
 import type { PeerId } from '../../core/identifiers.ts'
-import { bytesAtHand, isWhole, sizesOnly, siblingsAlone } from '../../core/versions/record-values.ts'
+import { bytesAtHand, isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
+import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import { isMintedBy } from '../access/client-writes.ts'

@@ -9,13 +9,13 @@
  *
  * A change of any row is a new format: see `core/stored-format.ts`.
  */
-import { concatBytes, fromHex, pooledCopy, toHex } from '../../core/bytes.ts'
-import { decodeUtf8, encodeUtf8, Reader, Writer } from '../../core/codec.ts'
+import { concatBytes, fromHex, toHex } from '../../core/bytes.ts'
+import { encodeUtf8, Reader, Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { epochMax, identifierBytes, type Actor, type PeerId } from '../../core/identifiers.ts'
 import type { Dot } from '../../core/versions/dot.ts'
-import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
-import { readRecord, recordBytesGuess, writeRecord } from '../../core/versions/record-codec.ts'
+import type { StoredRecord } from '../../core/versions/record.ts'
+import { readRecord } from '../../core/versions/record-codec.ts'
 
 export const prefixes: {
   readonly [
@@ -113,29 +113,6 @@ export function memberKey(peer: PeerId): Uint8Array {
   return concatBytes(prefixes.member, encodeUtf8(peer))
 }
 
-export function hintKey(target: PeerId, key: Uint8Array): Uint8Array {
-  return concatBytes(prefixes.hint, encodeUtf8(target), ZERO, key)
-}
-
-/** Target and key of a hint's storage key. Peer ids contain no zero byte. */
-export function parseHintKey(storageKey: Uint8Array): { readonly target: PeerId; readonly key: Uint8Array } | undefined {
-  const end = storageKey.indexOf(0)
-  if (end < 0) return undefined
-  const target = decodeUtf8(storageKey.subarray(1, end))
-  return target === undefined ? undefined : { target: target as PeerId, key: storageKey.subarray(end + 1) }
-}
-
-export function encodeRow(row: LocalRow): Uint8Array {
-  const out = valueBytes(row.record) > scratchBytesMax ? new Writer() : scratch
-  out.reset()
-  out.uint(1, row.epoch)
-  out.uint(2, row.minted)
-  const start = out.begin(3, recordBytesGuess(row.record))
-  writeRecord(out, row.record)
-  out.end(start)
-  return pooledCopy(out.view())
-}
-
 /** Reads a replica row strictly; throws `ERR_WIRE_*` when the bytes are not one. */
 export function decodeRow(bytes: Uint8Array): LocalRow {
   const reader = new Reader(bytes)
@@ -175,10 +152,5 @@ function letter(text: string): Uint8Array {
   return Uint8Array.of(text.charCodeAt(0))
 }
 
-const ZERO = Uint8Array.of(0)
 /** Enough for any counter. */
 const counterHexDigits = 14
-/** Shared by all rows: they are encoded one at a time, and the result is copied. */
-const scratch = new Writer()
-/** Larger rows get a buffer of their own, so that the shared one stays small. */
-const scratchBytesMax = 64 * 1024

@@ -8,16 +8,8 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { readBytesMax } from '../../core/limits.ts'
 import { compareDots, type Dot, formatDot } from '../../core/versions/dot.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
-import {
-  isAtHand,
-  isWhole,
-  mergeWithValues,
-  siblingsAlone,
-  siblingsFrom,
-  sizesOnly,
-  toldWhole,
-  withValues
-} from '../../core/versions/record-values.ts'
+import { isAtHand, isWhole, siblingsAlone, siblingsFrom, toldWhole, withValues } from '../../core/versions/record-values.ts'
+import { mergeWithValues, sizesOnly } from '../../core/versions/record-excerpts.ts'
 import { emptyRecord, isDeleted, valueBytes, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
 import type { GetOutcome, QuorumOutcome } from '../machine/effect.ts'
 import { fetchOf, type Message, type MessageOf } from '../wire/messages.ts'

@@ -4,7 +4,8 @@ import { contextActorsMax, counterMax, epochLeaseSize } from '../../core/limits.
 import { encodeUtf8 } from '../../core/codec.ts'
 import { ceilingAt, forgedMin } from '../../core/ceiling.ts'
 import { emptyContext, joinContexts, type CausalContext } from '../../core/versions/causal-context.ts'
-import { siblingsAlone, sizesOnly } from '../../core/versions/record-values.ts'
+import { siblingsAlone } from '../../core/versions/record-values.ts'
+import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import { vectorOf } from '../../core/versions/version-vector.ts'
 import { repairMs, type LieScene } from './lie-scene.ts'
 

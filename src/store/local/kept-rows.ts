@@ -1,22 +1,16 @@
 /** The rows of kept copies (`kept-copies.ts`). */
 import { concatBytes } from '../../core/bytes.ts'
-import { encodeUtf8, Reader, Writer } from '../../core/codec.ts'
+import { encodeUtf8, Reader } from '../../core/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
-import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
+import { listPrefix } from '../../core/ring/two-part-key.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
-import { readWholeRecord, writeRecord } from '../../core/versions/record-codec.ts'
-import { prefixes } from '../../protocol/machine/storage-layout.ts'
-import { spanOf, withSpan, type Bounds, type Span } from './spans.ts'
+import { readWholeRecord } from '../../core/versions/record-codec.ts'
+import { spanOf, withSpan, type Span } from './spans.ts'
 
 /** A change of the kept copy of a key; a deletion if it has no value. */
 export interface KeptRow {
   readonly key: Uint8Array
   readonly value: Uint8Array | undefined
-}
-
-/** Key of a mark: an empty copy that records that no item of a stretch of a list is missing. */
-export function markOf({ list, from, to }: Bounds): Uint8Array {
-  return itemKey(marksOf(list), concatBytes(...[from, to].map(bound => listPrefix(bound ?? new Uint8Array(0)))))
 }
 
 /** The stretch that a mark of `list` stands for. Each of its two bounds follows three bytes, of which the last two are its length. */
@@ -34,30 +28,12 @@ export function markedSpans(list: Uint8Array, marks: Iterable<Uint8Array>): read
   return spans
 }
 
-/** The row with the cursor of a list that is kept whole. */
-export function cursorKey(list: Uint8Array): Uint8Array {
-  return concatBytes(prefixes.cursor, list)
-}
-
 /** The marks of a list are a list of their own. No text begins with 0xff. */
 export function marksOf(list: Uint8Array): Uint8Array {
   return concatBytes(MARKS, list)
 }
 
 export const MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
-
-/** `undefined` if the record exceeds the storage limits. */
-export function encodeKept(usedMs: number, record: WholeRecord): Uint8Array | undefined {
-  const out = new Writer()
-  try {
-    out.uint(1, Math.max(Math.floor(usedMs), 0))
-    out.message(2, body => writeRecord(body, record))
-    return out.finish()
-  } catch (error) {
-    if (!isStoreError(error)) throw error
-    return undefined
-  }
-}
 
 /** `undefined` for malformed bytes: the copy counts as lost. */
 export function decodeKept(value: Uint8Array): { readonly usedMs: number; readonly record: WholeRecord } | undefined {

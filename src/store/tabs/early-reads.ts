@@ -3,7 +3,7 @@ import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { sealContext } from '../../core/versions/context-seal.ts'
 import { emptyRecord, seenOf, type WholeRecord } from '../../core/versions/record.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { keptKey, keyOfRow } from '../../protocol/machine/storage-layout.ts'
+import { keptKey, keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { clockLeadKey, storedLeadMs } from '../../protocol/membership/clock-lead-row.ts'
 import type { GetResult, RangeEntry, RangeResult } from '../api/requests.ts'
 import { firstIntact, intactRows } from '../disk/intact-rows.ts'
@@ -11,7 +11,7 @@ import type { CheckedRange } from '../input/options.ts'
 import { markedSpans, marksOf } from '../local/kept-rows.ts'
 import type { OwnWrites } from '../local/overlay.ts'
 import { itemOf, StoredView, type StoredRange, type StoredRows } from '../local/stored-view.ts'
-import { storedOverlay } from '../outbox/stored-overlay.ts'
+import type * as Outbox from '../outbox/stored-overlay.ts'
 import { getResult } from '../requests/read-results.ts'
 import { textOf } from '../runtime/text.ts'
 import { pieceMax, type KeyPatch, type RangePatch } from '../watch/patches.ts'
@@ -20,14 +20,25 @@ import type { LastRun } from './last-run.ts'
 /** The watch itself begins only after the early read. So a longer list is shown up to here, and the peer brings the rest. */
 const listedMax = 20_000
 
+export interface EarlyParts {
+  readonly rows: StoredRows
+  readonly clock: Clock
+  /** Fetches the code that reads the outbox. A page whose outbox is empty draws without it. */
+  readonly loadOutbox: () => Promise<typeof Outbox>
+}
+
+const noWrites: OwnWrites = { onTop: (_key, confirmed) => confirmed, has: () => false, keys: () => [] }
+
 /** Each read gives `undefined` for what this device does not know. That is left to the peer. */
 export class EarlyReads {
   readonly run: LastRun
   readonly #rows: StoredRows
   readonly #clock: Clock
+  readonly #loadOutbox: EarlyParts['loadOutbox']
   #layers: Promise<readonly [own: OwnWrites, leadRow: Uint8Array | undefined]> | undefined
 
-  constructor(rows: StoredRows, clock: Clock, run: LastRun) {
+  constructor({ rows, clock, loadOutbox }: EarlyParts, run: LastRun) {
+    this.#loadOutbox = loadOutbox
     this.#rows = rows
     this.#clock = clock
     this.run = run
@@ -79,10 +90,16 @@ export class EarlyReads {
   }
 
   async #view(damaged: (row: Uint8Array) => void): Promise<StoredView> {
-    this.#layers ??= Promise.all([storedOverlay(this.#rows), firstIntact(this.#rows, [clockLeadKey])])
+    this.#layers ??= Promise.all([this.#ownWrites(), firstIntact(this.#rows, [clockLeadKey])])
     const [own, leadRow] = await this.#layers
     const lead = storedLeadMs(leadRow)
     return new StoredView({ rows: this.#rows, unwritten: new Map(), clock: this.#clock, leadMs: () => lead, own, damaged })
+  }
+
+  async #ownWrites(): Promise<OwnWrites> {
+    for await (const _row of this.#rows.scan({ prefix: prefixes.outbox, limit: 1 }))
+      return (await this.#loadOutbox()).storedOverlay(this.#rows)
+    return noWrites
   }
 
   #entry({ key, record }: StoredRange['items'][number]): RangeEntry {

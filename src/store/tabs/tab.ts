@@ -8,7 +8,7 @@ import { metaKey } from '../../protocol/machine/storage-layout.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import { PeerEventEmitter } from '../engine/peer-events.ts'
 import type { StoredRows } from '../local/stored-view.ts'
-import { EarlyReads } from './early-reads.ts'
+import { EarlyReads, type EarlyParts } from './early-reads.ts'
 import { Election } from './election.ts'
 import { readLastRun } from './last-run.ts'
 import type { Leader, Term } from './leader.ts'
@@ -33,6 +33,7 @@ export interface TabPlatform {
   readonly clock: Clock
   readonly random: Random
   readonly rows: StoredRows
+  readonly loadOutbox: EarlyParts['loadOutbox']
   /** Fetches the code of the peer. `undefined` in a service worker, which the browser ends too often to run one. */
   readonly load: (() => Promise<Lead>) | undefined
   /** Asks the browser to keep the site's data. `undefined` in a worker, which cannot ask. */
@@ -53,6 +54,7 @@ export class Tab {
   readonly #runName: string
   readonly #release: () => void
   #source: { readonly mirror: Mirror } | undefined
+  readonly #firstLink = Promise.withResolvers<undefined>()
   #early: Promise<EarlyReads | undefined> | undefined
   #loading: Promise<Lead> | undefined
   readonly #isSlow = Promise.withResolvers<boolean>()
@@ -117,7 +119,8 @@ export class Tab {
   /** Reads from the database; `undefined` if the peer has to answer. */
   async readEarly<Result>(read: (reads: EarlyReads) => Promise<Result | undefined>): Promise<Result | undefined> {
     const reads = this.isEarly ? await this.#early : undefined
-    return reads && read(reads).catch(() => undefined)
+    // The read may wait for a script, and must not keep its caller from a peer that is there by then.
+    return reads && Promise.race([read(reads).catch(() => undefined), this.#firstLink.promise])
   }
 
   /** True if the peer's code is slow to arrive. Otherwise a read had better wait and ask the owners. */
@@ -188,6 +191,7 @@ export class Tab {
     if (!this.#wasLinked && load !== undefined) clock.schedule(tickMs / 2, () => void this.#load(load))
     if (!this.#wasLinked && persist !== undefined) this.unawaited(this.calls.run('offerToPersist', [], { attempt: () => persist }))
     this.#wasLinked = true
+    this.#firstLink.resolve(undefined)
     this.#isSlow.resolve(false)
     this.#join().then(this.#ready.resolve, (error: unknown) => {
       if (before === undefined && isStoreError(error)) this.#refused(error)
@@ -214,7 +218,7 @@ export class Tab {
     if (run === undefined || !this.isEarly) return undefined
     this.#source = run
     this.#ready.resolve()
-    return new EarlyReads(this.platform.rows, this.platform.clock, run)
+    return new EarlyReads(this.platform, run)
   }
 
   #waited(): void {

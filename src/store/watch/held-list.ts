@@ -1,7 +1,8 @@
 /** The part of a watched list that is in memory: its items in order, and which stretches of it are complete. */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
-import { boundsOf, clipped, isIn, withSpan, type Span } from '../local/spans.ts'
+import { isIn, withSpan, type Span } from '../local/spans.ts'
+import { boundsOf, clipped } from '../local/span-bounds.ts'
 import { hasValue } from '../local/stored-view.ts'
 import { HeldItems, type HeldItemsParts } from './held-items.ts'
 import { SortedNames } from './sorted-names.ts'

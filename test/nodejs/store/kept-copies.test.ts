@@ -7,7 +7,7 @@ import { emptyRecord, isDeleted, mergeRecords, putSibling, type WholeRecord } fr
 import { memoryStorage, type Storage } from '../../../src/entry/nodejs.ts'
 import { keptKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { KeptCopies } from '../../../src/store/local/kept-copies.ts'
-import { cursorKey, markOf } from '../../../src/store/local/kept-rows.ts'
+import { cursorKey, markOf } from '../../../src/store/local/kept-row-writing.ts'
 import { spanOf } from '../../../src/store/local/spans.ts'
 import { virtualClock } from '../../setup/virtual-clock.ts'
 import { bytes } from '../../setup/peers.ts'

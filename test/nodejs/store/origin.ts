@@ -35,7 +35,19 @@ export function origin(
       Object.assign(page, { away, back })
       return () => undefined
     }
-    const tab = new Tab({ ...platform, clock, name, version, rows: storage, load, onLifecycle }, checkPeerOptions(platform, options))
+    const tab = new Tab(
+      {
+        ...platform,
+        clock,
+        name,
+        version,
+        rows: storage,
+        load,
+        loadOutbox: () => import('../../../src/store/outbox/stored-overlay.ts'),
+        onLifecycle
+      },
+      checkPeerOptions(platform, options)
+    )
     await tab.start()
     const peer = new PublicPeer(new TabLink(tab))
     peers.push(peer)

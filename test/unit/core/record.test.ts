@@ -17,7 +17,7 @@ import {
   writeOf
 } from '../../../src/core/versions/record.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
-import { encodeRecord } from '../../../src/core/versions/record-codec.ts'
+import { encodeRecord } from '../../../src/core/versions/record-writing.ts'
 import { sample } from '../../setup/sample.ts'
 import type { Operation, SystemOptions } from './causal-history-model.ts'
 import { operations, ReplicatedKey, requestId } from './causal-history-model.ts'

@@ -20,17 +20,16 @@ import { discardKey } from '../../../protocol/absence/discard.ts'
 import { settledRingKey } from '../../../protocol/handoff/transfer.ts'
 import {
   decodeRow,
-  encodeRow,
   firstFormatSpareKey,
-  hintKey,
   keyOfRow,
   metaKey,
-  parseHintKey,
   prefixes,
   rowKey,
   spareKey,
   type LocalRow
 } from '../../../protocol/machine/storage-layout.ts'
+import { encodeRow } from '../../../protocol/machine/row-encoding.ts'
+import { hintKey, parseHintKey } from '../../../protocol/machine/hint-keys.ts'
 import { contactKey } from '../../../protocol/membership/contact-note.ts'
 import { mintingIdKey } from '../../../protocol/membership/minting-id.ts'
 import { withValueRows } from '../../../protocol/replica/value-rows.ts'
