@@ -335,35 +335,40 @@ export class Outbox implements Overlay, Dispatch {
 
   /** Also for a write that was made directly. */
   acknowledged(entry: Entry, outcome: PutOutcome, wasSent: boolean): void {
-    const { protocol } = this.#parts
-    const { dot, stamp, wallTime, durable, acknowledged } = outcome
+    const { dot, stamp, wallTime } = outcome
     if (dot === undefined) return
     const isRepeated = wallTime === 0
     // A caller's retry may have a newer context than the attempt that was written. A write with a fresh id has only met two coordinators.
     if (isRepeated && !wasSent && entry.hasCallersId) [entry.seen, entry.follows] = [nothingSeen, []]
     const receipt = new Receipt(dot, stamp, isRepeated ? hybridTime(entry.madeAtMs, []) : wallTime)
-    const isHere = protocol.holds(entry.key)
-    entry.receipt = receipt
-    entry.isKept = this.isDevice && !(isHere && acknowledged.includes(protocol.peerId)) && !isRoomKey(entry.key)
-    date(this.#parts, receipt, entry.isKept)
-    const isHeld = !this.#parts.options.durable && !durable && hasServers(this.#parts) && !isRoomKey(entry.key)
-    if (this.entries.contains(entry)) this.entries.move(entry, isHeld ? 'held' : 'delivered')
-    else {
-      entry.stage = isHeld ? 'held' : 'delivered'
-      this.entries.add(entry)
-    }
+    const isHere = this.#parts.protocol.holds(entry.key)
+    this.#file(entry, receipt, outcome, isHere)
     const w = Math.min(outcome.w, Math.max(outcome.n, 1))
     const told: PutOutcome = this.isDevice ? { ...outcome, status: 'ok', w, wallTime: wasSent ? receipt.wallTime : wallTime } : outcome
     if (this.isDevice) this.#callers.acknowledged(entry, told)
     // The owners know such a write only as one that another has superseded.
     if (isProvisional(dot)) return this.#remove(entry)
     this.#passOn(entry, told)
-    if (!isRepeated && (entry.isKept || !isHere)) this.view?.confirm(entry.key, entry.recordWith(receipt))
     if (isRepeated) this.#repeated.add(entry)
-    if (isRepeated && this.isDevice && !isHeld) this.#sender.doubt(entry)
-    if (isHeld) this.#sender.wake(entry.name, false)
+    else if (entry.isKept || !isHere) this.view?.confirm(entry.key, entry.recordWith(receipt))
+    if (entry.stage === 'held') this.#sender.wake(entry.name, false)
+    else if (isRepeated && this.isDevice) this.#sender.doubt(entry)
     this.#changed(entry)
     trim(this.entries, this.isDevice, this.#forget)
+  }
+
+  /** Makes an acknowledged entry held or delivered. `isHere` is true if the replica here has its key. */
+  #file(entry: Entry, receipt: Receipt, { durable, acknowledged }: PutOutcome, isHere: boolean): void {
+    const { protocol, options } = this.#parts
+    // The heartbeats of a room are worth nothing a moment later.
+    const isAtRisk = !options.durable && !isRoomKey(entry.key)
+    const stage = isAtRisk && !durable && hasServers(this.#parts) ? 'held' : 'delivered'
+    entry.receipt = receipt
+    entry.isKept = isAtRisk && this.isDevice && !(isHere && acknowledged.includes(protocol.peerId))
+    date(this.#parts, receipt, entry.isKept)
+    if (this.entries.contains(entry)) return this.entries.move(entry, stage)
+    entry.stage = stage
+    this.entries.add(entry)
   }
 
   /** A value contains the edits before it. So the entries that have seen a refused one are refused too, and stand for it from now on. */
