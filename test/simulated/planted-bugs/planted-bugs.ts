@@ -440,8 +440,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'reads-before-durable',
     breaks: 'a read is answered with a row that is not durable yet',
     file: 'protocol/replica/replica.ts',
-    find: 'writing = { row, operations: applied, change }',
-    replace: 'writing = { row: (slot.row = row), operations: applied, change }'
+    find: 'writing = { row, operations: applied, change,',
+    replace: 'writing = { row: (slot.row = row), operations: applied, change,'
   },
   {
     name: 'endless-queue',
