@@ -48,7 +48,7 @@ test('a backup of a running peer restores into a new folder as a new replica, an
     [gzipSync(gzipSync(piped.stdout, { level: 1 }), { level: 0 }), 'compressed with gzip'],
     [Buffer.from(asText.replaceAll('\n', '\r\n'), 'latin1'), 'CRLF'],
     [Buffer.from(`\uFEFF${asText}`, 'utf16le'), 'PowerShell'],
-    [Buffer.from(asText.replace('backup 1', 'backup 9'), 'latin1'), 'has format 9, which this version does not read'],
+    [Buffer.from(asText.replace('backup 2', 'backup 9'), 'latin1'), 'has format 9, which this version does not read'],
     [Buffer.from('{"cluster": "shop", "keys": []}'), 'not a backup'],
     [Buffer.alloc(0), 'cut short']
   ]

@@ -152,15 +152,21 @@ describe('leaving', () => {
   })
 
   test('while others join', async () => {
-    const cluster = await filled(6)
-    const moves = watchMovement(cluster, keys)
-    cluster.add()
-    cluster.peer(cyd).leave()
-    cluster.add()
-    expect(await cluster.runUntil(() => cluster.departed.has(cyd))).toBe(true)
-    await comesToRest(cluster)
-    await expectNothingLost(cluster)
-    expect(moves.ratio()).toBeLessThan(1.7)
+    // How much is sent twice depends on the order in which the three changes become known, so one run says little.
+    const seeds = [1, 2, 3, 4]
+    let ratios = 0
+    for (const seed of seeds) {
+      const cluster = await filled(6, { seed })
+      const moves = watchMovement(cluster, keys)
+      cluster.add()
+      cluster.peer(cyd).leave()
+      cluster.add()
+      expect(await cluster.runUntil(() => cluster.departed.has(cyd))).toBe(true)
+      await comesToRest(cluster)
+      await expectNothingLost(cluster)
+      ratios += moves.ratio()
+    }
+    expect(ratios / seeds.length).toBeLessThan(1.7)
   })
 
   test('resumes after the leaving peer crashes', async () => {
