@@ -34,6 +34,7 @@ const commands: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['salvage', async () => (await import('./commands/salvage.ts')).salvageCommand],
   ['secret', async () => (await import('./commands/secret.ts')).secretCommand],
   ['key', async () => (await import('./commands/key.ts')).keyCommand],
+  ['id', async () => (await import('./commands/id.ts')).idCommand],
   ['ticket', async () => (await import('./commands/ticket.ts')).ticketCommand],
   ['demo', async () => (await import('./commands/demo.ts')).demoCommand],
   ['simulate', async () => (await import('./commands/simulate.ts')).simulateCommand]

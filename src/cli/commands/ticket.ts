@@ -12,7 +12,7 @@ export const ticketCommand: Command = {
   name: 'ticket',
   summary: 'Issue a ticket for one peer.',
   description: [
-    'Prints a ticket for the peer with the id PEER. `dynamesh start --authority ID --ticket-file FILE` prints that id while the file is missing.',
+    'Prints a ticket for the peer with the id PEER. `dynamesh id` prints that id on the server.',
     'A client may touch only the keys under its prefixes. A replica keeps the data of others. An operator may also evict and revoke.'
   ],
   arguments: [{ name: 'PEER', required: true }],

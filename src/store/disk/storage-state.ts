@@ -147,6 +147,17 @@ export async function loadStorageState(
   return { ...state, sums: await storedSums(storage) }
 }
 
+/** The secret bytes of the storage's key pair. A new storage gets them now, durably, and nothing else is written. */
+export async function ensureSeed(storage: Storage, random: Random): Promise<Uint8Array> {
+  // A later format is refused: it may keep its key pair elsewhere.
+  const { format } = await loadMarks(storage)
+  const stored = await loadTwice(storage, format === 1 ? [metaKey('seed'), firstFormatSpareKey('seed')] : seedKeys, [], undefined)
+  if (stored !== undefined) return stored
+  const seed = random.bytes(32)
+  await storage.write(rowsOf(seedKeys, seed))
+  return seed
+}
+
 /** A peer that nobody let in belongs to no cluster: it may start again with another name, and with or without a secret. */
 export async function forgetCluster(storage: Storage): Promise<void> {
   await storage.write([...clusterKeys, keysKey, joinKey].map(key => ({ type: 'delete', key })))

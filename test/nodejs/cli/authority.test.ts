@@ -17,16 +17,18 @@ test('an operator makes a key, admits an edge peer and revokes a client, and onl
   expect(await printed('key', keyFile)).toBe(authority)
   const asEdge = ['--cluster', 'test', '--authority', authority, '--ticket-file', ticketFile]
   const asOperator = ['--cluster', 'test', '--key-file', keyFile]
-  const { stderr } = await runProcess(['start', '--data', data, '--port', '0', '--ws-port', '0', ...asEdge])
-  await writeFile(ticketFile, await printed('ticket', /12D3KooW\w+/.exec(stderr)?.[0] ?? stderr, '--role', 'replica', ...asOperator))
+  const peerId = (await runProcess(['id', '--data', data])).text.trim()
+  expect((await runProcess(['start', '--data', data, '--port', '0', '--ws-port', '0', ...asEdge])).stderr).toContain(peerId)
+  await writeFile(ticketFile, await printed('ticket', peerId, '--role', 'replica', ...asOperator))
   const edge = new RunningPeer(data, asEdge)
   onTestFinished(async () => void (await edge.stop()))
   const [address = ''] = await edge.addresses()
+  expect(await printed('id', '--data', data)).toBe(peerId)
 
   const client = await startPeer({
     authority,
     join: [address],
-    ticket: ({ peerId }) => printed('ticket', peerId, '--write', 'inbox', '--lifetime', '2d', ...asOperator)
+    ticket: asked => printed('ticket', asked.peerId, '--write', 'inbox', '--lifetime', '2d', ...asOperator)
   })
   await client.put('inbox/1', null, 'hello')
   expect((await errorOf(() => client.get('inbox/1'))).code).toBe('ERR_FORBIDDEN')
@@ -35,6 +37,9 @@ test('an operator makes a key, admits an edge peer and revokes a client, and onl
   expect(await printed('revoke', client.peerId, '--tickets', '--join', address, ...asOperator)).toBe(`${client.peerId} needs a new ticket`)
   expect(await printed('revoke', client.peerId, '--join', address, ...asOperator)).toBe(`${client.peerId} is revoked`)
   await until(client, () => client.status().connections.length === 0)
+
+  await edge.stop()
+  expect(JSON.parse((await runProcess(['id', '--data', data, '--json'])).text)).toEqual({ peerId })
 
   for (const path of [keyFile, data]) expect((await stat(path)).mode & 0o077).toBe(0)
   const key = (await readFile(keyFile, 'utf8')).trim()

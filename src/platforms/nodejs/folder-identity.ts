@@ -1,0 +1,16 @@
+/** The identity of a data folder, without starting its peer. */
+import { filesystemStorage } from '../../adapters/filesystem/filesystem-storage.ts'
+import { nodejsIdentity } from '../../adapters/identity/ed25519-identity.nodejs.ts'
+import { systemRandom } from '../../adapters/system/system-random.ts'
+import { ensureSeed } from '../../store/disk/storage-state.ts'
+
+/** A folder without a key pair gets one, and belongs to no cluster yet. Throws what opening a storage throws. */
+export async function peerIdOfFolder(folder: string): Promise<string> {
+  const storage = filesystemStorage(folder)
+  await storage.open()
+  try {
+    return nodejsIdentity(await ensureSeed(storage, systemRandom())).peerId
+  } finally {
+    await storage.close()
+  }
+}
