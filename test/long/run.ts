@@ -24,6 +24,7 @@ const runs: Readonly<Record<string, LongRun>> = {
   strangers: { script: 'strangers/run.ts', shows: 'a peer keeps serving its members while strangers press in', needsBuild: true },
   tabs: { script: 'tabs/run.ts', shows: 'ten tabs share one peer while their leader dies' },
   networks: { script: 'networks/run.ts', shows: 'peers meet through NAT and firewalls; needs root' },
+  proxies: { script: 'proxies/run.ts', shows: 'pages use three edge peers through one address of nginx and of Caddy', needsBuild: true },
   everywhere: { script: 'everywhere/run.ts', shows: 'the package works with the usual bundlers and browsers' },
   'old-folders': {
     script: 'operating/old-folders.ts',

@@ -120,6 +120,10 @@ describe('names', () => {
   })
 })
 
+test.each(['nginx.conf', 'Caddyfile'])('the page on networking shows %s as it is shipped', name => {
+  expect(readText('docs/operating/networking.md')).toContain(readText(`src/cli/deploy/${name}`).replace(/^(#.*\n)+/, ''))
+})
+
 test('the messages in wire.proto match the message table', () => {
   const text = readText(protoFile)
   expect(text, 'run npm run tables').toBe(withMessages(text))

@@ -30,5 +30,5 @@ export function readmeBlocks(): readonly Block[] {
         return { page, language, file, text, prints: [...text.matchAll(/\/\/ prints (.*)$/gm)].map(each => each[1] ?? '') }
       })
     )
-    .filter(({ language }) => !['text', 'jsonc'].includes(language))
+    .filter(({ language }) => !['text', 'jsonc', 'nginx', 'caddyfile'].includes(language))
 }

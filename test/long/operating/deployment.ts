@@ -1,7 +1,8 @@
 /**
- * `npm run long -- deployment [prometheus service container]`: the files of `src/cli/deploy/` with the real tools.
+ * `npm run long -- deployment [prometheus service container compose]`: the files of `src/cli/deploy/` with the real tools.
  *
- * For Linux, as root. On Debian: `apt-get install prometheus buildah systemd`. No image is downloaded.
+ * For Linux, as root. On Debian: `apt-get install prometheus buildah systemd`. `docker-compose` must be of version 2 or later, and needs
+ * no engine. No image is downloaded.
  */
 import assert from 'node:assert/strict'
 import { execFileSync, spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
@@ -212,6 +213,45 @@ async function container(): Promise<void> {
   console.log('container: built; runs unprivileged; healthy only while the peer runs; exits with 0 on SIGTERM; the volume keeps a value')
 }
 
-const checks: Readonly<Record<string, () => Promise<void>>> = { prometheus, service, container }
+interface ComposeModel {
+  readonly services: Readonly<Record<string, { command?: string[]; ports?: unknown; volumes: { source: string; target: string }[] }>>
+  readonly networks: { readonly default: { readonly ipam: { readonly config: readonly { readonly subnet: string }[] } } }
+}
+
+/** Compose reads the file. The commands of its edge peers then run as processes, at once and with ports in place of their names. */
+async function compose(): Promise<void> {
+  const printed = async (...words: readonly string[]): Promise<string> => (await runCommand(words)).text.trim()
+  const keyFile = join(folder, 'shop.key')
+  saved('.env', `PACKAGE=https://files.example/dynamesh.tgz\nAUTHORITY=${await printed('key', keyFile)}\n`)
+  const file = saved('compose.yaml', deployFile('compose.yaml'))
+  const { services, networks } = JSON.parse(output('docker-compose', '--file', file, 'config', '--format', 'json')) as ComposeModel
+  const names = [...deployFile('Caddyfile').matchAll(/(\w+):4302/g)].map(([, name = '']) => name)
+  assert.deepEqual(Object.keys(services), [...names, 'proxy'])
+  const ports = await freePorts('127.0.0.1', names.length)
+  const starts: (() => RunningPeer)[] = []
+  for (const [index, name] of names.entries()) {
+    const { command = [], ports: published, volumes } = services[name] ?? assert.fail(name)
+    assert.equal(published, undefined)
+    assert.ok(command.includes(`--proxy=${networks.default.ipam.config[0]?.subnet}`))
+    const source = (target: string): string => volumes.find(each => each.target === target)?.source ?? assert.fail(target)
+    const [data, tickets] = [join(folder, source('/data')), source('/ticket')]
+    const peerId = await printed('id', '--data', data)
+    mkdirSync(tickets, { recursive: true })
+    writeFileSync(join(tickets, 'edge.ticket'), await printed('ticket', peerId, '--cluster=shop', '--key-file', keyFile, '--role=replica'))
+    const words = command.map(word =>
+      word
+        .replace('=/ticket/', `=${tickets}/`)
+        .replace(/(\w+)\/tcp\/4301/, (_, host: string) => `localhost/tcp/${ports[names.indexOf(host)]}`)
+    )
+    starts.push(() => new RunningPeer(data, words, undefined, ports[index]))
+  }
+  const peers = starts.map(start => start())
+  children.push(...peers.map(({ child }) => child))
+  for (const peer of peers) await peer.knows(peers.filter(other => other !== peer))
+  for (const peer of peers) assert.equal(await peer.stop(), 0)
+  console.log('compose: the file is valid; the commands of its edge peers form one cluster at their first start')
+}
+
+const checks: Readonly<Record<string, () => Promise<void>>> = { prometheus, service, container, compose }
 for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(checks))
   await (checks[name] ?? assert.fail(`the checks are: ${Object.keys(checks).join(', ')}`))()

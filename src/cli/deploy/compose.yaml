@@ -1,0 +1,51 @@
+# Three edge peers and Caddy on one machine, behind https://shop.example/mesh.
+# docs/operating/servers.md in the package shows how to start it.
+name: shop
+
+x-edge: &edge
+  build:
+    context: .
+    args:
+      PACKAGE: ${PACKAGE:?set PACKAGE to the address of a packed tarball}
+  command:
+    - --cluster=shop
+    - --authority=${AUTHORITY:?set AUTHORITY to what dynamesh key printed}
+    - --ticket-file=/ticket/edge.ticket
+    - --proxy=172.30.43.0/24
+    - --join=/dns4/edge1/tcp/4301
+    - --join=/dns4/edge2/tcp/4301
+    - --join=/dns4/edge3/tcp/4301
+  restart: unless-stopped
+  ulimits:
+    nofile: 65536
+
+services:
+  edge1:
+    <<: *edge
+    volumes: ['edge1:/data', './tickets/edge1:/ticket:ro']
+  edge2:
+    <<: *edge
+    volumes: ['edge2:/data', './tickets/edge2:/ticket:ro']
+  edge3:
+    <<: *edge
+    volumes: ['edge3:/data', './tickets/edge3:/ticket:ro']
+  proxy:
+    image: docker.io/library/caddy:2
+    ports: ['80:80', '443:443']
+    volumes: ['./Caddyfile:/etc/caddy/Caddyfile:ro', './site:/srv/shop:ro', 'certificates:/data']
+    restart: unless-stopped
+    ulimits:
+      nofile: 65536
+
+# The edge peers publish no port, so only the proxy and the other edge peers come from this network.
+networks:
+  default:
+    ipam:
+      config:
+        - subnet: 172.30.43.0/24
+
+volumes:
+  edge1:
+  edge2:
+  edge3:
+  certificates:

@@ -1,0 +1,56 @@
+/** The page of `npm run long -- proxies`. It counts in some lists and watches them, and notes what its security policy blocks. */
+import { counter, createPeer, type Peer, type PeerOptions } from '../../../src/entry/browser.ts'
+
+export interface Visit {
+  readonly peer: Peer
+  /** What the page's security policy has blocked. */
+  readonly blocked: readonly string[]
+  readonly errors: readonly string[]
+  /** The edits that this page has made. */
+  readonly made: number
+  /** The sum of the counters that the watches show. */
+  shown(): number
+  /** Edits five times a second, until `rest`. */
+  work(): void
+  rest(): Promise<void>
+}
+
+export interface ShopPage {
+  visit(options: PeerOptions): Promise<Visit>
+  /** Given by the test, in place of the site's route. */
+  ticketOf(peerId: string): Promise<string>
+}
+
+/** Enough lists for each edge peer to be the first owner of some. */
+const lists = 8
+const blocked: string[] = []
+addEventListener('securitypolicyviolation', event => blocked.push(`${event.violatedDirective} ${event.blockedURI}`))
+
+async function visit(options: PeerOptions): Promise<Visit> {
+  const peer = await createPeer({ ...options, ticket: ({ peerId }) => (globalThis as unknown as ShopPage).ticketOf(peerId) })
+  const counts = Array.from({ length: lists }, (_, list) => peer.collection('count', { of: counter() }).in(String(list)))
+  const lives = counts.map(count => count.live())
+  for (const live of lives) live.subscribe(() => {})
+  const errors: string[] = []
+  let [made, isWorking, working] = [0, false, Promise.resolve()]
+  const work = async (): Promise<void> => {
+    for (isWorking = true; isWorking; await new Promise(resolve => setTimeout(resolve, 200)))
+      await counts[made++ % lists]?.update('n', (n = 0) => n + 1).catch((error: unknown) => errors.push(String(error)))
+  }
+  return {
+    peer,
+    blocked,
+    errors,
+    get made() {
+      return made
+    },
+    shown: () => lives.reduce((sum, live) => sum + (live.snapshot().entries[0]?.value ?? 0), 0),
+    work: () => void (working = work()),
+    rest: () => {
+      isWorking = false
+      return working
+    }
+  }
+}
+
+Object.assign(globalThis, { visit })
