@@ -77,6 +77,11 @@ export interface ErrorTable {
    */
   ERR_MAX_KEYS: 'LimitError'
   /**
+   * The list has as many items as the grant of this client allows (`itemsMax`). Its items can still be changed and deleted.
+   * @remedy Delete an item, or issue a ticket with a larger `itemsMax`. Then retry what `peer.refused()` has kept.
+   */
+  ERR_LIST_FULL: 'LimitError'
+  /**
    * The key has as many concurrent values, or bytes of them, as it may. This usually comes from writes without a context.
    * @remedy Merge `details.values`, and write the result with `details.context`.
    */

@@ -31,6 +31,7 @@ const CODES: { readonly [Code in ErrorCode]: readonly [errorClass: ErrorTable[Co
   ERR_QUORUM_RANGE: ['InvalidArgumentError', false],
   ERR_TIMEOUT_RANGE: ['InvalidArgumentError', false],
   ERR_MAX_KEYS: ['LimitError', false],
+  ERR_LIST_FULL: ['LimitError', false],
   ERR_TOO_MANY_SIBLINGS: ['LimitError', false],
   ERR_CONTEXT_MALFORMED: ['ContextError', false],
   ERR_CONTEXT_FOREIGN: ['ContextError', false],

@@ -9,7 +9,11 @@ export class FairShare<Holder> {
 
   /** True while `holder` may take more of the total capacity `max`. */
   hasRoom(holder: Holder, max: number): boolean {
-    return (this.#held.get(holder) ?? 0) < max - this.#total
+    return this.heldBy(holder) < max - this.#total
+  }
+
+  heldBy(holder: Holder): number {
+    return this.#held.get(holder) ?? 0
   }
 
   take(holder: Holder, amount: number): void {

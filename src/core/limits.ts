@@ -327,6 +327,14 @@ export const dialsOfHostPerMinuteMax = 120
 export const clusterKeysMax = 4
 /** Grants that one ticket holds; `issueTicket` refuses more with `ERR_OPTIONS`. (*wire*) */
 export const grantsMax = 1024
+/** Requests a second of a client whose ticket names no such limit; past it they fail with `ERR_OVERLOADED`, and its outbox slows down. */
+export const requestsPerSecondDefault = 20_000
+/** Bytes of keys and values that such a client writes in a second; past it the same happens. */
+export const writtenBytesPerSecondDefault: number = 32 * 1024 * 1024
+/** Keys and lists that such a client watches. A server holds twice as many of each for it, and further ones poll. */
+export const watchesDefault = 8192
+/** Hellos, pings and tickets that a gateway forwards for one client in a second, with 16 KiB counting as one more; further ones are lost. */
+export const upkeepPerSecondMax = 250
 /** Longest lifetime of a client's ticket, and so the time for which its revocation must be remembered. */
 export const clientTicketMsMax: number = 30 * 86_400_000
 /** Clients that are connected to one peer. They do not count among its other connections. */

@@ -16,6 +16,10 @@ export class RecentMap<Key, Value> {
     return this.#entries.get(key)
   }
 
+  entries(): Iterable<readonly [Key, Value]> {
+    return this.#entries
+  }
+
   /** Remembers `value` as the newest. */
   set(key: Key, value: Value): void {
     this.#entries.delete(key)

@@ -66,6 +66,7 @@ export type {
   RevokeResult,
   TicketGrant,
   TicketInfo,
+  TicketLimits,
   TicketOptions,
   TicketSource
 } from '../store/api/access.ts'

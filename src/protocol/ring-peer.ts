@@ -16,6 +16,7 @@ import { Departure } from './absence/departure.ts'
 import { GraveExchange } from './absence/grave-exchange.ts'
 import { Cutoffs, type CutoffsOptions } from './access/cutoffs.ts'
 import { Gate } from './access/gate.ts'
+import { Quotas } from './access/quotas.ts'
 import { Revocations, type RevocationsOptions } from './access/revocations.ts'
 import { AntiEntropy } from './anti-entropy/anti-entropy.ts'
 import { DamagedRows } from './anti-entropy/damaged-rows.ts'
@@ -24,6 +25,7 @@ import { TombstoneReaper } from './anti-entropy/tombstone-reaper.ts'
 import { FeedServer } from './feed/feed-server.ts'
 import { Followers } from './feed/followers.ts'
 import { ListLogs } from './feed/list-logs.ts'
+import { ListSizes } from './feed/list-sizes.ts'
 import { LivePages } from './feed/live-pages.ts'
 import { Completion } from './handoff/completion.ts'
 import { Gaps } from './handoff/gaps.ts'
@@ -124,6 +126,7 @@ export class RingPeer implements Routing {
   readonly gate: Gate
   readonly revocations: Revocations
   readonly cutoffs: Cutoffs
+  readonly quotas: Quotas = new Quotas(this)
   readonly time: ClusterTime
   readonly clocks: ServerClocks
   readonly detector: FailureDetector
@@ -154,6 +157,7 @@ export class RingPeer implements Routing {
   readonly reads: OpenReads
   readonly watches: WatchRequests
   readonly logs: ListLogs
+  readonly listSizes: ListSizes
   readonly livePages: LivePages
   readonly followers: Followers
   readonly rooms: Rooms
@@ -216,6 +220,7 @@ export class RingPeer implements Routing {
     this.reads = new OpenReads(this)
     this.watches = new WatchRequests(this)
     this.logs = new ListLogs(this, options.epochLease)
+    this.listSizes = new ListSizes(this)
     this.livePages = new LivePages(this)
     this.followers = new Followers(this)
     this.rooms = new Rooms(this)
@@ -469,6 +474,7 @@ export class RingPeer implements Routing {
   }
 
   copyChanged(key: Uint8Array): void {
+    this.listSizes.written(key)
     this.#watchServer.changed(key)
     this.watches.changed(key)
   }

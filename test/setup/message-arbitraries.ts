@@ -321,6 +321,7 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
   }),
   inspected: fc.record({
     type: fc.constant('inspected'),
+    clients: fc.array(fc.record({ peer, requests: fc.nat(), bytes: fc.nat(), refused: fc.nat() }), { maxLength: 2 }),
     id,
     status,
     keys: fc.array(fc.record({ key, reads: fc.nat(), writes: fc.nat(), conflicts: fc.nat(), bytes: fc.nat(), siblings: fc.nat() }), {

@@ -7,7 +7,13 @@ import { topKeys, type TopKeys, type TopOptions } from '../../store/operations/t
 import type { Peer } from '../../store/api/peer.ts'
 import { keyText, printableJson } from '../terminal/escape.ts'
 
-export interface TopReport extends Omit<TopKeys, 'hottest' | 'largest' | 'conflicting'> {
+export interface TopReport extends Omit<TopKeys, 'hottest' | 'largest' | 'conflicting' | 'clients'> {
+  readonly clients: readonly {
+    readonly peerId: string
+    readonly requestsPerMinute: number
+    readonly writtenBytesPerMinute: number
+    readonly refusedPerMinute: number
+  }[]
   readonly hottest: readonly { readonly key: string; readonly readsPerMinute: number; readonly writesPerMinute: number }[]
   readonly largest: readonly { readonly key: string; readonly bytes: number }[]
   readonly conflicting: readonly { readonly key: string; readonly siblings: number; readonly conflictsPerMinute: number }[]
@@ -21,7 +27,7 @@ export interface RingTools {
 export function ringTools(peer: Peer): RingTools {
   return {
     top: async (options, signal) => {
-      const { hottest, largest, conflicting, ...coverage } = await topKeys(peer, options, signal)
+      const { hottest, largest, conflicting, clients, ...coverage } = await topKeys(peer, options, signal)
       return {
         hottest: hottest.map(({ key, reads, writes }) => ({ key: keyOrListText(key), readsPerMinute: reads, writesPerMinute: writes })),
         largest: largest.map(({ key, bytes }) => ({ key: keyText(key), bytes })),
@@ -30,6 +36,12 @@ export function ringTools(peer: Peer): RingTools {
           key: keyText(key),
           siblings: Math.max(siblings, 1),
           conflictsPerMinute: conflicts
+        })),
+        clients: clients.map(({ peer: peerId, requests, bytes, refused }) => ({
+          peerId,
+          requestsPerMinute: requests,
+          writtenBytesPerMinute: bytes,
+          refusedPerMinute: refused
         })),
         ...coverage
       }

@@ -22,6 +22,22 @@ export const ticketCommand: Command = {
     role: { kind: 'text', value: 'ROLE', help: 'client, replica or operator. Default: client.' },
     read: { kind: 'list', value: 'PREFIX', help: 'Keys that a client may read; may be repeated.' },
     write: { kind: 'list', value: 'PREFIX', help: 'Keys that a client may write; may be repeated.' },
+    'items-max': { kind: 'integer', value: 'COUNT', min: 1, max: 2 ** 32, help: 'Items of each list that a client may write.' },
+    requests: { kind: 'integer', value: 'COUNT', min: 1, max: 2 ** 32, help: 'Requests of a client in a second. Default: 20000.' },
+    'written-bytes': {
+      kind: 'integer',
+      value: 'COUNT',
+      min: 1,
+      max: 2 ** 32,
+      help: 'Bytes that a client writes in a second. Default: 32 MiB.'
+    },
+    watches: {
+      kind: 'integer',
+      value: 'COUNT',
+      min: 1,
+      max: 2 ** 32,
+      help: 'Keys and lists that a client watches at a time. Default: 8192.'
+    },
     lifetime: {
       kind: 'duration',
       value: 'TIME',
@@ -37,12 +53,23 @@ export const ticketCommand: Command = {
     const [cluster, held] = [invocation.text('cluster'), await clusterKey(invocation, terminal)]
     if (cluster === undefined || held === undefined) throw usageError('ticket needs --cluster NAME and --key-file FILE.')
     const [read, write] = [invocation.list('read'), invocation.list('write')]
-    const grants = [...new Set([...read, ...write])].map(prefix => ({ prefix, read: read.includes(prefix), write: write.includes(prefix) }))
+    const grants = [...new Set([...read, ...write])].map(prefix => ({
+      prefix,
+      read: read.includes(prefix),
+      write: write.includes(prefix),
+      itemsMax: write.includes(prefix) ? invocation.number('items-max') : undefined
+    }))
+    const limits = {
+      requestsPerSecond: invocation.number('requests'),
+      writtenBytesPerSecond: invocation.number('written-bytes'),
+      watches: invocation.number('watches')
+    }
     const ticket = issueTicket(held.key, {
       cluster,
       peerId: invocation.argument('PEER') ?? '',
       role: invocation.text('role') as Role | undefined,
       grants: grants.length > 0 ? grants : undefined,
+      limits: Object.values(limits).some(limit => limit !== undefined) ? limits : undefined,
       lifetimeMs: invocation.number('lifetime')
     })
     await terminal.print(invocation.switch('json') ? printableJson({ ticket }) : ticket)

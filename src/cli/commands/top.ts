@@ -1,4 +1,4 @@
-/** `dynamesh top`: the keys that cost the ring most. */
+/** `dynamesh top`: the keys and clients that cost the ring most. */
 import { topKeysMax } from '../../core/limits.ts'
 import { withAccess } from '../access/open-access.ts'
 import type { TopReport } from '../access/ring-tools.ts'
@@ -12,14 +12,15 @@ import { table } from '../terminal/table.ts'
 
 export const topCommand: Command = {
   name: 'top',
-  summary: 'Show the hottest, largest and most conflicting keys of the ring.',
+  summary: 'Show the hottest, largest and most conflicting keys, and the heaviest clients.',
   description: [
     'Asks every server. Rates are estimates over the last one to two minutes. A conflict is a write that left siblings. Reads of a whole list are shown as ["list",""].',
+    'Clients with a ticket are listed if there are any. REFUSED counts their requests past the limits of the ticket.',
     'For sizes and siblings, each server reads its keys as background work. If that does not cover all partitions in time, the findings so far are shown, with exit code 75.'
   ],
   arguments: [],
   flags: {
-    limit: { kind: 'integer', value: 'COUNT', min: 1, max: topKeysMax, help: 'Keys in each table. Default: 10.' },
+    limit: { kind: 'integer', value: 'COUNT', min: 1, max: topKeysMax, help: 'Rows in each table. Default: 10.' },
     timeout: { kind: 'duration', value: 'TIME', help: 'How long the servers may read their keys. Default: 30s.' },
     ...accessFlags,
     ...commonFlags
@@ -38,7 +39,16 @@ export const topCommand: Command = {
     })
 }
 
-function topText({ hottest, largest, conflicting, copies, partitions, partitionsCovered, unfinished }: TopReport): string {
+/** A running peer of release 0.1.0 reports no clients. */
+type Shown = Omit<TopReport, 'clients'> & Partial<Pick<TopReport, 'clients'>>
+
+function topText({ hottest, largest, conflicting, clients = [], copies, partitions, partitionsCovered, unfinished }: Shown): string {
+  const clientRows = clients.map(each => [
+    each.requestsPerMinute,
+    bytesText(each.writtenBytesPerMinute),
+    each.refusedPerMinute,
+    each.peerId
+  ])
   const missing = unfinished.length === 0 ? '' : `; no answer, or not finished within --timeout: ${unfinished.map(shortPeer).join(', ')}`
   return [
     ranking(
@@ -56,12 +66,13 @@ function topText({ hottest, largest, conflicting, copies, partitions, partitions
       ['SIBLINGS', 'CONFLICTS/MIN'],
       conflicting.map(each => [each.siblings, each.conflictsPerMinute, each.key])
     ),
+    ...(clients.length === 0 ? [] : [ranking('heaviest clients', ['REQUESTS/MIN', 'WRITTEN/MIN', 'REFUSED/MIN'], clientRows, 'CLIENT')]),
     `${partitionsCovered} of ${partitions} partitions covered, copies read: ${copies}${missing}`
   ].join('\n\n')
 }
 
-function ranking(name: string, titles: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
-  const columns = [...titles.map(title => ({ title, align: 'right' as const })), { title: 'KEY' }]
+function ranking(name: string, titles: readonly string[], rows: readonly (readonly (string | number)[])[], subject = 'KEY'): string {
+  const columns = [...titles.map(title => ({ title, align: 'right' as const })), { title: subject }]
   const cells = rows.map(row => row.map(String))
   return rows.length === 0 ? `${name}: none` : `${name}\n${table(columns, cells)}`
 }

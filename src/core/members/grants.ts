@@ -12,6 +12,8 @@ export interface Grant {
   readonly prefix: Uint8Array
   readonly read: boolean
   readonly write: boolean
+  /** Items that each list under the prefix may have. */
+  readonly itemsMax?: number
 }
 
 export type Right = 'read' | 'write'
@@ -19,8 +21,13 @@ export type Right = 'read' | 'write'
 const [SLASH, COLON] = [0x2f, 0x3a]
 
 export function grantsKey(grants: readonly Grant[], right: Right, key: Uint8Array): boolean {
-  const parts = partsOf(key)
-  return grantsPath(grants, right, parts === undefined ? key : concatBytes(parts[0], Uint8Array.of(SLASH), parts[1]))
+  return grantsPath(grants, right, pathOf(key))
+}
+
+/** The bound on the list that this key is an item of, if any. Of the grants that name one, that with the longest prefix counts. */
+export function itemsMaxOf(grants: readonly Grant[], key: Uint8Array): number | undefined {
+  if (!indexOf(grants).boundsLists || partsOf(key) === undefined) return undefined
+  return grantsOver(grants, pathOf(key)).findLast(({ itemsMax }) => itemsMax !== undefined)?.itemsMax
 }
 
 /** True if all items of a list may be read. `prefix` must be a whole `listPrefix`: a part of one would select other lists. */
@@ -32,6 +39,11 @@ export function grantsList(grants: readonly Grant[], prefix: Uint8Array): boolea
 /** True if `after` lets its holder read all that `before` did. */
 export function keepsReading(before: readonly Grant[], after: readonly Grant[]): boolean {
   return before.every(({ read, prefix }) => !read || grantsPath(after, 'read', prefix))
+}
+
+function pathOf(key: Uint8Array): Uint8Array {
+  const parts = partsOf(key)
+  return parts === undefined ? key : concatBytes(parts[0], Uint8Array.of(SLASH), parts[1])
 }
 
 function grantsPath(grants: readonly Grant[], right: Right, path: Uint8Array): boolean {
@@ -55,6 +67,7 @@ interface Index {
   readonly byPrefix: ReadonlyMap<string, readonly Grant[]>
   /** The lengths of the prefixes. A key that is full of separators must not cost a lookup for each. */
   readonly lengths: ReadonlySet<number>
+  readonly boundsLists: boolean
 }
 
 const indexes = new WeakMap<readonly Grant[], Index>()
@@ -64,7 +77,11 @@ function indexOf(grants: readonly Grant[]): Index {
   if (known !== undefined) return known
   const byPrefix = new Map<string, readonly Grant[]>()
   for (const grant of grants) byPrefix.set(toMapKey(grant.prefix), [...(byPrefix.get(toMapKey(grant.prefix)) ?? []), grant])
-  const index = { byPrefix, lengths: new Set(grants.map(({ prefix }) => prefix.length)) }
+  const index = {
+    byPrefix,
+    lengths: new Set(grants.map(({ prefix }) => prefix.length)),
+    boundsLists: grants.some(({ itemsMax }) => itemsMax !== undefined)
+  }
   indexes.set(grants, index)
   return index
 }

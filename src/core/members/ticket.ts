@@ -10,7 +10,14 @@
 import { Reader, Writer } from '../codec.ts'
 import { StoreError } from '../errors.ts'
 import type { PeerId } from '../identifiers.ts'
-import { clusterKeysMax, grantsMax, keyBytesMax } from '../limits.ts'
+import {
+  clusterKeysMax,
+  grantsMax,
+  keyBytesMax,
+  requestsPerSecondDefault,
+  watchesDefault,
+  writtenBytesPerSecondDefault
+} from '../limits.ts'
 import type { Grant } from './grants.ts'
 
 /** What a peer may do: a *replica* keeps others' data, a *client* only makes requests, an *operator* may also evict, revoke and issue. */
@@ -25,6 +32,23 @@ export interface TicketTerms {
   readonly expiresMs: number
   /** Milliseconds since 1970; 0 for those that peers issue themselves. */
   readonly issuedMs: number
+  /** Those that the issuer has named. Release 817c4ac reads only tickets without any. */
+  readonly limits?: Partial<Limits>
+}
+
+/** What a client may ask of each server. */
+export type Limits = Readonly<Record<(typeof limitNames)[number], number>>
+
+/** In the order of their fields. */
+export const limitNames = ['requestsPerSecond', 'writtenBytesPerSecond', 'watches'] as const
+const defaultLimits: Limits = {
+  requestsPerSecond: requestsPerSecondDefault,
+  writtenBytesPerSecond: writtenBytesPerSecondDefault,
+  watches: watchesDefault
+}
+
+export function limitsOf({ limits }: TicketTerms): Limits {
+  return limits === undefined ? defaultLimits : { ...defaultLimits, ...limits }
 }
 
 /** The admission policy: the cluster's name, and the keys whose tickets count. Without keys it is open to everybody who can reach it. */
@@ -51,6 +75,7 @@ export const clockSkewMsMax = 60_000
 export const roles: readonly Role[] = ['replica', 'client', 'operator']
 const GRANTS = 2
 const SIGNATURES = 5
+const FIRST_LIMIT = 6
 const signatureBytesMax = 512
 
 /** The terms of a ticket that a peer issues to itself from the secret. */
@@ -67,6 +92,7 @@ export function issueTicket(cluster: string, peer: PeerId, issuers: readonly Iss
   const out = new Writer(128)
   writeTerms(out, terms)
   for (const issuer of issuers.slice(0, clusterKeysMax)) out.bytes(SIGNATURES, issuer.sign(signed), true)
+  writeLimits(out, terms)
   return out.finish()
 }
 
@@ -119,16 +145,22 @@ function signingBytes(cluster: string, peer: PeerId, terms: TicketTerms): Uint8A
   out.string(2, cluster)
   out.string(3, peer)
   out.message(4, nested => writeTerms(nested, terms))
+  writeLimits(out, terms)
   return out.finish()
+}
+
+function writeLimits(out: Writer, { limits }: TicketTerms): void {
+  for (const [index, name] of limitNames.entries()) out.uint(FIRST_LIMIT + index, limits?.[name] ?? 0)
 }
 
 function writeTerms(out: Writer, { role, grants, expiresMs, issuedMs }: TicketTerms): void {
   out.uint(1, roles.indexOf(role) + 1)
-  for (const { prefix, read, write } of grants)
+  for (const { prefix, read, write, itemsMax = 0 } of grants)
     out.message(GRANTS, nested => {
       nested.bytes(1, prefix, true)
       nested.bool(2, write)
       nested.bool(3, read)
+      nested.uint(4, itemsMax)
     })
   out.uint(3, expiresMs)
   out.uint(4, issuedMs)
@@ -139,34 +171,38 @@ export function readTicket(bytes: Uint8Array): { readonly terms: TicketTerms; re
   let role = 0
   let expiresMs = 0
   let issuedMs = 0
+  let limits: Partial<Limits> | undefined
   const grants: Grant[] = []
   const signatures: Uint8Array[] = []
   for (let field = reader.field([GRANTS, SIGNATURES]); field !== 0; field = reader.field([GRANTS, SIGNATURES])) {
+    const limit = limitNames[field - FIRST_LIMIT]
     if (field === 1) role = reader.uint(roles.length)
     else if (field === GRANTS) append(grants, readGrant(reader.message(keyBytesMax + 16)), grantsMax)
     else if (field === 3) expiresMs = reader.uint()
     else if (field === 4) issuedMs = reader.uint()
     else if (field === SIGNATURES) append(signatures, reader.bytes(signatureBytesMax), clusterKeysMax)
+    else if (limit !== undefined) limits = { ...limits, [limit]: reader.uint() }
     else reader.unknown(field)
   }
   const named = roles[role - 1]
   if (named === undefined) throw new StoreError('ERR_WIRE_MALFORMED', 'A ticket names no role.')
   if (named !== 'client' && bytes.length > memberTicketBytesMax)
     throw new StoreError('ERR_WIRE_MALFORMED', 'The ticket of a member is too long.')
-  return { terms: { role: named, grants, expiresMs, issuedMs }, signatures }
+  return { terms: { role: named, grants, expiresMs, issuedMs, ...(limits && { limits }) }, signatures }
 }
 
 function readGrant(reader: Reader): Grant {
   let prefix: Uint8Array | undefined
-  let [read, write] = [false, false]
+  let [read, write, itemsMax] = [false, false, 0]
   for (let field = reader.field(); field !== 0; field = reader.field()) {
     if (field === 1) prefix = reader.bytes(keyBytesMax).slice()
     else if (field === 2) write = reader.bool()
     else if (field === 3) read = reader.bool()
+    else if (field === 4) itemsMax = reader.uint()
     else reader.unknown(field)
   }
   if (prefix === undefined) throw new StoreError('ERR_WIRE_MALFORMED', 'A grant has no prefix.')
-  return { prefix, read, write }
+  return { prefix, read, write, ...(itemsMax > 0 && { itemsMax }) }
 }
 
 function append<Item>(items: Item[], item: Item, most: number): void {

@@ -4,10 +4,17 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { contextActorsMax, hintBatchMax, siblingsMax } from '../../core/limits.ts'
 import { grantsKey, grantsList, type Grant, type Right } from '../../core/members/grants.ts'
 import { roomKey } from '../../core/room-key.ts'
-import type { ClientMessage, KeyCopy } from '../wire/messages.ts'
+import { isForAnyone, type ClientMessage, type KeyCopy, type Message } from '../wire/messages.ts'
 import { isMintedBy } from './client-writes.ts'
 
-export type ClientRequest = Exclude<ClientMessage, { readonly type: 'ping' | 'view-summary' | 'view-records' | 'tickets' | 'recognise' }>
+/** What a client sends to keep its connections and its view. It takes no grant, and no part of a quota. */
+const upkeep = ['ping', 'view-summary', 'view-records', 'tickets', 'recognise'] as const
+
+export type ClientRequest = Exclude<ClientMessage, { readonly type: (typeof upkeep)[number] }>
+
+export function isClientRequest(message: Message): message is ClientRequest {
+  return isForAnyone(message) && !upkeep.some(type => type === message.type)
+}
 
 export function isGranted(grants: readonly Grant[], request: ClientRequest): boolean {
   switch (request.type) {

@@ -13,6 +13,14 @@ import { counterOf, covers, nextStamp, withDots, type CausalContext } from '../.
 import { compareDots, type Dot } from '../../core/versions/dot.ts'
 import type { Seen, StoredRecord, SupersededWrite } from '../../core/versions/record.ts'
 import type { VectorEntry } from '../../core/versions/version-vector.ts'
+import type { Task } from '../machine/task.ts'
+
+/** A place in a list whose size a grant bounds, to be released when the write has ended. Or why there is none. */
+export type ListPlace = { release(): void } | 'list-full' | 'overloaded'
+
+export interface ListPlaces {
+  reserve(key: Uint8Array, itemsMax: number): Task<ListPlace>
+}
 
 /** Replaces a dot that cannot be confirmed. No replica has the id 0. */
 const unknownDot: Dot = { actor: '1'.padStart(24, '0') as Actor, counter: 1 }

@@ -8,10 +8,10 @@
 import { equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientsMax, forwardedClientsMax } from '../../core/limits.ts'
-import { grantsKey, grantsList, type Right } from '../../core/members/grants.ts'
+import { grantsKey, grantsList, itemsMaxOf, type Right } from '../../core/members/grants.ts'
 import type { MemberRecord, MemberVerifier } from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'
-import { checkTicket, hasExpired, termsOf, type Admittance, type TicketTerms } from '../../core/members/ticket.ts'
+import { checkTicket, hasExpired, limitsOf, termsOf, type Admittance, type TicketTerms } from '../../core/members/ticket.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { Greeting, Refusal } from '../membership/hello.ts'
 import type { Membership } from '../membership/membership.ts'
@@ -47,6 +47,7 @@ export interface GateParts {
   readonly membership: Membership
   readonly revocations: { has(peer: PeerId): boolean }
   readonly cutoffs: { ends(peer: PeerId, terms: TicketTerms): boolean }
+  readonly quotas: { takes(client: PeerId, request: ClientRequest, nowMs: number): boolean }
   readonly recognition: { answer(from: PeerId, question: MessageOf<'recognise'>): void }
   readonly absence: { pinged(from: PeerId, ping: MessageOf<'ping'>): void }
 }
@@ -149,6 +150,18 @@ export class Gate extends Machine<GateParts> {
     return this.isMember(peer) || isOwnWrite(peer, this.#termsOfClient(peer)?.grants ?? [], entry)
   }
 
+  /** The bound on the list in which this peer writes an item, if it has one. */
+  itemsMax(peer: PeerId, key: Uint8Array): number | undefined {
+    const grants = this.clients.get(peer)?.terms.grants
+    return grants && itemsMaxOf(grants, key)
+  }
+
+  /** The leases on keys, and those on lists, that a peer may hold. A lease outlasts its watch, so a client gets twice its watches. */
+  leasesMax(peer: PeerId): number {
+    const terms = this.clients.get(peer)?.terms
+    return terms === undefined ? Number.POSITIVE_INFINITY : 2 * limitsOf(terms).watches
+  }
+
   /** With a secret every member is one. */
   isOperator(ticket: Uint8Array | undefined): boolean {
     return this.#options.configuration.hasAuthority !== true || termsOf(ticket)?.role === 'operator'
@@ -198,7 +211,10 @@ export class Gate extends Machine<GateParts> {
     else if (message.type === 'ping') this.parts.absence.pinged(from, { ...message, timeMs: 0, missed: [] })
     else if (message.type === 'view-summary' || message.type === 'view-records') this.parts.membership.answerClient(from, message)
     else if (message.type === 'recognise') this.parts.recognition.answer(from, message)
-    else if (isGranted(this.#termsOfClient(from)?.grants ?? [], message)) return message
+    else if (!this.parts.quotas.takes(from, message, this.nowMs)) {
+      this.io.count('refused.ERR_OVERLOADED')
+      this.io.send(from, refusalOf(message, 'overloaded'))
+    } else if (isGranted(this.#termsOfClient(from)?.grants ?? [], message)) return message
     else {
       this.io.count('refused.ERR_FORBIDDEN')
       this.io.send(from, refusalOf(message, 'forbidden'))

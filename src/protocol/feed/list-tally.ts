@@ -4,7 +4,7 @@
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { scanPageBytes, scanPageRows } from '../../core/limits.ts'
-import type { StoredRecord } from '../../core/versions/record.ts'
+import { isDeleted, type StoredRecord } from '../../core/versions/record.ts'
 import type { Page, ScannedRow } from '../machine/effect.ts'
 import type { Io } from '../machine/io.ts'
 import { decodeRow, keyOfRow, rowKey } from '../machine/storage-layout.ts'
@@ -26,6 +26,8 @@ export class ListTally {
   sum = 0
   check = 0
   items = 0
+  /** Those that are not deleted. */
+  itemsWithValue = 0
   /** Changes since the count began. */
   changes = 0
   #state: 'counting' | 'counted' | 'failed' = 'counting'
@@ -65,6 +67,7 @@ export class ListTally {
     this.sum = plus(minus(this.sum, sumOf(key, before)), sumOf(key, after))
     this.check = plus(minus(this.check, checkOf(key, before)), checkOf(key, after))
     this.items += Number(after !== undefined) - Number(before !== undefined)
+    this.itemsWithValue += Number(after !== undefined && !isDeleted(after)) - Number(before !== undefined && !isDeleted(before))
   }
 
   *#count({ io, replica, scans }: TallyParts, prefix: Uint8Array): Task<boolean> {

@@ -56,6 +56,7 @@ export class LivePages extends Machine<LivePagesParts> {
     if (this.#lists.get(log.name)?.leases.has(peer) !== true) {
       const isConnected = peer === this.parts.routing.self || this.parts.wireVersions.has(peer)
       if (!isConnected || !this.#held.hasRoom(peer, watchersMax)) return 0
+      if (this.#held.heldBy(peer) >= this.parts.gate.leasesMax(peer)) return 0
       this.#held.take(peer, 1)
     }
     const live = this.#lists.get(log.name) ?? this.#begin(log)

@@ -4,7 +4,7 @@ import { bytesAtHand, isWhole, siblingsAlone } from '../../core/versions/record-
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
-import { isMintedBy } from '../access/client-writes.ts'
+import { isMintedBy, type ListPlaces } from '../access/client-writes.ts'
 import type { Gate } from '../access/gate.ts'
 import type { Io } from '../machine/io.ts'
 import { all, wait, type Task } from '../machine/task.ts'
@@ -18,6 +18,7 @@ export interface ReceiverParts {
   readonly io: Io
   readonly routing: Routing
   readonly gate: Gate
+  readonly listSizes: ListPlaces
   readonly operations: ReplicaOperations
   readonly hints: HintedHandoff
   readonly comparisonServer: ComparisonServer
@@ -36,6 +37,9 @@ function* store(parts: ReceiverParts, from: PeerId, { key, record }: KeyCopy): T
   const isMember = gate.isMember(from)
   // The sender may drop its copy. If non-owners accepted, two peers with different rings could rely on each other and both drop it.
   if (!ownersOf(routing, key).includes(routing.self)) return 'refused'
+  const itemsMax = record.siblings.some(({ value }) => value !== undefined) ? gate.itemsMax(from, key) : undefined
+  const place = itemsMax === undefined ? undefined : yield* parts.listSizes.reserve(key, itemsMax)
+  if (typeof place === 'string') return 'refused'
   // An owner that offers an older version is owed the newer one.
   const isStale = (merged: StoredRecord): boolean =>
     !isWhole(record) && ownersOf(routing, key).includes(from) && recordHash(merged) !== recordHash(record)
@@ -54,6 +58,7 @@ function* store(parts: ReceiverParts, from: PeerId, { key, record }: KeyCopy): T
       fail: () => resume('refused')
     })
   )
+  place?.release()
   if (result === 'stored' && isMember) comparisonServer.took(from, key, key.length + bytesAtHand(record))
   return result
 }

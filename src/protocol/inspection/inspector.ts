@@ -5,8 +5,9 @@
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { inspectionsMax } from '../../core/limits.ts'
+import { inspectionsMax, topKeysMax } from '../../core/limits.ts'
 import { maximalSiblings, valueBytes } from '../../core/versions/record.ts'
+import type { Quotas } from '../access/quotas.ts'
 import type { Sender, SenderParts } from '../handoff/sender.ts'
 import { workOf } from '../machine/admission-control.ts'
 import type { ScannedRow } from '../machine/effect.ts'
@@ -15,6 +16,7 @@ import { decodeRow, keyOfRow, prefixes, rowKey } from '../machine/storage-layout
 import type { Task } from '../machine/task.ts'
 import type { KeyStats, Message, MessageOf } from '../wire/messages.ts'
 import { nothingInspected } from '../wire/refusals.ts'
+import { heaviest } from './client-stats.ts'
 import { HotKeys } from './hot-keys.ts'
 import { leaders } from './key-stats.ts'
 
@@ -29,7 +31,7 @@ export interface Traffic {
   sent(message: Message): void
 }
 
-export class Inspector extends Machine<SenderParts & { readonly sender: Sender }> {
+export class Inspector extends Machine<SenderParts & { readonly sender: Sender; readonly quotas: Quotas }> {
   /** Set while metrics are served. */
   traffic: Traffic | undefined
   readonly #hot = new HotKeys()
@@ -63,7 +65,7 @@ export class Inspector extends Machine<SenderParts & { readonly sender: Sender }
     if (task === 'repair') return owner === undefined ? { status: 'failed' } : yield* this.#repair(owner, partitions)
     const rates = this.#hot.rates(this.nowMs)
     this.parts.admission.spend(rates.length)
-    return { keys: leaders(rates) }
+    return { keys: leaders(rates), clients: heaviest(this.parts.quotas.rates(this.nowMs), topKeysMax) }
   }
 
   *#scan(after: Uint8Array): Task<Findings> {

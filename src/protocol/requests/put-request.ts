@@ -167,6 +167,8 @@ export class PutRequest extends Machine<PutRequestParts> {
     const { status } = answer
     if (status === 'ok') return this.#settle(from, answer, true)
     this.#isLost ||= status === 'quorum' || answer.dot !== undefined
+    // Another owner may not have the list's latest items yet, and would take one too many.
+    if (status === 'list-full') this.#doubted = { from, answer }
     if (this.#doubted !== undefined) return this.#fail()
     if (status === 'quorum' || status === 'too-many-siblings') return this.#doubt(from, answer)
     const isOverloadedAgain = status === 'overloaded' && this.#refusal === 'overloaded'

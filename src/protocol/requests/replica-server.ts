@@ -7,6 +7,8 @@ import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import { isAtHand, isWhole, siblingsFrom, withValues } from '../../core/versions/record-values.ts'
 import { excerpt, sizesOnly } from '../../core/versions/record-excerpts.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
+import type { ListPlaces } from '../access/client-writes.ts'
+import type { Gate } from '../access/gate.ts'
 import type { Gaps } from '../handoff/gaps.ts'
 import { Machine } from '../machine/io.ts'
 import type { LocalRow } from '../machine/storage-layout.ts'
@@ -16,15 +18,17 @@ import type { Replica } from '../replica/replica.ts'
 import type { ReplicaFailure } from '../replica/row-operation.ts'
 import type { ValueReader } from '../replica/value-rows.ts'
 import type { MessageOf, ReplicaStatus } from '../wire/messages.ts'
-import { refusalOf } from '../wire/refusals.ts'
+import { nothingWritten, refusalOf } from '../wire/refusals.ts'
 import { firstReplyBytesMax } from './get-coordinator.ts'
-import { acknowledgement, type PutCoordinatorParts } from './put-coordinator.ts'
+import { acknowledgement, type PutAnswer, type PutCoordinatorParts } from './put-coordinator.ts'
 import type { PutRequestParts } from './put-request.ts'
 
 export interface ReplicaServerParts extends PutCoordinatorParts, PutRequestParts {
   readonly replica: Replica
   readonly values: ValueReader
   readonly gaps: Gaps
+  readonly gate: Gate
+  readonly listSizes: ListPlaces
 }
 
 export class ReplicaServer extends Machine<ReplicaServerParts> {
@@ -91,14 +95,29 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
   }
 
   coordinate(from: PeerId, put: MessageOf<'forward-put'>): void {
-    const { routing, coordinator, replica } = this.parts
+    const { routing, replica } = this.parts
     // A duplicate from the network could write what its sender was told had failed. A real retry has another id.
     const name = `${from}/${put.id}`
     if (this.#forwards.get(name) === true) return
     this.#forwards.set(name, true)
     if (!routing.ring().isMember(routing.self)) this.io.send(from, refusalOf(put, 'not-owner'))
     else if (!replica.takesNew(from)) this.io.send(from, refusalOf(put, 'overloaded'))
-    else coordinator.start(from, put, answer => this.io.send(from, { type: 'put-result', id: put.id, ...answer }))
+    else this.#start(from, put)
+  }
+
+  /** A value for a list whose size is bounded needs a place there first. */
+  #start(from: PeerId, put: MessageOf<'forward-put'>): void {
+    const { coordinator, gate, listSizes } = this.parts
+    const reply = (answer: PutAnswer): void => this.io.send(from, { type: 'put-result', id: put.id, ...answer })
+    const itemsMax = put.value === undefined ? undefined : gate.itemsMax(from, put.key)
+    if (itemsMax === undefined) return coordinator.start(from, put, reply)
+    spawn(listSizes.reserve(put.key, itemsMax), place => {
+      if (typeof place === 'string') return reply({ ...nothingWritten, status: place })
+      coordinator.start(from, put, answer => {
+        place.release()
+        reply(answer)
+      })
+    })
   }
 
   /** Fills in large values that this peer forwarded itself: the coordinator does not send them back. */

@@ -3,6 +3,7 @@
  * knows another version. A new lease has a new version, so a watcher whose lease was lost reads again.
  */
 import { toMapKey } from '../../core/bytes.ts'
+import { Counts } from '../../core/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { watchersMax } from '../../core/limits.ts'
 import type { Ring } from '../../core/ring/ring.ts'
@@ -32,6 +33,7 @@ interface Watcher {
 
 export class WatchServer extends Machine<{ readonly routing: Routing; readonly gate: Gate }> {
   readonly #watchers = new Map<string, Map<PeerId, Watcher>>()
+  readonly #held = new Counts<PeerId>()
   #count = 0
 
   renew(from: PeerId, fetch: MessageOf<'fetch'>): void {
@@ -74,17 +76,19 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly g
   }
 
   #add(name: string, from: PeerId, partition: number): Watcher | undefined {
-    if (this.#count >= watchersMax) return undefined
+    if (this.#count >= watchersMax || (this.#held.get(from) ?? 0) >= this.parts.gate.leasesMax(from)) return undefined
     const watchers = this.#watchers.get(name) ?? new Map<PeerId, Watcher>()
     const timer = new Timer(this.io, () => {
       if (this.nowMs < watcher.untilMs) return this.#notify(watcher)
       this.#count -= 1
+      this.#held.add(from, -1)
       watchers.delete(from)
       if (watchers.size === 0) this.#watchers.delete(name)
     })
     const watcher: Watcher = { from, partition, timer, id: 0, untilMs: 0, version: this.io.nextId(), notices: 0 }
     this.#watchers.set(name, watchers.set(from, watcher))
     this.#count += 1
+    this.#held.add(from, 1)
     return watcher
   }
 

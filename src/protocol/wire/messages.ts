@@ -66,7 +66,7 @@ import {
 import { digestBytes, entryBytes, packPrefixes, prefixBytes, unpackPrefixes } from './trie-lists.ts'
 
 const replicaStatuses = ['ok', 'overloaded', 'full', 'failed', 'hints-full', 'max-keys', 'not-owner', 'forbidden'] as const
-const putStatuses = [...replicaStatuses, 'quorum', 'too-many-siblings'] as const
+const putStatuses = [...replicaStatuses, 'quorum', 'too-many-siblings', 'list-full'] as const
 
 const visitStatuses = [...replicaStatuses, 'read-only'] as const
 
@@ -115,6 +115,8 @@ export const parts = {
     bytes: uint(5),
     siblings: uint(6)
   },
+  /** A client's requests, written bytes and refused requests in a minute. */
+  ClientStats: { peer: peer(1), requests: uint(2), bytes: uint(3), refused: uint(4) },
   /** A tombstone, by the hash of its record. */
   ReapEntry: { key: key(1), hash: digest(2) },
   /** A state of a list: the sum of its records (`feed/list-sums.ts`), and a cluster time at which it had that sum. */
@@ -552,7 +554,9 @@ export const messages = {
     /** Partitions to ask about again, one bit each. */
     later: numbers(6, partitionsMax),
     /** Hints that still wait for the co-owner. */
-    hints: uint(7)
+    hints: uint(7),
+    /** The heaviest clients, with the most requested keys. */
+    clients: { ...list(part(8, 'ClientStats', codecOf('the figures of a client', parts.ClientStats)), topKeysMax), since: 2 }
   }),
   /** Since version 2. A durable peer tells its wall time when a connection opens: see `membership/server-clocks.ts`. */
   clock: message(127, 'member', { wallMs: uint(1) }),
@@ -606,6 +610,7 @@ export type RoomChanges = ValuesOf<typeof parts.RoomChanges>
 export type KeyCopy = ValuesOf<typeof parts.KeyCopy>
 export type ListState = ValuesOf<typeof parts.ListState>
 export type KeyStats = ValuesOf<typeof parts.KeyStats>
+export type ClientStats = ValuesOf<typeof parts.ClientStats>
 export type TrieNode = ValuesOf<typeof parts.TrieNode>
 export type Grave = ValuesOf<typeof parts.Grave>
 export type GraveSum = ValuesOf<typeof parts.GraveSum>

@@ -145,6 +145,13 @@ export class TicketHolder {
     )
   }
 
+  /** Refuses a further watch of a peer that has so many. Past the default it is not refused, and polls. */
+  mustAllowWatch(watches: number): void {
+    const most = this.held?.terms.limits?.watches
+    if (most !== undefined && watches >= most)
+      throw new StoreError('ERR_OVERLOADED', `The ticket of this peer allows ${most} watched keys and lists at a time. End one of them.`)
+  }
+
   #fetch(): Promise<StoreError | undefined> {
     const before = this.held
     this.#fetching ??= this.#take().then(

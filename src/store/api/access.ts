@@ -17,6 +17,18 @@ export interface TicketGrant {
   readonly read?: boolean | undefined
   /** Put. An update, a delete and a collection of a data type also need `read`. @default false */
   readonly write?: boolean | undefined
+  /** Items that each list under the prefix may have. A write that adds one more fails with `ERR_LIST_FULL`. @default only the servers' `keysMax` */
+  readonly itemsMax?: number | undefined
+}
+
+/** What a client may ask of the cluster. A rate allows a burst of two seconds' worth. Past a limit, calls fail with `ERR_OVERLOADED`. */
+export interface TicketLimits {
+  /** Reads, writes, and the messages of watches and rooms. Past it, a device keeps its writes and sends them more slowly. @default 20,000 */
+  readonly requestsPerSecond?: number | undefined
+  /** Bytes of the keys and values that it writes. @default 32 MiB */
+  readonly writtenBytesPerSecond?: number | undefined
+  /** Keys and lists that it watches at a time. @default 8,192, and further ones poll instead of failing */
+  readonly watches?: number | undefined
 }
 
 /** What a ticket says. */
@@ -29,6 +41,8 @@ export interface TicketOptions {
   readonly role?: Role | undefined
   /** Up to 1,024, for a client only. @default none: it may touch no key */
   readonly grants?: readonly TicketGrant[] | undefined
+  /** For a client only. Servers and pages of 0.1.0 refuse a ticket that names a limit, or has a grant with `itemsMax`. */
+  readonly limits?: TicketLimits | undefined
   /** Milliseconds until it expires: at least 1,000, for a client at most 30 days. @default an hour for a client, no expiry for others */
   readonly lifetimeMs?: number | undefined
 }

@@ -38,7 +38,7 @@ export interface UnsentWrite extends OutboxWrite {
 /** A write that the owners refused after its call had resolved. It is not in the view, and is kept until the application decides. */
 export interface RefusedWrite extends OutboxWrite {
   /**
-   * Why it was refused: `ERR_FORBIDDEN`, `ERR_MAX_KEYS` or `ERR_TOO_MANY_SIBLINGS`. Its `outcome` is `'indeterminate'` if an earlier
+   * Why it was refused: `ERR_FORBIDDEN`, `ERR_LIST_FULL`, `ERR_MAX_KEYS` or `ERR_TOO_MANY_SIBLINGS`. Its `outcome` is `'indeterminate'` if an earlier
    * attempt got no reply, and so may be stored.
    */
   readonly error: StoreError

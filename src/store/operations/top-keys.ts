@@ -1,8 +1,9 @@
-/** The hottest, largest and most conflicting keys of the ring. It asks the durable members, among which every partition has an owner. */
+/** The hottest, largest and most conflicting keys of the ring, and its heaviest clients. It asks the durable members, among which every partition has an owner. */
 import type { PeerId } from '../../core/identifiers.ts'
 import { hotKeysMax } from '../../core/limits.ts'
+import { heaviest } from '../../protocol/inspection/client-stats.ts'
 import { leaders, ranked, type Rankings } from '../../protocol/inspection/key-stats.ts'
-import type { KeyStats } from '../../protocol/wire/messages.ts'
+import type { ClientStats, KeyStats } from '../../protocol/wire/messages.ts'
 import type { Peer } from '../api/peer.ts'
 import { inspect } from './inspect.ts'
 import { runOf } from '../service/direct-link.ts'
@@ -18,6 +19,7 @@ export interface TopOptions {
 }
 
 export interface TopKeys extends Rankings {
+  readonly clients: readonly ClientStats[]
   /** Copies that were read, on all members together. */
   readonly copies: number
   readonly partitions: number
@@ -35,9 +37,11 @@ export async function topKeys(peer: Peer, { limit, timeoutMs }: TopOptions, sign
   const members = new Set([...serving.members, ...next.members].map(({ peerId }) => peerId).filter(each => ringPeer.isDurable(each)))
   const finished = new Set<PeerId>()
   let keys: readonly KeyStats[] = []
+  const clients: ClientStats[] = []
   let copies = 0
   const ask = async (member: PeerId): Promise<void> => {
     let reply = await inspect(parts, member, { task: 'hot' }, signal)
+    clients.push(...(reply?.clients ?? []))
     while (reply !== undefined) {
       keys = leaders([...keys, ...reply.keys], hotKeysMax)
       copies += reply.copies
@@ -54,6 +58,7 @@ export async function topKeys(peer: Peer, { limit, timeoutMs }: TopOptions, sign
   )
   return {
     ...ranked(keys, limit),
+    clients: heaviest(clients, limit),
     copies,
     partitions: serving.partitions,
     partitionsCovered: new Set([...finished].flatMap(member => serving.partitionsOf(member))).size,

@@ -18,7 +18,7 @@ export const stages = ['waiting', 'held', 'delivered', 'refused'] as const
 export type Stage = (typeof stages)[number]
 
 /** The answers of owners that trying again does not change. */
-export const refusalReasons = ['forbidden', 'max-keys', 'too-many-siblings'] as const
+export const refusalReasons = ['forbidden', 'max-keys', 'too-many-siblings', 'list-full'] as const
 export type RefusalReason = (typeof refusalReasons)[number]
 
 /** A finished put. */

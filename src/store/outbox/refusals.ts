@@ -37,6 +37,10 @@ const reasons: { readonly [Each in RefusalReason]: readonly [code: ErrorCode, me
     'ERR_MAX_KEYS',
     'The servers hold as many keys as they may (keysMax). The write is kept: call retry() when they have room, or discard() to give it up.'
   ],
+  'list-full': [
+    'ERR_LIST_FULL',
+    'The list has as many items as the ticket allows (itemsMax). The write is kept: call retry() when the list has room, or discard() to give it up.'
+  ],
   'too-many-siblings': [
     'ERR_TOO_MANY_SIBLINGS',
     'The key has as many concurrent values as it may. The write is kept: merge them with an update and call retry(), or call discard() to give it up.'

@@ -7,6 +7,7 @@ import { isStoreError } from '../../core/errors.ts'
 import { contextActorsMax, outboxBytesInFlightMax, outboxInFlightMax, timeoutMsMax } from '../../core/limits.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
+import { WritePace } from '../access/write-pace.ts'
 import type { Run } from '../engine/run.ts'
 import { hasServers, reachableServers, serverCopies } from '../engine/servers.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
@@ -16,6 +17,8 @@ import { refusalReasons, type Entry, type RefusalReason } from './entry.ts'
 
 /** The pause before keys that have failed are tried again. It doubles, because a full disk stays full. */
 const pauseMs = { first: 250, longest: 15_000 } as const
+/** The longest time between two looks at the rates of the ticket. */
+const slowingMsMax = 2000
 /** The slowest link that a large value is given time for. */
 const bytesPerMsMin = 2
 /** Writes under way that make a stream. No user types into so many keys at once. */
@@ -57,6 +60,8 @@ export class Sender {
   readonly #failures = new Map<string, number>()
   /** Delivered entries that an answer of the owners has lacked. */
   readonly #doubted = new WeakSet<Entry>()
+  readonly #pace = new WritePace()
+  #cancelSlowing: (() => void) | undefined
   #bytes = 0
   #pauseMs: number = pauseMs.first
   #cancel: (() => void) | undefined
@@ -104,17 +109,34 @@ export class Sender {
 
   stop(): void {
     this.#isStopped = true
+    this.#cancelSlowing?.()
     this.#cancel?.()
   }
 
   #pump(): void {
     while (!this.#isStopped && this.#parts.connectivity.isReaching) {
       if (this.#busy.size >= outboxInFlightMax || this.#bytes >= outboxBytesInFlightMax) return
+      const waitMs = this.#pace.waitMs(this.#parts.tickets?.held?.terms, this.#parts.clock.monotonicMs())
+      if (waitMs > 0) return this.#slowDown(waitMs)
       const name = this.#urgent.shift() ?? this.#backlog.shift()
       if (name === undefined) return
       const entry = this.#busy.has(name) ? undefined : this.#next(name)
       if (entry !== undefined) void this.#work(entry)
       else if (!this.#busy.has(name)) this.#failures.delete(name)
+    }
+  }
+
+  /** The rates of the ticket are used up. Callers do not wait for that: their writes are safe on this device. */
+  #slowDown(waitMs: number): void {
+    // A new ticket may allow more, so a long wait is looked at again.
+    this.#cancelSlowing ??= this.#parts.clock.schedule(Math.min(waitMs, slowingMsMax), () => {
+      this.#cancelSlowing = undefined
+      this.#pump()
+    })
+    for (let name = this.#urgent.shift(); name !== undefined; name = this.#urgent.shift()) {
+      this.#backlog.push(name)
+      const entry = this.#next(name)
+      if (entry !== undefined) this.#outbox.postponed(entry, undefined)
     }
   }
 
@@ -131,6 +153,7 @@ export class Sender {
     const { name, bytes } = entry
     this.#busy.add(name)
     this.#bytes += bytes
+    this.#pace.sent(entry.stage === 'waiting' ? bytes : 0)
     let isDone = false
     try {
       isDone = await (entry.stage === 'waiting' ? this.#send(entry) : this.#askAfter(entry))

@@ -64,7 +64,7 @@ const notKnownYet =
   'Whether this key has a value is not known yet: its owners cannot be reached, and this peer keeps no copy of it. Show that it is loading, and try again. Or put without a context, which writes beside whatever is there (with w: 1 where only this peer is left).'
 
 const tooBusy =
-  'The peers that store this key have too much to do at the moment. Try again in a few seconds, and not more often than before.'
+  'The peers that store this key have too much to do at the moment, or this client is past the limits of its ticket. Try again in a few seconds, and not more often than before.'
 
 export const PUT_ERRORS: { readonly [Status in Exclude<PutOutcome['status'], 'ok'>]: readonly [code: ErrorCode, message: string] } = {
   quorum: ['ERR_WRITE_QUORUM', ''],
@@ -82,6 +82,10 @@ export const PUT_ERRORS: { readonly [Status in Exclude<PutOutcome['status'], 'ok
   'max-keys': [
     'ERR_MAX_KEYS',
     'The peers that store this key hold as many keys as they may. Existing keys can still be written. Add a server, or raise keysMax.'
+  ],
+  'list-full': [
+    'ERR_LIST_FULL',
+    'The list has as many items as the ticket allows (itemsMax). Delete one, or get a ticket that allows more.'
   ],
   'not-owner': [
     'ERR_NOT_OWNER',

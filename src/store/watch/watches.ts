@@ -57,6 +57,7 @@ export class Watches {
     const list = (): ListWatch | undefined => this.#listOf(key)
     return this.#stream(id, signal, () => {
       peer.run.tickets?.mustGrant('read', key)
+      if (!this.#keys.has(toMapKey(key))) peer.run.tickets?.mustAllowWatch(this.#keys.size + this.#lists.size)
       const shared = share(this.#keys, toMapKey(key), (signal, failed) => new KeyWatch({ peer, key, list, signal, failed }))
       const reader = shared.watch.open()
       return { reader, shared, leave: () => shared.watch.close(reader) }
@@ -67,6 +68,7 @@ export class Watches {
     const peer = this.#peer
     return this.#stream(id, signal, () => {
       peer.run.tickets?.mustGrant('list', listPrefix(range.list))
+      if (!this.#lists.has(toMapKey(range.list))) peer.run.tickets?.mustAllowWatch(this.#keys.size + this.#lists.size)
       const shared = share(this.#lists, toMapKey(range.list), (signal, failed) => new ListWatch(peer, range.list, signal, failed))
       const reader = shared.watch.open(range)
       const resize = (limit: number): void => {

@@ -28,11 +28,15 @@ test('an operator makes a key, admits an edge peer and revokes a client, and onl
   const client = await startPeer({
     authority,
     join: [address],
-    ticket: asked => printed('ticket', asked.peerId, '--write', 'inbox', '--lifetime', '2d', ...asOperator)
+    ticket: asked =>
+      printed('ticket', asked.peerId, '--write', 'inbox', '--lifetime', '2d', '--requests', '50', '--items-max', '1', ...asOperator)
   })
   await client.put('inbox/1', null, 'hello')
   expect((await errorOf(() => client.get('inbox/1'))).code).toBe('ERR_FORBIDDEN')
   expect(await printed('get', 'inbox/1', '--data', data)).toBe('hello')
+  await client.put(['inbox', 'first'], null, 'hello')
+  expect((await errorOf(() => client.put(['inbox', 'second'], null, 'hello'))).code).toBe('ERR_LIST_FULL')
+  expect(await printed('top', '--data', data)).toMatch(new RegExp(`heaviest clients\\n.*\\n.* ${client.peerId}\\n`))
   expect((await runCommand(['revoke', client.peerId, '--data', data])).stderr).toMatch(/role operator[^]*--key-file/)
   expect(await printed('revoke', client.peerId, '--tickets', '--join', address, ...asOperator)).toBe(`${client.peerId} needs a new ticket`)
   expect(await printed('revoke', client.peerId, '--join', address, ...asOperator)).toBe(`${client.peerId} is revoked`)

@@ -6,7 +6,9 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import express, { type Router } from 'express'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { termsOf } from '../../../src/core/members/ticket.ts'
 import { authorityOf, createKey, encrypted, issueTicket, record, text, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import { parseTicketText } from '../../../src/store/access/ticket-text.ts'
 import { readmeBlocks } from '../../setup/readme-blocks.ts'
 import { addressOf, errorOf, startCluster, startPeer, temporaryFolder, until } from '../../setup/peers.ts'
 
@@ -104,6 +106,15 @@ test('two users and a public page: each has only what is theirs, one is revoked 
     const disk = await bytesBelow(join(folder, `${index}`))
     expect(['Open on Sundays', 'diary', 'Nobody may know', key].map(words => disk.includes(words))).toEqual([true, true, false, false])
   }
+})
+
+test('the ticket of the free plan has the limits that the guide shows', async () => {
+  const { freePlan } = await documented<{ freePlan: (key: string, peerId: string, user: string) => string }>('quota.js')
+  const { peerId } = await startPeer()
+  expect(termsOf(parseTicketText(freePlan(createKey(), peerId, '4')).ticket)).toMatchObject({
+    grants: [{ itemsMax: 1000 }],
+    limits: { requestsPerSecond: 200, writtenBytesPerSecond: 100_000, watches: 100 }
+  })
 })
 
 interface Boards {

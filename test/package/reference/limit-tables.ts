@@ -40,6 +40,9 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
   'Tickets and secrets': [
     'grantsMax',
     'ticketBytesMax',
+    'requestsPerSecondDefault',
+    'writtenBytesPerSecondDefault',
+    'watchesDefault',
     'clientTicketMsMax',
     'clockSkewMsMax',
     'clientsMax',

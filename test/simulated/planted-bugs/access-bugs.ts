@@ -1,7 +1,8 @@
-/** Planted bugs of taking a grant back. */
+/** Planted bugs of taking a grant back, and of quotas. */
 import type { PlantedBug } from './planted-bugs.ts'
 
 const cutoffs = 'simulated/scenarios/cutoffs.test.ts'
+const quotas = 'simulated/scenarios/quotas.test.ts'
 
 export const accessBugs: readonly PlantedBug[] = [
   {
@@ -51,5 +52,21 @@ export const accessBugs: readonly PlantedBug[] = [
     find: 'if (readsLess) for',
     replace: 'if (readsLess && ticket.length === 0) for',
     foundBy: cutoffs
+  },
+  {
+    name: 'gateway-counts-no-quota',
+    breaks: 'a client past its quota fills the links between servers',
+    file: 'store/engine/forwarding/gateway.ts',
+    find: 'if (!this.#isWithinQuota(client, envelope)) return\n',
+    replace: '\n',
+    foundBy: quotas
+  },
+  {
+    name: 'list-forgets-open-writes',
+    breaks: 'puts that arrive together overfill a list',
+    file: 'protocol/feed/list-sizes.ts',
+    find: 'tally.itemsWithValue + coming.size >= itemsMax',
+    replace: 'tally.itemsWithValue >= itemsMax',
+    foundBy: quotas
   }
 ]

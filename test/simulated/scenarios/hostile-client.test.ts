@@ -59,6 +59,7 @@ test('no message of the table lets a client without grants read, store or change
     'ping',
     'view-summary',
     'view-records',
+    'recognise',
     'tickets',
     'visit'
   ])

@@ -147,6 +147,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
   inspect: { type: 'inspect', id: 8, task: 'repair', after: key, owners: [ada], partitions: [0, 1023] },
   inspected: {
     type: 'inspected',
+    clients: [{ peer: member.peerId, requests: 1, bytes: 2, refused: 3 }],
     id: 8,
     status: 'ok',
     keys: [{ key, reads: 1, writes: 2, conflicts: 3, bytes: 4, siblings: 5 }],

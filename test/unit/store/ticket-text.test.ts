@@ -9,6 +9,6 @@ test('a ticket with a field of a later format is refused as that, and one that i
   const ticket = issueTicket('shop', 'peer' as PeerId, [{ sign: () => new Uint8Array(64) }], { ...memberTerms, role: 'client' })
   const parse = (bytes: Uint8Array) => () => parseTicketText(ticketText({ ticket: bytes, contextKey: undefined }))
   expect(parse(ticket)().ticket).toEqual(ticket)
-  expect(parse(concatBytes(ticket, Uint8Array.of(6 << 3, 1)))).toThrow(/later format/)
+  expect(parse(concatBytes(ticket, Uint8Array.of(9 << 3, 1)))).toThrow(/later format/)
   expect(parse(ticket.subarray(0, 20))).toThrow(/cut short/)
 })

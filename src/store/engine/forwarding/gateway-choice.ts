@@ -82,7 +82,7 @@ export class GatewayChoice {
 
   #gateways(): readonly PeerId[] {
     const { direct, ringPeer } = this.#parts
-    return [...direct].filter(peer => ringPeer.isDurable(peer) && ringPeer.wireVersions.with(peer) >= envelopeVersion)
+    return [...direct].filter(peer => ringPeer.isDurable(peer) && (ringPeer.wireVersions.get(peer) ?? 0) >= envelopeVersion)
   }
 
   #wanted(peer: PeerId): WantedPeer {

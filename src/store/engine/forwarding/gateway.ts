@@ -1,8 +1,12 @@
 /** A gateway's role: it passes envelopes between its own clients and other members, and tells each side when the other has gone. */
+import { isStoreError } from '../../../core/errors.ts'
 import type { PeerId } from '../../../core/identifiers.ts'
 import type { Lane } from '../../../ports/network.ts'
+import { isClientRequest, type ClientRequest } from '../../../protocol/access/client-requests.ts'
 import { envelopeVersion, type Envelope } from '../../../protocol/wire/envelope.ts'
-import { noBytes, post, type ForwardingParts } from './parts.ts'
+import { readMessage, writeMessage } from '../../../protocol/wire/messages.ts'
+import { refusalOf } from '../../../protocol/wire/refusals.ts'
+import { encoded, noBytes, post, type ForwardingParts } from './parts.ts'
 
 export class Gateway {
   readonly #parts: ForwardingParts
@@ -24,6 +28,7 @@ export class Gateway {
       if (ringPeer.neighbourhood.isDistant(member) && kind === 'hello') this.#parts.handlers.step(() => ringPeer.detector.ping(member))
       return kind === 'closed' ? undefined : this.#close(client, member, session, true)
     }
+    if (!this.#isWithinQuota(client, envelope)) return
     if (kind === 'hello') this.#sessions.set(client, sessions.set(member, session))
     else if (kind === 'closed' && sessions.get(member) === session) sessions.delete(member)
     post(this.#parts, member, 'request', { ...envelope, peer: client, isForClient: false })
@@ -52,8 +57,30 @@ export class Gateway {
     }
   }
 
+  /** A request past the client's limits is answered here, so that it takes no room on the links between servers. */
+  #isWithinQuota(client: PeerId, envelope: Envelope): boolean {
+    const { quotas, wireVersions } = this.#parts.ringPeer
+    const [request, nowMs] = [requestIn(envelope), this.#parts.clock.monotonicMs()]
+    if (request === undefined) return quotas.takesUpkeep(client, nowMs, envelope.bytes.length)
+    if (quotas.takes(client, request, nowMs, envelope.bytes.length)) return true
+    const bytes = encoded(out => writeMessage(out, refusalOf(request, 'overloaded'), wireVersions.with(client)))
+    post(this.#parts, client, 'request', { ...envelope, isForClient: true, bytes })
+    return false
+  }
+
   #close(to: PeerId, peer: PeerId, session: number, isForClient: boolean): void {
     if (isForClient === this.#parts.ringPeer.gate.clients.has(to))
       post(this.#parts, to, 'request', { kind: 'closed', peer, session, isForClient, bytes: noBytes })
+  }
+}
+
+/** A frame that cannot be read here is left to the member, which may be of a later release. */
+function requestIn({ kind, bytes }: Envelope): ClientRequest | undefined {
+  try {
+    const message = kind === 'frame' ? readMessage(bytes) : undefined
+    return message !== undefined && isClientRequest(message) ? message : undefined
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    return undefined
   }
 }

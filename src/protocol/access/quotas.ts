@@ -1,0 +1,110 @@
+/**
+ * Holds each client to the rates of its ticket, and remembers who asks most.
+ *
+ * A client has one account here, for what this peer serves and for what it forwards as a gateway. The account outlasts a connection, so
+ * that dialling again gains nothing.
+ */
+import { Allowance } from '../../core/allowance.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { clientsMax, forwardedClientsMax, upkeepPerSecondMax } from '../../core/limits.ts'
+import { limitsOf, type TicketTerms } from '../../core/members/ticket.ts'
+import { RecentMap } from '../../core/recent-map.ts'
+import { bytesAtHand } from '../../core/versions/record-values.ts'
+import type { ClientStats } from '../wire/messages.ts'
+import type { ClientRequest } from './client-requests.ts'
+
+/** So many bytes that are no key or value of a write count as one request. */
+export const requestBytes: number = 16 * 1024
+const minuteMs = 60_000
+
+class Account {
+  readonly requests = new Allowance()
+  readonly writtenBytes = new Allowance()
+  readonly upkeep = new Allowance()
+  /** Sums that fade within a minute, so each is about the amount of one minute. */
+  readonly lately = { requests: 0, bytes: 0, refused: 0 }
+  #fadedAtMs = 0
+
+  fade(nowMs: number): void {
+    const share = Math.exp((this.#fadedAtMs - nowMs) / minuteMs)
+    this.#fadedAtMs = nowMs
+    this.lately.requests *= share
+    this.lately.bytes *= share
+    this.lately.refused *= share
+  }
+}
+
+export interface QuotasParts {
+  readonly gate: { readonly clients: ReadonlyMap<PeerId, { readonly terms: TicketTerms }> }
+  ring(): { owners(partition: number): readonly PeerId[] }
+}
+
+/** It is given the time, because a gateway asks between the steps of the protocol. */
+export class Quotas {
+  readonly #parts: QuotasParts
+  readonly #accounts = new RecentMap<PeerId, Account>(clientsMax + forwardedClientsMax)
+
+  constructor(parts: QuotasParts) {
+    this.#parts = parts
+  }
+
+  /** Counts a request. False if it is past the client's limits. A gateway also gives the size of the frame. */
+  takes(client: PeerId, request: ClientRequest, nowMs: number, frameBytes = 0): boolean {
+    const terms = this.#parts.gate.clients.get(client)?.terms
+    if (terms === undefined) return false
+    const { requestsPerSecond, writtenBytesPerSecond } = limitsOf(terms)
+    const account = this.#accountOf(client)
+    const bytes = writtenBytesOf(request)
+    const requests = this.#weightOf(request) + Math.floor(Math.max(frameBytes - bytes, 0) / requestBytes)
+    account.fade(nowMs)
+    account.lately.requests += requests
+    if (
+      account.requests.waitMs(nowMs, requestsPerSecond) > 0 ||
+      (bytes > 0 && account.writtenBytes.waitMs(nowMs, writtenBytesPerSecond) > 0)
+    ) {
+      account.lately.refused += requests
+      return false
+    }
+    account.requests.use(requests)
+    account.writtenBytes.use(bytes)
+    account.lately.bytes += bytes
+    return true
+  }
+
+  /** Counts a forwarded frame that is no request. Hellos, pings and new tickets must pass also while a client is past its limits. */
+  takesUpkeep(client: PeerId, nowMs: number, frameBytes: number): boolean {
+    const { upkeep } = this.#accountOf(client)
+    if (upkeep.waitMs(nowMs, upkeepPerSecondMax) > 0) return false
+    upkeep.use(1 + frameBytes / requestBytes)
+    return true
+  }
+
+  /** What each client has asked for in about a minute. */
+  rates(nowMs: number): readonly ClientStats[] {
+    return [...this.#accounts.entries()].map(([peer, account]) => {
+      account.fade(nowMs)
+      const { requests, bytes, refused } = account.lately
+      return { peer, requests: Math.round(requests), bytes: Math.round(bytes), refused: Math.round(refused) }
+    })
+  }
+
+  /** A read goes to every owner, and counts once. */
+  #weightOf(request: ClientRequest): number {
+    if (request.type === 'handoff') return request.entries.length
+    const isRead = request.type === 'fetch-range' || (request.type === 'fetch' && request.waitMs === 0)
+    return isRead ? 1 / Math.max(this.#parts.ring().owners(0).length, 1) : 1
+  }
+
+  #accountOf(client: PeerId): Account {
+    const known = this.#accounts.get(client)
+    if (known !== undefined) return known
+    const account = new Account()
+    this.#accounts.set(client, account)
+    return account
+  }
+}
+
+function writtenBytesOf(request: ClientRequest): number {
+  if (request.type === 'forward-put') return request.key.length + (request.value?.length ?? 0)
+  return request.type === 'handoff' ? request.entries.reduce((sum, { key, record }) => sum + key.length + bytesAtHand(record), 0) : 0
+}

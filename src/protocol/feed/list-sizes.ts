@@ -1,0 +1,60 @@
+/**
+ * Holds a client to the number of items that its grant allows a list. The feed's tally has counted them already.
+ *
+ * Each owner judges by its own copy. So writers who add items at different owners at the same time may pass the bound together.
+ */
+import { toMapKey } from '../../core/bytes.ts'
+import { Counts } from '../../core/counts.ts'
+import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
+import { isDeleted } from '../../core/versions/record.ts'
+import type { ListPlace } from '../access/client-writes.ts'
+import { Machine } from '../machine/io.ts'
+import type { Task } from '../machine/task.ts'
+import { partitionOfList } from '../partition/routing.ts'
+import type { Replica } from '../replica/replica.ts'
+import type { ListLogs } from './list-logs.ts'
+import { servesFeed, type StandingParts } from './standing.ts'
+
+export interface ListSizesParts extends StandingParts {
+  readonly logs: ListLogs
+  readonly replica: Replica
+}
+
+export class ListSizes extends Machine<ListSizesParts> {
+  /** For each list, the new items that are being written. The tally has them only once they are durable. */
+  readonly #coming = new Map<string, Counts<string>>()
+
+  /** A write of this key has ended, so the tally has it or never will. */
+  written(key: Uint8Array): void {
+    if (this.#coming.size > 0) this.#release(key, Number.POSITIVE_INFINITY)
+  }
+
+  /** Takes a place in its list for an item that is about to be written. An item that has a value keeps its place. */
+  *reserve(key: Uint8Array, itemsMax: number): Task<ListPlace> {
+    const { routing, logs, replica } = this.parts
+    const prefix = prefixOf(key)
+    // A fallback cannot count the list. The device keeps its write, and tries again.
+    if (!servesFeed(this.parts, partitionOfList(routing.ring(), prefix))) return 'overloaded'
+    const log = yield* logs.open(prefix)
+    const tally = log?.tally
+    const row = yield* replica.load(key)
+    if (log === undefined || tally === undefined || log.tally !== tally || row === 'failed') return 'overloaded'
+    if (row !== undefined && !isDeleted(row.record)) return { release: () => undefined }
+    const [item, coming] = [toMapKey(key), this.#coming.get(log.name) ?? new Counts<string>()]
+    if (!coming.has(item) && tally.itemsWithValue + coming.size >= itemsMax) return 'list-full'
+    coming.add(item, 1)
+    this.#coming.set(log.name, coming)
+    return { release: () => this.#release(key, 1) }
+  }
+
+  #release(key: Uint8Array, writes: number): void {
+    const list = toMapKey(prefixOf(key))
+    const coming = this.#coming.get(list)
+    coming?.add(toMapKey(key), -writes)
+    if (coming?.size === 0) this.#coming.delete(list)
+  }
+}
+
+function prefixOf(key: Uint8Array): Uint8Array {
+  return listPrefix(partsOf(key)?.[0] ?? new Uint8Array())
+}

@@ -1,0 +1,21 @@
+/** Ranks clients by what they ask of the servers. */
+import type { PeerId } from '../../core/identifiers.ts'
+import { requestBytes } from '../access/quotas.ts'
+import type { ClientStats } from '../wire/messages.ts'
+
+/** A gateway counts what it forwards, and so does the member that serves it. So of each client's figures the highest counts. */
+export function heaviest(all: readonly ClientStats[], limit: number): readonly ClientStats[] {
+  const byPeer = new Map<PeerId, ClientStats>()
+  for (const stats of all) {
+    const highest = (name: 'requests' | 'bytes' | 'refused'): number => Math.max(stats[name], byPeer.get(stats.peer)?.[name] ?? 0)
+    byPeer.set(stats.peer, { peer: stats.peer, requests: highest('requests'), bytes: highest('bytes'), refused: highest('refused') })
+  }
+  return [...byPeer.values()]
+    .filter(({ requests }) => requests > 0)
+    .sort((a, b) => weightOf(b) - weightOf(a))
+    .slice(0, limit)
+}
+
+function weightOf({ requests, bytes }: ClientStats): number {
+  return requests + bytes / requestBytes
+}
