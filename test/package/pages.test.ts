@@ -65,7 +65,7 @@ describe('links', () => {
   test.each([
     ['the tutorial', 'Tutorial', /^# Tutorial/],
     ['what ERR_NOT_KNOWN_YET means', 'Errors', /^### ERR_NOT_KNOWN_YET\n\n.+\n\n\*\*Remedy/m],
-    ['how many grants a ticket holds', 'Limits', /^\| `grantsMax` \| \d+ \|/m],
+    ['how many grants a ticket holds', 'Limits', /^\| `grantsMax` \| [\d,]+ \|/m],
     ['how to replace a dead server', 'Recovery', /^## Replacing a dead server/m],
     ['how fast it is', 'Performance', /^\| puts a second \| \d/m],
     ['where a new test goes', 'Contributing', /^## Where a new test goes/m]

@@ -171,7 +171,7 @@ export function readTicket(bytes: Uint8Array): { readonly terms: TicketTerms; re
   let role = 0
   let expiresMs = 0
   let issuedMs = 0
-  let limits: Partial<Limits> | undefined
+  const limits: Partial<Record<keyof Limits, number>> = {}
   const grants: Grant[] = []
   const signatures: Uint8Array[] = []
   for (let field = reader.field([GRANTS, SIGNATURES]); field !== 0; field = reader.field([GRANTS, SIGNATURES])) {
@@ -181,14 +181,14 @@ export function readTicket(bytes: Uint8Array): { readonly terms: TicketTerms; re
     else if (field === 3) expiresMs = reader.uint()
     else if (field === 4) issuedMs = reader.uint()
     else if (field === SIGNATURES) append(signatures, reader.bytes(signatureBytesMax), clusterKeysMax)
-    else if (limit !== undefined) limits = { ...limits, [limit]: reader.uint() }
+    else if (limit !== undefined) limits[limit] = reader.uint()
     else reader.unknown(field)
   }
   const named = roles[role - 1]
   if (named === undefined) throw new StoreError('ERR_WIRE_MALFORMED', 'A ticket names no role.')
   if (named !== 'client' && bytes.length > memberTicketBytesMax)
     throw new StoreError('ERR_WIRE_MALFORMED', 'The ticket of a member is too long.')
-  return { terms: { role: named, grants, expiresMs, issuedMs, ...(limits && { limits }) }, signatures }
+  return { terms: { role: named, grants, expiresMs, issuedMs, ...(Object.keys(limits).length > 0 && { limits }) }, signatures }
 }
 
 function readGrant(reader: Reader): Grant {
