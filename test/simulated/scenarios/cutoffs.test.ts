@@ -137,7 +137,10 @@ test('only an operator ends tickets, and only those of clients', async () => {
   }))
   await cluster.raw(ben, cyd, { type: 'cutoffs', notes, digests: new Uint8Array(), isAnswer: false })
   await cluster.ask(ada, peer => peer.expireTickets(server))
-  await cluster.restart(server)
+  // A restart would give the server a new ticket. A new connection shows the one that it has.
+  cluster.partition([server], [ada, ben, cyd, client])
+  await cluster.run(30_000)
+  cluster.heal()
   await cluster.run(10_000)
   expect(admitting(cluster, client)).toEqual([ada, ben, cyd, server])
   expect(cluster.inside(cyd).gate.members.has(server)).toBe(true)
