@@ -50,6 +50,9 @@ export function isLasting(error: unknown): boolean {
 /** Concurrent tries with the long timeout: peers that are switched off must not hold up the dials to others. */
 const patientDialsMax = 2
 
+/** After a list of peers that came within `listMs`, this many failed attempts in a row go without the try with the long timeout. */
+const hasty = { listMs: 3000, attempts: 5 } as const
+
 class NoAnswerError extends Error {}
 
 export class Dialler {
@@ -120,7 +123,12 @@ export class Dialler {
     const barrier = server === undefined ? undefined : this.#barrier(server, true)
     try {
       if (barrier !== undefined) throw new Error(barrier.message)
-      list = await fetchPeerList(url, signal, this.#needs.options.clock)
+      const { clock } = this.#needs.options
+      const askedMs = clock.monotonicMs()
+      list = await fetchPeerList(url, signal, clock)
+      // The link is not slow if the list came soon. A WebSocket that gets no answer then more likely went to an edge peer that hangs,
+      // and a balancer gives the next one to another.
+      const isHasty = clock.monotonicMs() - askedMs < hasty.listMs && (failures ?? 0) < hasty.attempts
       const { addresses, webSocket } = list
       if (webSocket !== undefined) this.webSocketPaths.set(webSocket.origin, webSocket.path)
       this.#listed.set(url, addresses)
@@ -131,7 +139,7 @@ export class Dialler {
       const toAny = addresses.map(address =>
         address.startsWith(`${place}/p2p/`) && !address.endsWith(this.#needs.self) ? (place ?? address) : address
       )
-      const peer = await this.dial(undefined, toAny, present, signal, failures)
+      const peer = await this.dial(undefined, toAny, present, signal, isHasty ? undefined : failures)
       this.entrances.answered(url)
       this.obstacles.set(url, undefined)
       return peer
