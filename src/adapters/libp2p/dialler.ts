@@ -51,7 +51,7 @@ export function isLasting(error: unknown): boolean {
 const patientDialsMax = 2
 
 /** After a list of peers that came within `listMs`, this many failed attempts in a row go without the try with the long timeout. */
-const hasty = { listMs: 3000, attempts: 5 } as const
+const hasty = { listMs: 3000, attempts: 3 } as const
 
 class NoAnswerError extends Error {}
 

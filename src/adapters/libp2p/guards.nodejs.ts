@@ -64,6 +64,7 @@ export function guardedWebSockets(factory: TransportFactory, entrance: Entrance)
     }
     listener.server.on('connection', socket => strangers.set(socket, watch(socket, entrance, clientOf)))
     guardUpgrades(listener, entrance, (request, socket, head) => {
+      if (listReaders.has(socket)) return socket.destroy().destroyed
       const isPassedOn = tunnels.takes(request, socket, head)
       if (isPassedOn) strangers.get(socket)?.left()
       return isPassedOn
@@ -84,6 +85,18 @@ function withListeners(factory: TransportFactory, guard: (listener: Listener) =>
   }
 }
 
+/**
+ * Sockets that began by asking for the list of peers. That needs no cryptography, so they wait for no turn and may not become WebSockets.
+ * Every client asks before it reconnects, and a crowd would otherwise come back no faster than strangers may make handshakes.
+ */
+const listReaders = new WeakSet<Duplex>()
+
+function asksForList(firstBytes: Uint8Array): boolean {
+  const [method, path] = Buffer.from(firstBytes.subarray(0, 1024)).toString('latin1').split(' ', 2)
+  return method === 'GET' && path?.endsWith(peerListPath) === true
+}
+
+/** Only the port for WebSockets has a `clientOf`. */
 function watch(socket: Socket, entrance: Entrance, clientOf?: ClientOf): Stranger {
   const host = hostText(socket.remoteAddress ?? '')
   const stranger = entrance.came(host, socket.remotePort ?? 0, () => socket.destroy())
@@ -103,7 +116,11 @@ function watch(socket: Socket, entrance: Entrance, clientOf?: ClientOf): Strange
     // The client hung up before its turn.
     if (part === null) return socket.destroy().readable
     stranger.sent(part.length)
-    if (early.push(part) === 1) stranger.speaks(listen, clientOf?.(host, part))
+    if (early.push(part) > 1) return true
+    if (clientOf !== undefined && asksForList(part)) {
+      listReaders.add(socket)
+      listen()
+    } else stranger.speaks(listen, clientOf?.(host, part))
     return true
   }
   return stranger

@@ -4,7 +4,9 @@ import { createServer as createHttpsServer } from 'node:https'
 import { connect, createServer, type AddressInfo, type Server } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { certificateOf } from '../../../src/adapters/libp2p/certificate.nodejs.ts'
+import { handshakesAtOnceMax } from '../../../src/core/limits.ts'
 import { createPeer, createSecret, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import { quietHandlers, testClock, testNetwork } from '../../setup/network-peers.ts'
 import { eventually } from '../../setup/until.ts'
 
 const secret = createSecret()
@@ -90,4 +92,27 @@ test('the id of a former peer in announce is replaced, with a warning', async ()
 
 test.each(['localhost', '10.0.0.0/33', '10.1', '010.0.0.1', '::1/129', ':::', '1.2.3.4/'])('the proxy %s is refused', async proxy => {
   await expect(start({ proxies: ['::1', '10.0.0.0/8', proxy] })).rejects.toThrow('proxies takes IP addresses')
+})
+
+test('a crowd that reads the list of peers uses up no handshakes, and no WebSocket gets past the turns in that way', async () => {
+  // No turn is ever earned on a clock that stands still.
+  const network = testNetwork({ clock: { ...testClock, monotonicMs: () => 1_000_000 } })
+  onTestFinished(() => network.stop())
+  await network.start(quietHandlers)
+  const place = `127.0.0.1:${/tcp\/(\d+)/.exec(network.addresses()[0] ?? '')?.[1]}`
+  for (let reads = 0; reads < 2 * handshakesAtOnceMax; reads++)
+    expect(await (await fetch(`http://${place}/mesh/dynamesh.json`)).text()).toContain(network.peerId)
+  const outcomeAt = (path: string): Promise<string> => {
+    const socket = new WebSocket(`ws://${place}${path}`)
+    onTestFinished(() => socket.close())
+    return Promise.race(
+      ['open', 'error'].map(name =>
+        once(socket, name).then(
+          () => name,
+          () => 'error'
+        )
+      )
+    )
+  }
+  expect([await outcomeAt('/mesh/dynamesh.json'), await outcomeAt('/mesh/')]).toEqual(['error', 'open'])
 })
