@@ -18,7 +18,7 @@ import { cluster, startEdges, startNginx, type Edge } from '../setup/balanced-ed
 import { ensurePrograms } from '../setup/debian.ts'
 import { projectFolder } from '../setup/project.ts'
 import { printTable } from '../setup/table.ts'
-import { Crowd } from './capacity/crowd.ts'
+import { Crowd, type Report } from './capacity/crowd.ts'
 
 const { values: options } = parseArgs({
   options: {
@@ -54,9 +54,11 @@ async function measure(size: number): Promise<Readonly<Record<string, number>>> 
   const [port = 0] = await freePorts('127.0.0.1', 1)
   const proxy = await startNginx({ folder, host: 'localhost', port, edges })
   const crowd = new Crowd({ key, cluster, join: `https://localhost:${port}/mesh`, count, clientsOfList, roundMs }, proxy.certificateFile)
-  const step = async <Result>(name: string, work: Promise<Result>): Promise<Result> => {
-    const beginMs = performance.now()
-    return work.finally(() => console.error(`${size} edge peers: ${name} took ${((performance.now() - beginMs) / 1000).toFixed(0)} s`))
+  const step = async (name: string, work: Promise<Report>): Promise<Report> => {
+    const [beginMs, report] = [performance.now(), await work]
+    const seconds = (performance.now() - beginMs) / 1000
+    console.error(`${size} edge peers: ${name} took ${seconds.toFixed(0)} s, and the clients ${report.cpuSeconds.toFixed(1)} s of CPU time`)
+    return report
   }
   try {
     const idle = await memoryOf(edges)
@@ -66,7 +68,10 @@ async function measure(size: number): Promise<Readonly<Record<string, number>>> 
     const cpuSeconds = (await cpuSecondsOf(edges)) - cpuBefore
     const clients = (await Promise.all(edges.map(edge => edge.process.status()))).map(({ connections }) => connections.length - size + 1)
     const busy = await memoryOf(edges)
-    const backMs = await step('the restart', restart(edges, crowd))
+    await crowd.order({ to: 'note', gateway: edges[0]?.process.peerId ?? '' })
+    const killedAtMs = Date.now()
+    const back = await step('the restart', restart(edges, crowd))
+    const backMs = back.backAtMs.map(atMs => atMs - killedAtMs).toSorted((a, b) => a - b)
     const { errors } = await step('the last round', crowd.order({ to: 'edit' }))
     for (const text of new Set([...errors, ...edges.flatMap(edge => edge.process.complaints)])) console.error(text)
     return {
@@ -79,6 +84,7 @@ async function measure(size: number): Promise<Readonly<Record<string, number>>> 
       'clients of the edge peer that restarts': backMs.length,
       'half of them are back after, s': (backMs[Math.floor(backMs.length / 2)] ?? 0) / 1000,
       'all are back after, s': (backMs.at(-1) ?? 0) / 1000,
+      'CPU time of the clients meanwhile, s': back.cpuSeconds,
       'calls that failed': errors.length
     }
   } finally {
@@ -88,13 +94,10 @@ async function measure(size: number): Promise<Readonly<Record<string, number>>> 
   }
 }
 
-/** The time from the kill until each client of that edge peer is back, in ascending order. */
-async function restart([edge]: readonly Edge[], crowd: Crowd): Promise<readonly number[]> {
-  await crowd.order({ to: 'note', gateway: edge?.process.peerId ?? '' })
-  const killedAtMs = Date.now()
+async function restart([edge]: readonly Edge[], crowd: Crowd): Promise<Report> {
   await edge?.process.kill()
-  const [{ backAtMs }] = await Promise.all([crowd.order({ to: 'come back' }), edge?.process.start()])
-  return backAtMs.map(atMs => atMs - killedAtMs).toSorted((a, b) => a - b)
+  const [report] = await Promise.all([crowd.order({ to: 'come back' }), edge?.process.start()])
+  return report
 }
 
 async function memoryOf(edges: readonly Edge[]): Promise<{ readonly heapBytes: number; readonly residentBytes: number }> {

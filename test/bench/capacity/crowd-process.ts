@@ -1,8 +1,9 @@
 /** A process with many clients. Each is a whole peer with its own key, ticket and WebSocket, and watches and edits a list. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs.ts'
-import { authorityOf, createPeer, issueTicket, json, type Peer } from '../../../src/entry/nodejs.ts'
+import { authorityOf, issueTicket, json, type Peer } from '../../../src/entry/nodejs.ts'
 import type { CrowdSettings, Order, Report } from './crowd.ts'
+import { startClient } from './shared-platform.ts'
 
 interface Client {
   readonly peer: Peer
@@ -14,6 +15,7 @@ interface Client {
 const startsAtOnce = 8
 const settings = JSON.parse(process.env['CROWD'] ?? '') as CrowdSettings
 const { key, cluster, join, first, count, clientsOfList, roundMs } = settings
+const authority = authorityOf(key)
 const clients: Client[] = []
 /** Each edit writes this, so that a watch tells new edits from old ones. */
 let round = 0
@@ -31,7 +33,7 @@ async function start(number: number): Promise<Client> {
   const group = String(Math.floor(number / clientsOfList))
   const grants = [{ prefix: `board:${group}`, read: true, write: true }]
   const ticket = ({ peerId }: { readonly peerId: string }): string => issueTicket(key, { cluster, peerId, grants })
-  const peer = await createPeer({ cluster, authority: authorityOf(key), ticket, join, storage: 'memory', listen: [], durable: false })
+  const peer = await startClient({ cluster, authority, ticket, join, storage: 'memory', listen: [], durable: false })
   const board = peer.collection('board', { codec: json<{ round: number; text: string }>(), merge: 'last-write-wins' }).in(group)
   const live = board.live()
   live.subscribe(() => {})
@@ -84,10 +86,13 @@ async function comeBack(client: Client): Promise<number> {
 }
 
 async function obey(order: Order): Promise<Report> {
+  const before = process.cpuUsage()
   if (order.to === 'start') await startAll()
   if (order.to === 'edit') await editRound()
   if (order.to === 'note') lost = clients.filter(({ peer }) => peer.status().connections[0]?.peer === order.gateway)
-  return { errors, backAtMs: order.to === 'come back' ? await Promise.all(lost.map(comeBack)) : [] }
+  const backAtMs = order.to === 'come back' ? await Promise.all(lost.map(comeBack)) : []
+  const { user, system } = process.cpuUsage(before)
+  return { errors, backAtMs, cpuSeconds: (user + system) / 1e6 }
 }
 
 process.on('message', (order: Order) => void obey(order).then(report => process.send?.(report)))

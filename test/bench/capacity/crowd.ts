@@ -21,6 +21,8 @@ export interface Report {
   /** Of all calls so far. */
   readonly errors: readonly string[]
   readonly backAtMs: readonly number[]
+  /** What the order has cost the clients themselves. */
+  readonly cpuSeconds: number
 }
 
 const listsOfProcessMax = 250
@@ -44,7 +46,11 @@ export class Crowd {
 
   async order(order: Order): Promise<Report> {
     const reports = await Promise.all(this.#children.map(child => ask(child, order)))
-    return { errors: reports.flatMap(({ errors }) => errors), backAtMs: reports.flatMap(({ backAtMs }) => backAtMs) }
+    return {
+      errors: reports.flatMap(({ errors }) => errors),
+      backAtMs: reports.flatMap(({ backAtMs }) => backAtMs),
+      cpuSeconds: reports.reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0)
+    }
   }
 
   end(): void {

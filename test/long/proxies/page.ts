@@ -1,5 +1,5 @@
 /** The page of `npm run long -- proxies`. It counts in some lists and watches them, and notes what its security policy blocks. */
-import { counter, createPeer, type Peer, type PeerOptions } from '../../../src/entry/browser.ts'
+import { counter, createPeer, type Peer, type PeerOptions, type StoreError } from '../../../src/entry/browser.ts'
 
 export interface Visit {
   readonly peer: Peer
@@ -15,7 +15,12 @@ export interface Visit {
   rest(): Promise<void>
 }
 
+/** What has become of the calls of a greedy client: `served`, or the code of the error. */
+export type Outcomes = Record<string, number>
+
 export interface ShopPage {
+  /** Reads and writes `perSecond` times a second, for as long as the page is open. */
+  flood(options: PeerOptions, perSecond: number): Promise<Outcomes>
   visit(options: PeerOptions): Promise<Visit>
   /** Given by the test, in place of the site's route. */
   ticketOf(peerId: string): Promise<string>
@@ -26,8 +31,27 @@ const lists = 8
 const blocked: string[] = []
 addEventListener('securitypolicyviolation', event => blocked.push(`${event.violatedDirective} ${event.blockedURI}`))
 
+const start = (options: PeerOptions): Promise<Peer> =>
+  createPeer({ ...options, ticket: ({ peerId }) => (globalThis as unknown as ShopPage).ticketOf(peerId) })
+
+async function flood(options: PeerOptions, perSecond: number): Promise<Outcomes> {
+  const peer = await start(options)
+  const outcomes: Outcomes = {}
+  const note = (outcome: string): void => void (outcomes[outcome] = (outcomes[outcome] ?? 0) + 1)
+  let calls = 0
+  setInterval(() => {
+    const key = ['greed', String(calls++)] as const
+    const call = calls % 2 === 0 ? peer.get(key, { r: 2 }) : peer.put(key, null, 'x', { w: 2 })
+    call.then(
+      () => note('served'),
+      (error: unknown) => note((error as StoreError).code)
+    )
+  }, 1000 / perSecond)
+  return outcomes
+}
+
 async function visit(options: PeerOptions): Promise<Visit> {
-  const peer = await createPeer({ ...options, ticket: ({ peerId }) => (globalThis as unknown as ShopPage).ticketOf(peerId) })
+  const peer = await start(options)
   const counts = Array.from({ length: lists }, (_, list) => peer.collection('count', { of: counter() }).in(String(list)))
   const lives = counts.map(count => count.live())
   for (const live of lives) live.subscribe(() => {})
@@ -53,4 +77,4 @@ async function visit(options: PeerOptions): Promise<Visit> {
   }
 }
 
-Object.assign(globalThis, { visit })
+Object.assign(globalThis, { visit, flood })

@@ -75,19 +75,41 @@ async function play({ name, proxy: start, check }: Case): Promise<void> {
 }
 
 /** A page on a device of its own. */
-async function open({ port }: Site, terms: Partial<TicketOptions>, path = '/mesh'): Promise<Visitor> {
+async function openPage({ port }: Site, terms: Partial<TicketOptions>, path = '/mesh') {
   const page = await browser.newPage({ ignoreHTTPSErrors: true })
   await page.exposeFunction('ticketOf', (peerId: string) => issueTicket(key, { cluster, peerId, ...terms }))
   // Caddy listens a moment before it has its certificate.
   await poll('the page', () => page.goto(`https://${host}:${port}/`).then(Boolean, () => false))
   assert.match((await page.evaluate(async () => (await fetch('/')).headers.get('content-security-policy'))) ?? '', /^default-src 'self'/)
   const options = { cluster, authority: authorityOf(key), storage: 'shop', settleMs: 0, join: `https://${host}:${port}${path}` }
+  return { page, options }
+}
+
+async function open(site: Site, terms: Partial<TicketOptions>, path?: string): Promise<Visitor> {
+  const { page, options } = await openPage(site, terms, path)
   return page.evaluateHandle(given => (globalThis as unknown as ShopPage).visit(given), options)
 }
 
-/** Two clients edit all the time, while each edge peer is killed and started again, and then the gateway of one hangs. */
+/** Starts a client that runs at ten times its quota. The function that it returns checks that the client was held to it. */
+async function startGreedy(site: Site): Promise<() => Promise<void>> {
+  const requestsPerSecond = 5
+  const { page, options } = await openPage(site, { grants: [{ prefix: 'greed', read: true, write: true }], limits: { requestsPerSecond } })
+  const beginMs = performance.now()
+  const flood = [options, 10 * requestsPerSecond] as const
+  const outcomes = await page.evaluateHandle(given => (globalThis as unknown as ShopPage).flood(...given), flood)
+  return async () => {
+    const [seen, seconds] = [await outcomes.jsonValue(), (performance.now() - beginMs) / 1000]
+    console.log(`  a client with a quota of ${requestsPerSecond} a second got in ${seconds.toFixed(0)} s: ${JSON.stringify(seen)}`)
+    const { served = 0, ERR_OVERLOADED: refused = 0 } = seen
+    // Each restart gives it a new burst.
+    assert.ok(served > 0 && served < 2 * requestsPerSecond * seconds && refused > served, 'it was not held to its quota')
+  }
+}
+
+/** Two clients edit all the time, while each edge peer is killed and started again, and then the gateway of one hangs. A third floods. */
 async function clientsGoOn(site: Site): Promise<void> {
   const pages = [await open(site, asClient), await open(site, asClient)] as const
+  const checkGreedy = await startGreedy(site)
   for (const page of pages) await page.evaluate(visit => visit.work())
   console.log(`  all are up: ${await seeEachOther(pages)}`)
   for (const left = site.edges.map(edge => edge.process); left.length > 0;) {
@@ -106,6 +128,7 @@ async function clientsGoOn(site: Site): Promise<void> {
   hanging.pause()
   console.log(`  ${hanging.name}, a gateway, hangs: ${await seeEachOther(pages).finally(() => hanging.resume())}`)
   await countedOnce(site, pages)
+  await checkGreedy()
   for (const page of pages) {
     const connections = await connectionsOf(page)
     assert.ok(connections.length <= 2, `a client has ${connections.length} connections`)
@@ -165,7 +188,8 @@ async function countedOnce(site: Site, pages: readonly Visitor[]): Promise<void>
   const made = await madeBy(pages)
   for (const page of pages) await poll('the outbox', () => page.evaluate(({ peer }) => peer.sync().snapshot() === 'on the server'))
   for (const page of [...pages, await open(site, asClient)]) {
-    await poll(`${made} edits`, async () => (await page.evaluate(visit => visit.shown())) >= made)
+    // If they never come, the assertion says what the page has instead.
+    await poll(`${made} edits`, () => page.evaluate((visit, all) => visit.shown() + visit.errors.length >= all, made)).catch(() => {})
     const seen = await page.evaluate(visit => ({ shown: visit.shown(), errors: visit.errors, blocked: visit.blocked }))
     assert.deepEqual(seen, { shown: made, errors: [], blocked: [] })
   }

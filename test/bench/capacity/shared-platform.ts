@@ -1,0 +1,29 @@
+/**
+ * Starts clients that cost their process less than `createPeer` would. They share the results of two pure functions: the ring, and the
+ * check of a signature. What they send, and so what they cost the edge peers, is the same.
+ */
+import { nodejsPlatform, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import { readMessage } from '../../../src/protocol/wire/messages.ts'
+import { sharedWork } from '../../../src/simulation/cluster/shared-work.ts'
+import { PublicPeer } from '../../../src/store/peer.ts'
+import type { Platform } from '../../../src/store/runtime/platform.ts'
+import { startPeer } from '../../../src/store/service/start.ts'
+
+const plain = nodejsPlatform()
+const verdicts = new Map<string, boolean>()
+const platform: Platform = {
+  ...plain,
+  verifier: {
+    verify: (peer, bytes, signature) => {
+      const name = peer + Buffer.concat([signature, bytes]).toString('latin1')
+      const isGood = verdicts.get(name) ?? plain.verifier.verify(peer, bytes, signature)
+      verdicts.set(name, isGood)
+      return isGood
+    }
+  },
+  inspection: { ringOf: sharedWork().ringOf, readMessage, starts: () => {}, performs: () => true, hides: () => false, threw: console.error }
+}
+
+export async function startClient(options: PeerOptions): Promise<Peer> {
+  return new PublicPeer(await startPeer(platform, options))
+}
