@@ -1,7 +1,7 @@
 /**
  * What the same clients cost each edge peer, with 3 and with 6 of them behind one nginx with TLS. Twice the servers should halve it.
  *
- *     npm run bench -- capacity [--clients 300] [--edges 3,6] [--seconds 30]
+ *     npm run bench -- capacity [--clients 300] [--edges 3,6] [--seconds 15]
  *
  * Five clients share a list. Each watches it, and edits it once in a round of `--seconds`. Memory is what an edge peer has more than before
  * the clients came, and CPU time is that of one round. Then an edge peer is killed and started again, and each of its clients is timed
@@ -24,12 +24,14 @@ const { values: options } = parseArgs({
   options: {
     clients: { type: 'string', default: '300' },
     edges: { type: 'string', default: '3,6' },
-    seconds: { type: 'string', default: '30' },
+    seconds: { type: 'string' },
     install: { type: 'boolean' }
   }
 })
 const clientsOfList = 5
-const [count, roundMs] = [Math.ceil(Number(options.clients) / clientsOfList) * clientsOfList, Number(options.seconds) * 1000]
+const count = Math.ceil(Number(options.clients) / clientsOfList) * clientsOfList
+/** Two cores carry the clients and the edge peers through about 50 edits a second with room to spare. */
+const roundMs = Number(options.seconds ?? Math.max(15, count / 50)) * 1000
 const sizes = options.edges.split(',').map(Number)
 if (![count, roundMs].every(each => each > 0) || !sizes.every(size => size >= 3))
   throw new Error('--clients and --seconds take a positive number, and --edges takes numbers from 3 on, as in 3,6.')

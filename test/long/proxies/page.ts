@@ -10,6 +10,7 @@ export interface Visit {
   readonly made: number
   /** The sum of the counters that the watches show. */
   shown(): number
+  hasAllLists(): boolean
   /** Edits five times a second, until `rest`. */
   work(): void
   rest(): Promise<void>
@@ -56,10 +57,13 @@ async function visit(options: PeerOptions): Promise<Visit> {
   const lives = counts.map(count => count.live())
   for (const live of lives) live.subscribe(() => {})
   const errors: string[] = []
-  let [made, isWorking, working] = [0, false, Promise.resolve()]
+  const resting = new AbortController()
+  let [made, working] = [0, Promise.resolve()]
   const work = async (): Promise<void> => {
-    for (isWorking = true; isWorking; await new Promise(resolve => setTimeout(resolve, 200)))
+    while (!resting.signal.aborted) {
       await counts[made++ % lists]?.update('n', (n = 0) => n + 1).catch((error: unknown) => errors.push(String(error)))
+      await new Promise(resolve => setTimeout(resolve, 200))
+    }
   }
   return {
     peer,
@@ -69,9 +73,10 @@ async function visit(options: PeerOptions): Promise<Visit> {
       return made
     },
     shown: () => lives.reduce((sum, live) => sum + (live.snapshot().entries[0]?.value ?? 0), 0),
+    hasAllLists: () => lives.every(live => live.snapshot().entries.length > 0),
     work: () => void (working = work()),
     rest: () => {
-      isWorking = false
+      resting.abort()
       return working
     }
   }

@@ -63,10 +63,18 @@ async function play({ name, proxy: start, check }: Case): Promise<void> {
   const site = { folder, host, port, edges }
   const proxy = await start(site)
   const isRight = await check(site)
-    .then(() => assert.deepEqual(edges.map(({ process }) => process.complaints).flat(), []))
+    .then(() =>
+      assert.deepEqual(
+        edges.flatMap(({ process }) => process.complaints),
+        []
+      )
+    )
     .then(
       () => true,
-      (error: unknown) => void console.log(`  FAILED: ${String(error)}\n  The logs are in ${folder}.`)
+      (error: unknown) => {
+        console.log(`  FAILED: ${String(error)}\n  The logs are in ${folder}.`)
+        return false
+      }
     )
   await Promise.all(browser.contexts().map(context => context.close()))
   await Promise.all([proxy.stop(), ...edges.map(({ process }) => process.end())])
@@ -151,6 +159,8 @@ async function membersMeet(site: Site): Promise<void> {
   await reachAll()
   for (const page of pages) await page.evaluate(visit => visit.work())
   console.log(`  each page reaches all edge peers and the other page: ${await seeEachOther(pages)}`)
+  // Without a server, a device can edit only what it has read.
+  for (const page of pages) await poll('an edit in every list', () => page.evaluate(visit => visit.hasAllLists()))
   for (const { process } of site.edges) await process.kill()
   for (const { process } of site.edges) await process.start()
   await reachAll()
@@ -189,7 +199,7 @@ async function countedOnce(site: Site, pages: readonly Visitor[]): Promise<void>
   for (const page of pages) await poll('the outbox', () => page.evaluate(({ peer }) => peer.sync().snapshot() === 'on the server'))
   for (const page of [...pages, await open(site, asClient)]) {
     // If they never come, the assertion says what the page has instead.
-    await poll(`${made} edits`, () => page.evaluate((visit, all) => visit.shown() + visit.errors.length >= all, made)).catch(() => {})
+    await poll(`${made} edits`, () => page.evaluate((visit, all) => visit.shown() >= all || visit.errors.length > 0, made)).catch(() => {})
     const seen = await page.evaluate(visit => ({ shown: visit.shown(), errors: visit.errors, blocked: visit.blocked }))
     assert.deepEqual(seen, { shown: made, errors: [], blocked: [] })
   }

@@ -45,7 +45,7 @@ test.each(['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws', ...(hasIPv6 ? ['/i
 
 test('WebRTC connection requests start a bounded number of handshakes, and finished ones free their slots', async () => {
   const made: (() => void)[] = []
-  const listener = { connections: new Map(), incomingConnection: () => new Promise<void>(resolve => made.push(resolve)) }
+  const listener = { listen: () => {}, connections: new Map(), incomingConnection: () => new Promise<void>(resolve => made.push(resolve)) }
   const factory = (() => ({ createListener: () => listener as unknown as Listener })) as unknown as TransportFactory
   const entrance = { came: () => expect.unreachable(), isWelcome: () => true } as unknown as Entrance
   const transport = guardedWebRtc(factory, entrance)({} as never)
