@@ -78,7 +78,7 @@ function unusedError(): StoreError {
   return new StoreError('ERR_ABORTED', 'no component uses this peer any more')
 }
 
-/** A peer without a disk has the only copy of its unsent writes, so it runs until they are sent. */
+/** A peer without a disk has the only copy of its unsent and refused writes, so it runs until they are sent or discarded. */
 async function stopWhenSent(peer: Peer, { storage, join }: NamedPeerOptions, signal: AbortSignal): Promise<void> {
   const sync = peer.sync()
   for (let unusedMs = lingerMs; ; unusedMs += lingerMs) {

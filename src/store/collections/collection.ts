@@ -65,8 +65,7 @@ export class Collections {
       update: this.#updateOf(list, formats),
       delete: async (id, options) => {
         const [key, format] = [entryKey(list, id), formats(id)]
-        if (!isEncrypted(given.of))
-          return editor.showing(key, { staying: () => [] }, options, () => peer.delete(key, null, { ...options, force: true }))
+        if (!isEncrypted(given.of)) return editor.delete(key, options)
         const staying: Expected['staying'] = shown => (format.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : [])
         return editor.showing(key, { staying }, options, () => this.#deleteOpened(key, format, options))
       }

@@ -8,7 +8,7 @@ import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { hybridTime, wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
-import type { PutResult, SiblingInfo } from '../api/requests.ts'
+import type { DeleteResult, PutResult, SiblingInfo, WriteOptions } from '../api/requests.ts'
 import { keyBytes } from '../input/key-input.ts'
 import { checkRequestOptions, type CheckedRequestOptions, type requestOptions } from '../input/options.ts'
 import { Edit, type Edits, type Shown } from '../mirror/edits.ts'
@@ -99,12 +99,22 @@ export class Editor {
     return preparing(this.#link, keyBytes(key), prepare)
   }
 
+  /** Deletes whatever an entry has. One that is fit for an edit is deleted without waiting, or the edits behind it would wait too. */
+  async delete(key: Key, options: WriteOptions | undefined): Promise<DeleteResult> {
+    const [edit, request] = [new Edit(keyBytes(key)), this.#request('delete', { ...options, force: true })]
+    const shown = this.#shown(edit, request)
+    const isMade = shown !== undefined && hasValue(shown) && this.#isFit(edit, shown)
+    return this.showing(key, { staying: () => [] }, options, () =>
+      this.#link.call('delete', request, edit.key, undefined, { ...request, isMade })
+    )
+  }
+
   /** Makes a call whose value does not depend on what is stored, and shows what it is expected to leave. */
   async showing<Result>(key: Key, { staying, value }: Expected, options: unknown, call: () => Promise<Result>): Promise<Result> {
     const edit = new Edit(keyBytes(key))
     const shown = this.#shown(edit, this.#request(value === undefined ? 'delete' : 'put', options))
     // The running peer may not know an entry that shows no value. Its delete then fails, so no later edit is made to the result.
-    const isSure = value !== undefined || shown?.siblings.some(sibling => sibling.value !== undefined) === true
+    const isSure = value !== undefined || (shown !== undefined && hasValue(shown))
     if (shown !== undefined)
       edit.leadsTo([...staying(shown.siblings), ...(value === undefined ? [] : [this.#sibling(value, shown.siblings)])], isSure)
     return this.#edits.during(edit, call)
@@ -169,6 +179,10 @@ export class Editor {
       dot: `${replicaId}:0`
     }
   }
+}
+
+function hasValue({ siblings }: Shown): boolean {
+  return siblings.some(({ value }) => value !== undefined)
 }
 
 /** The result of a change, and the siblings that it saw. */

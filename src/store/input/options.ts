@@ -279,6 +279,8 @@ export interface CheckedRequestOptions {
   readonly timeoutMs: number
   readonly sloppy: boolean
   readonly force: boolean
+  /** True for a delete that the calling tab has made to what it shows. It waits for no owner. */
+  readonly isMade?: boolean
   readonly signal: AbortSignal | undefined
   readonly requestId: RequestId | undefined
   /** 0 for never; `undefined` if the caller did not say. */

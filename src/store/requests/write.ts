@@ -95,7 +95,7 @@ export class Writes {
   /** Deletes what the caller has `seen`. With `isBlind` the caller gave no context. */
   async delete(key: Uint8Array, seen: Seen, isBlind: boolean, request: CheckedRequestOptions, origin = plain): Promise<DeleteResult> {
     // With a context, the read only tells whether there is anything to delete.
-    const read = this.#basis.read(key, request, isBlind || request.force ? 'always' : 'if-online')
+    const read = this.#basis.read(key, request, request.isMade === true ? 'never' : isBlind || request.force ? 'always' : 'if-online')
     const draft = await this.#basis.draft(key, request, read, async ({ record }) => {
       const covered = request.force ? seenOf(record, seen) : seen
       // A retry must not cover what was written since its first attempt, and only the owners' answer can tell a retry.

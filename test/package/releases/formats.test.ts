@@ -47,7 +47,9 @@ async function entriesOf(peer: Peer): Promise<Stored['entries']> {
   for (const stored of writtenOnce)
     for (const id of Object.keys(stored.entries)) {
       const { texts } = await peer.get([collectionOf({ library, peer }, stored).list, id], { r: 1 })
-      entries[`${stored.name} ${id}`] = texts.map((text = '') => text.replaceAll(/"[\da-f]{16}"/g, 'ID').replaceAll(/\d{13}/g, 'TIME'))
+      entries[`${stored.name} ${id}`] = texts.map((text = '') =>
+        text.replaceAll(/"([\da-f]{16}|[\w-]{6}\.[\w-]{12})"/g, 'ID').replaceAll(/\d{13}/g, 'TIME')
+      )
     }
   return entries
 }
