@@ -245,6 +245,7 @@ export class RingPeer implements Routing {
     this.membership.start()
     this.transfer.start()
     this.revocations.start()
+    this.#feedServer.start(this.status === 'up' && this.view.size > 1)
     this.cutoffs.start()
     new AntiEntropy(this).start()
     for (const task of [this.logs.run(), this.index.run(), this.#reaper.run(), scrub(this.io, this.damaged)]) spawn(task)

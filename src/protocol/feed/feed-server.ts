@@ -30,6 +30,7 @@ import type { Replica } from '../replica/replica.ts'
 import type { KeyCopy, ListState, MessageOf, ReplicaStatus } from '../wire/messages.ts'
 import { noListPage } from '../wire/refusals.ts'
 import type { Cursor } from './cursor.ts'
+import { FeedOwners, type FeedOwnersParts } from './feed-owners.ts'
 import type { ListLog, ListLogs } from './list-logs.ts'
 import { minus, plus } from './list-sums.ts'
 import { copiesIn, isLastPage, type ListTally } from './list-tally.ts'
@@ -42,6 +43,8 @@ import { mayLag, servesFeed, type StandingParts } from './standing.ts'
 const requestBytesMax = 64 * 1024
 /** Most readers are a few changes behind. So the first look at the log is short, and so many items are loaded at a time. */
 const fewRows = 32
+/** For so long after a restart, an owner may still lack writes that others keep for it. */
+const freshStartMs = 30_000
 
 /** A state of the list, and the number of the last change in it. */
 interface Place extends ListState {
@@ -68,7 +71,7 @@ interface KeptPage {
   readonly changes: number | undefined
 }
 
-export interface FeedServerParts extends StandingParts {
+export interface FeedServerParts extends StandingParts, Omit<FeedOwnersParts, 'gate'> {
   readonly logs: ListLogs
   readonly livePages: LivePages
   readonly replica: Replica
@@ -84,6 +87,15 @@ export class FeedServer extends Machine<FeedServerParts> {
   readonly #places = new RecentMap<string, Place>(feedPlacesMax)
   /** By list and the item that they begin after. */
   readonly #resetPages = new RecentMap<string, KeptPage>(feedResetPagesMax)
+
+  /** The lists that were compared with another owner after the start. */
+  readonly #compared = new WeakSet<ListLog>()
+  #startedMs = Number.NEGATIVE_INFINITY
+
+  /** `hasRunBefore` is false for a new peer, which serves no feed until it has been given its copies. */
+  start(hasRunBefore: boolean): void {
+    if (hasRunBefore) this.#startedMs = this.nowMs
+  }
 
   follow(from: PeerId, request: Request): void {
     if (request.task === 'end') return this.parts.livePages.release(request.list, from)
@@ -106,6 +118,7 @@ export class FeedServer extends Machine<FeedServerParts> {
     const log = yield* logs.open(request.list)
     const tally = log?.tally
     if (log === undefined || tally === undefined) return 'failed'
+    if (request.task !== 'compare' && this.nowMs < this.#startedMs + freshStartMs) yield* this.#compareOnce(log, tally.sum)
     // These belong together: the log is read only up to the last durable change, and live pages go on from there.
     const present: Place = { sum: tally.sum, atMs: time.at(this.io.now), number: logs.durable }
     const { check } = tally
@@ -125,6 +138,18 @@ export class FeedServer extends Machine<FeedServerParts> {
     else this.#places.set(`${log.name}/${place.sum}`, place)
     const state = { sum: place.sum, atMs: isEnd ? present.atMs : place.atMs }
     return { ...standing, from: start.sum, state, items, last, ...(isEnd && { isEnd, version, check }) }
+  }
+
+  /** What this owner has missed while it was down may still be on its way. A reader must not be told that it has caught up before that. */
+  *#compareOnce(log: ListLog, sum: number): Task {
+    if (this.#compared.has(log)) return
+    const { routing, time } = this.parts
+    const owners = new FeedOwners(this.parts, log.prefix)
+    const other = owners.inOrder().find(peer => peer !== routing.self)
+    if (other === undefined) return
+    this.#compared.add(log)
+    const answer = yield* owners.ask(other, { task: 'compare', cursor: [{ sum, atMs: time.at(this.io.now) }], after: undefined })
+    if (answer?.state !== undefined && !answer.isEnd) log.lag = { sum, behind: other, untilMs: this.nowMs + freshStartMs }
   }
 
   *#page(log: ListLog, { task, after }: Request, start: Place, present: Place): Task<Found | 'failed'> {

@@ -90,8 +90,14 @@ export class LocalView {
   async find(key: Uint8Array): Promise<Found | undefined> {
     await this.overlay.load()
     const stored = this.#held(key) === undefined ? await this.#fromDisk(key) : undefined
-    const confirmed = this.#held(key) ?? stored ?? (this.overlay.has(key) ? emptyRecord : undefined)
+    const confirmed = this.#held(key) ?? stored ?? (this.overlay.has(key) || this.#wasListed(key) ? emptyRecord : undefined)
     return confirmed && { record: this.stored.shown(key, confirmed), confirmed, isCurrent: this.isCurrent(key) }
+  }
+
+  /** True for an item in a stretch of its list that was read whole. If no copy of it is kept, it was absent then. */
+  #wasListed(key: Uint8Array): boolean {
+    const [list] = partsOf(key) ?? []
+    return list !== undefined && this.kept.spans(list).some(span => isIn(span, toMapKey(key)))
   }
 
   /** True while a watch keeps the key up to date, also if it is absent. */

@@ -196,11 +196,20 @@ export class Sender {
     }
     entry.mayBeStored = wasSent || mayHaveHappened
     const reason = refusalReasons.find(each => each === status)
-    // The ticket here has the grant, so the owners have probably judged by an earlier one. They learn of a new one within seconds.
-    const isFinal = reason !== undefined && (reason !== 'forbidden' || (this.#failures.get(entry.name) ?? 0) >= forbiddenTriesMax)
+    const isFinal = reason !== undefined && !this.#mayPass(entry, reason)
     if (isFinal) this.#outbox.refused(entry, reason, outcome)
     else this.#outbox.postponed(entry, outcome)
     return isFinal
+  }
+
+  #mayPass(entry: Entry, reason: RefusalReason): boolean {
+    const failures = this.#failures.get(entry.name) ?? 0
+    // The ticket here has the grant, so the owners have probably judged by an earlier one. They learn of a new one within seconds.
+    if (reason === 'forbidden') return failures < forbiddenTriesMax
+    if (reason !== 'list-full' || this.#outbox.optionsOf(entry) !== undefined) return false
+    // An offline addition may have overtaken the delete that makes room for it.
+    for (const { value } of this.#outbox.entries.at.waiting.entries.values()) if (value === undefined) return true
+    return failures === 0
   }
 
   #put(entry: Entry): Promise<PutOutcome> {

@@ -19,7 +19,7 @@ import type { Reading, Reads } from './reads.ts'
 /**
  * When an edit waits for the owners.
  * - `always`: also for a connection that is on its way.
- * - `if-known`: for such a connection only if the device knows the key.
+ * - `if-known`: for such a connection only if the device knows a write of the key.
  * - `if-online`: never for such a connection.
  * - `never`: the edit is made already.
  */
@@ -74,16 +74,21 @@ export class EditBasis {
     const { signal } = request
     const isDecided = (): boolean => connectivity.isReaching || connectivity.isOffline
     tickets?.mustGrant('read', key)
-    if (!isDecided() && (patience === 'always' || (patience === 'if-known' && (await this.#view.find(key)) !== undefined)))
+    if (!isDecided() && (patience === 'always' || (patience === 'if-known' && (await this.#wasWritten(key)))))
       await connectivity.when(isDecided, signal)
     if (signal?.aborted === true) throw aborted(undefined, signal)
     // An edit that the calling tab has made already is on the screen, so it must reach the disk whatever the link does.
     const isFresh = patience === 'never' || this.#view.isCurrent(key) || this.#outbox.isBeingEdited(key)
     const answer = connectivity.isReaching && !isFresh ? await this.#ask(key, request) : undefined
-    if (answer !== undefined) return answer
+    // A put needs no earlier value, so owners that are too busy for a read must not make it fail.
+    if (answer !== undefined && (answer.status !== 'overloaded' || patience === 'always')) return answer
     const reading = await this.#local(key, request)
     // An owner whose own word is enough can tell that a key is absent, also offline.
     return reading.status === 'ok' || patience !== 'always' || connectivity.isOnline ? reading : this.#reads.read(key, request)
+  }
+
+  async #wasWritten(key: Uint8Array): Promise<boolean> {
+    return ((await this.#view.find(key))?.record.siblings.length ?? 0) > 0
   }
 
   /** `undefined` if the link turns out to be silent. A read would wait on for a late reply. */
