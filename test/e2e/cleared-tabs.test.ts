@@ -47,8 +47,10 @@ test('a start waits while the leader reopens its storage', async () => {
   await lost.evaluate(({ done }) => done)
   const asked = await leader.evaluateHandle(() => ({
     done: new Promise<void>(resolve => {
-      new BroadcastChannel('dynamesh:list').onmessage = ({ data }) => {
-        if (data.type === 'connect') new BroadcastChannel(data.session).onmessage = ({ data: sent }) => sent.type === 'ping' && resolve()
+      new BroadcastChannel('dynamesh:list').onmessage = ({ data }: MessageEvent<{ type: string; session: string }>) => {
+        if (data.type === 'connect')
+          new BroadcastChannel(data.session).onmessage = ({ data: sent }: MessageEvent<{ type: string }>) =>
+            sent.type === 'ping' && resolve()
       }
     })
   }))

@@ -24,6 +24,8 @@ export interface SupervisorOptions {
   reach(peer: PeerId): Reach
   /** True for a member that no connection is kept to. */
   isDistant(peer: PeerId): boolean
+  /** True for a client, which connects once to each of its addresses to join by. @default false */
+  dialsEveryJoin?(): boolean
   /** True when others can dial this peer. */
   isDialable(): boolean
   /** True when no further connection may be opened. */
@@ -240,7 +242,13 @@ export class ConnectionSupervisor {
 
   /** In a large cluster a `join` peer is not redialled while other peers are connected: a thousand members would overload it. */
   #isSpare({ peer, isWanted, wasConnected }: Target): boolean {
-    return !isWanted && wasConnected && peer !== undefined && this.#connectedAtMs.size > 0 && this.#options.isDistant(peer)
+    return (
+      !isWanted &&
+      (wasConnected || this.#options.dialsEveryJoin?.() !== true) &&
+      peer !== undefined &&
+      this.#connectedAtMs.size > 0 &&
+      this.#options.isDistant(peer)
+    )
   }
 
   /** A relayed connection can always be upgraded to WebRTC. WebRTC is upgraded only if the peer has a direct address. */

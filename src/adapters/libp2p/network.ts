@@ -445,6 +445,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       clock: this.#options.clock,
       fraction: () => this.#jitter.fraction(),
       reach: peer => this.#reach(peer),
+      dialsEveryJoin: () => this.#handlers?.isClient === true,
       isDialable: () => this.#addresses.length > 0,
       isFull: () => this.#connections >= this.#connectionsMax,
       isDistant: peer => this.#handlers?.distant(peer) !== undefined,

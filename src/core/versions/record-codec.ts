@@ -13,7 +13,7 @@
  */
 import type { CausalContext } from './causal-context.ts'
 import { covers } from './causal-context.ts'
-import { Reader, Writer } from '../codec.ts'
+import { Reader, type Writer } from '../codec.ts'
 import { dotBytesMax, readContext, readDot, writeContext, writeDot } from './context-codec.ts'
 import type { Dot } from './dot.ts'
 import { compareDots } from './dot.ts'

@@ -70,6 +70,11 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
     return this.parts.routing.isReachable(peer) && this.#versionOf(peer) === 0
   }
 
+  /** True if no owner is missing among these peers, whether it can be reached or not. */
+  areAll(peers: readonly PeerId[]): boolean {
+    return ownersInBoth(this.parts.routing.rings(), this.#partition).every(owner => peers.includes(owner))
+  }
+
   has(peer: PeerId): boolean {
     return this.#reachable().includes(peer) && this.#versionOf(peer) >= feedVersion
   }

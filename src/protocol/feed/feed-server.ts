@@ -118,7 +118,7 @@ export class FeedServer extends Machine<FeedServerParts> {
     const log = yield* logs.open(request.list)
     const tally = log?.tally
     if (log === undefined || tally === undefined) return 'failed'
-    if (request.task !== 'compare' && this.nowMs < this.#startedMs + freshStartMs) yield* this.#compareOnce(log, tally.sum)
+    yield* this.#compareOnce(log, tally.sum, request)
     // These belong together: the log is read only up to the last durable change, and live pages go on from there.
     const present: Place = { sum: tally.sum, atMs: time.at(this.io.now), number: logs.durable }
     const { check } = tally
@@ -141,8 +141,8 @@ export class FeedServer extends Machine<FeedServerParts> {
   }
 
   /** What this owner has missed while it was down may still be on its way. A reader must not be told that it has caught up before that. */
-  *#compareOnce(log: ListLog, sum: number): Task {
-    if (this.#compared.has(log)) return
+  *#compareOnce(log: ListLog, sum: number, { task }: Request): Task {
+    if (task === 'compare' || this.nowMs >= this.#startedMs + freshStartMs || this.#compared.has(log)) return
     const { routing, time } = this.parts
     const owners = new FeedOwners(this.parts, log.prefix)
     const other = owners.inOrder().find(peer => peer !== routing.self)

@@ -150,24 +150,27 @@ export class Follower extends Machine<FollowerParts> {
     }
   }
 
-  /** Asks one owner after the other. The first that does not lag, and can resume the cursor, is followed. A reset is the last resort. */
+  /** Asks one owner after the other. The first that does not lag, and has had the cursor's newest state, is followed. A reset is the last resort. */
   *#askOwners(): Task<OwnersPage | undefined> {
     const answers: OwnersPage[] = []
+    const newest = this.#cursor[0]?.sum
+    const hasNewest = ({ state, from }: OwnersPage): boolean => state !== undefined && from === (newest ?? from)
     const [asked, dialled] = [new Set<PeerId>(), new Set<PeerId>()]
     for (let owner = yield* this.#nextOwner(asked, dialled); owner !== undefined; owner = yield* this.#nextOwner(asked, dialled)) {
       asked.add(owner)
       const answer = yield* this.#ask(owner, this.#cursor)
-      if (answer?.state !== undefined && !answer.mayLag) return answer
+      if (answer !== undefined && hasNewest(answer) && !answer.mayLag) return answer
       if (answer !== undefined) answers.push(answer)
     }
-    const newest = this.#cursor[0]?.sum
+    // The owner that the newest state came from would know it, so its disk was replaced or restored. The reader may have writes that no
+    // owner will ever name again.
+    const isLost = newest !== undefined && this.#owners.areAll(answers.map(({ owner }) => owner)) && !answers.some(hasNewest)
     // An owner that may have missed writes must not take back what the reader has.
-    const usable = answers.filter(
-      answer => this.#isTrusted(answer) || (answer.state !== undefined && answer.from === (newest ?? answer.from))
-    )
-    const best = usable.find(({ mayLag }) => !mayLag) ?? usable.find(({ state }) => state !== undefined) ?? usable[0]
+    const usable = answers.filter(answer => this.#isTrusted(answer) || hasNewest(answer))
+    const rank = ({ mayLag, state }: OwnersPage): number => 2 * Number(mayLag) + Number(state === undefined)
+    const [best] = usable.sort((a, b) => rank(a) - rank(b))
     if (best === undefined) return undefined
-    if (best.state === undefined) return yield* this.#ask(best.owner, [])
+    if (best.state === undefined || isLost) return yield* this.#ask(best.owner, [])
     // Its live pages were not taken while other owners were asked.
     if (best.owner === this.owner) return best
     const again = yield* this.#ask(best.owner, this.#cursor)

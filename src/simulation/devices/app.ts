@@ -47,7 +47,7 @@ const blank: Value = { marks: [], title: '', done: false, count: 0, tags: [], go
 
 export function openList(peer: Peer, list: List, version: AppVersion): DataTypeCollection<Value> {
   if (!hasStock(list, version)) return peer.collection(list, { of: firstType })
-  return peer.collection(list, { of: secondType, version, upgrade: cart => ({ ...cart, stock: cart.amount }) }) as DataTypeCollection<Value>
+  return peer.collection(list, { of: secondType, version, upgrade: cart => ({ ...cart, stock: cart.amount }) })
 }
 
 export function hasStock(list: List, version: AppVersion): boolean {

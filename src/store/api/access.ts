@@ -83,6 +83,7 @@ export interface ExpireTicketsOptions {
 
 /** What `expireTickets` did. */
 export interface ExpireTicketsResult {
+  /** The peer whose tickets have ended. */
   readonly peerId: string
   /** True once another member knows of it, or this peer is the only one. Otherwise it spreads when this peer next meets a member. */
   readonly confirmed: boolean

@@ -137,12 +137,6 @@ export interface CollectionReads<Value> {
    */
   watch(id: string, options?: WatchOptions): AsyncIterable<Item<Value>>
   /**
-   * Yields the entries that change, in pages with a cursor to resume from, as `peer.changes` does for a list.
-   *
-   * @example for await (const { changes } of items.changes()) for (const { id, value } of changes) console.log(id, value)
-   */
-  changes(options?: ChangesOptions): AsyncIterable<CollectionChanges<Value>>
-  /**
    * Returns what `watch()` yields as a live value, to which a UI framework can subscribe. It shows this tab's edits within their calls.
    * A live value with a larger `limit` takes over what another one shows, and loads only the rest.
    *
@@ -212,6 +206,12 @@ export interface Collection<Value> extends CollectionReads<Value> {
    * @example await items.clear({ groups: ['groceries', 'hardware'] })
    */
   clear(options?: ClearCollectionOptions): Promise<ClearResult>
+  /**
+   * Yields the entries that change, in pages with a cursor to resume from, as `peer.changes` does for a list.
+   *
+   * @example for await (const { changes } of items.changes()) for (const { id, value } of changes) console.log(id, value)
+   */
+  changes(options?: ChangesOptions): AsyncIterable<CollectionChanges<Value>>
 }
 
 /** Entries that merge by themselves. Writes fail like {@link Peer.put}, and with `ERR_VALUE_TYPE` for a value that does not fit. */

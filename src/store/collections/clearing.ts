@@ -1,4 +1,4 @@
-/** Deletes all items of a list, by a peer's public calls. Each delete has the context of its read, so a concurrent write stays. */
+/** Deletes all items of a list, by a peer's public calls. Each delete has the context of its read, so a write that the read did not see stays. */
 import type { ClearCollectionOptions, ClearOptions, ClearResult } from '../api/clearing.ts'
 import type { KeyPart } from '../api/keys.ts'
 import type { Peer } from '../api/peer.ts'

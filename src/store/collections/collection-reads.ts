@@ -1,7 +1,7 @@
 /** Reads and watches a collection: one entry, or all in order. An entry that cannot be read stops no other. */
 import { StoreError } from '../../core/errors.ts'
 import { keyBytesMax } from '../../core/limits.ts'
-import type { CollectionReads, Entries, EntriesOptions, Entry, Item, LiveEntries, LiveEntry } from '../api/collections.ts'
+import type { Collection, CollectionReads, Entries, EntriesOptions, Entry, Item, LiveEntries, LiveEntry } from '../api/collections.ts'
 import type { Context, ContextInput } from '../api/keys.ts'
 import type { Peer } from '../api/peer.ts'
 import type { GetResult, RangeOptions, Source, WatchOptions, WatchRangeOptions } from '../api/requests.ts'
@@ -57,7 +57,7 @@ export function collectionReads<Value>(
   { peer, mirrors, mustRun }: ReadParts,
   list: string,
   formats: Formats<Value>
-): CollectionReads<Value> {
+): CollectionReads<Value> & Pick<Collection<Value>, 'changes'> {
   const itemOf = (id: string, { siblings, context }: Pick<GetResult, 'siblings' | 'context'>): Omit<Item<Value>, 'from'> => {
     const read = formats(id).read(siblings)
     return { ...read, context: read.error?.code === 'ERR_DECRYPTION' ? withheldContext : context }

@@ -4,7 +4,6 @@
  * It only reads rows, so a page uses it before the engine has loaded. A damaged row is reported, and hides nothing but itself.
  */
 import { concatBytes, toMapKey } from '../../core/bytes.ts'
-import { isStoreError } from '../../core/errors.ts'
 import { readBytesMax } from '../../core/limits.ts'
 import { itemKey, listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
@@ -154,8 +153,8 @@ export class StoredView {
   #decoded(key: Uint8Array, row: Uint8Array): StoredRecord | undefined {
     try {
       return decodeRow(row).record
-    } catch (error) {
-      if (!isStoreError(error)) throw error
+    } catch {
+      // The replica reads the row again when it hears of this, and reports an error that is not due to the bytes.
       this.#layers.damaged(rowKey(key))
       return undefined
     }

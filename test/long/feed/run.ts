@@ -78,7 +78,7 @@ const written = new Map<string, string>()
 
 /** Writes the items from `first` on; `undefined` deletes them. */
 async function write(first: number, count: number, value: string | undefined): Promise<void> {
-  const ids = Array.from({ length: count }, (_, index) => `todo-${first + index}`).values()
+  const ids = Array.from({ length: count }, (_, index) => `item-${first + index}`).values()
   const writer = async (): Promise<void> => {
     for (const id of ids) {
       await (value === undefined ? todos.delete(id) : todos.put(id, `${value} ${id}`))
@@ -119,7 +119,7 @@ await expectEqual('after an owner was replaced')
 
 // The back end gets new items and loses that page's cursor. They are deleted with others, and reaped before it is back.
 await kill(backEnd)
-backEnd = startBackEnd(() => copyOfBackEnd().has(`todo-${items}`))
+backEnd = startBackEnd(() => copyOfBackEnd().has(`item-${items}`))
 await Promise.all([once(backEnd, 'exit'), write(items, 10, 'passing')])
 await write(items - 290, 300, undefined)
 await poll('the tombstones are reaped', () => owners.every(({ said }) => (said?.metrics['tombstone.reaped'] ?? 0) >= 300))

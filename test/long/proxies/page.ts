@@ -57,12 +57,14 @@ async function visit(options: PeerOptions): Promise<Visit> {
   const lives = counts.map(count => count.live())
   for (const live of lives) live.subscribe(() => {})
   const errors: string[] = []
+  /** The pace of a user. Nothing is waited for. */
+  const editEveryMs = 200
   const resting = new AbortController()
   let [made, working] = [0, Promise.resolve()]
   const work = async (): Promise<void> => {
     while (!resting.signal.aborted) {
       await counts[made++ % lists]?.update('n', (n = 0) => n + 1).catch((error: unknown) => errors.push(String(error)))
-      await new Promise(resolve => setTimeout(resolve, 200))
+      await new Promise(resolve => setTimeout(resolve, editEveryMs))
     }
   }
   return {

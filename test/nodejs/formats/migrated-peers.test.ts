@@ -1,7 +1,6 @@
 /** Real peers on storages that the first release wrote. */
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { asContext, filesystemStorage, json, memoryStorage, type Peer, type PeerOptions, type Storage } from '../../../src/entry/nodejs.ts'
 import { repairData } from '../../../src/platforms/nodejs/nodejs-repair.ts'
@@ -222,7 +221,7 @@ describe('five peers, one of which had missed writes and deletes', () => {
     const siblingsAt = async (peer: Peer): Promise<number> =>
       (await Promise.all(written.map(key => peer.get(key)))).flatMap(({ siblings }) => siblings).length
     // Reaping takes longer than `until` waits.
-    while (peers.some(peer => peer.status().keys > 0)) await sleep(500)
+    await expect.poll(() => peers.every(peer => peer.status().keys === 0), { timeout: 300_000, interval: 500 }).toBe(true)
     await upgrade(late)
     await until(() => peers.every(peer => reachableMembers(peer) === peers.length && peer.members().every(({ status }) => status === 'up')))
     await until(() => peers.every(peer => peer.status().keys === 0))

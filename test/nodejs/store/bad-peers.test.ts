@@ -76,7 +76,7 @@ const beforeAdmission: readonly BadPeer[] = [
     'ERR_WIRE_MALFORMED',
     async visit => said(visit, Uint8Array.of(...greetingOf(await member(visit), cluster), 0, 0))
   ],
-  ['a newer version only', 'ERR_WIRE_UNSUPPORTED', visit => altered(visit, [8, 7, 16, 9]), /speaks 1\.\.1, the refused one 7\.\.9/],
+  ['a newer version only', 'ERR_WIRE_UNSUPPORTED', visit => altered(visit, [8, 7, 16, 9]), /speaks 1\.\.2, the refused one 7\.\.9/],
   ['a frame of an unknown kind', 'ERR_WIRE_UNEXPECTED', () => frame(99)],
   ['a hello with text where a number belongs', 'ERR_WIRE_MALFORMED', visit => altered(visit, [10, 1, 65, 16, 1])],
   [

@@ -16,6 +16,13 @@ export interface Contradiction {
 
 /** The cases are listed under the earlier release, whose promise cannot be kept. */
 export const contradictions: Readonly<Record<string, readonly Contradiction[]>> = {
+  '817c4ac': [
+    {
+      change: 'A fifth sync state says that a write was refused.',
+      advice: /Record<SyncState/,
+      excuses: { check: 'compiling', finding: /Property 'refused' is missing/ }
+    }
+  ],
   ab2b810: [
     { change: 'Peers of the two releases cannot talk to each other.', advice: /ERR_WIRE_UNSUPPORTED/ },
     { change: 'An entry of a collection is no longer a plain key.', advice: /peer\.get\(\['cart', '42'\]\)/ },

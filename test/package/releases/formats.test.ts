@@ -48,7 +48,7 @@ async function entriesOf(peer: Peer): Promise<Stored['entries']> {
     for (const id of Object.keys(stored.entries)) {
       const { texts } = await peer.get([collectionOf({ library, peer }, stored).list, id], { r: 1 })
       entries[`${stored.name} ${id}`] = texts.map((text = '') =>
-        text.replaceAll(/"([\da-f]{16}|[\w-]{6}\.[\w-]{12})"/g, 'ID').replaceAll(/\d{13}/g, 'TIME')
+        text.replaceAll(/"([\da-f]{16}|[\w-]{6}\.[\w-]{12})"/g, 'ID').replaceAll(/(?<=,)(\d{13}|0)(?=,")/g, 'TIME')
       )
     }
   return entries
@@ -141,6 +141,7 @@ test('the rows of the release come out byte for byte when they are read and writ
   )
 })
 
+// A value that equals its default is stored without a time, so that it loses against every edit. The release reads that as the earliest time.
 test('the data types store the same values in the same way', () => {
   expect(Object.values(old.entries)).not.toContainEqual([])
   expectSameFolder(old.entries, now.entries)

@@ -1,6 +1,6 @@
 /** Short stories of an app's first afternoon, in which two parts of the library meet. */
 import { expect, test } from 'vitest'
-import { counter, text } from '../../../src/entry/public.ts'
+import { counter, text, type DataTypeCollection } from '../../../src/entry/public.ts'
 import { ada, ben, clusterOf } from '../../setup/cast.ts'
 import { guardedCluster, own } from './authority.ts'
 
@@ -68,4 +68,32 @@ test('a back end that restarts on an owner has caught up only with the deletes t
   cluster.start(ada)
   await cluster.run(1000)
   expect((await catchUp(cursor)).changed).toEqual(['a'])
+})
+
+test('after the only server was restored from an older disk, a back end is told to start again', async () => {
+  const cluster = await clusterOf(1, { profile: () => ({ mayRollBack: true }) })
+  const copy = new Set<string>()
+  let saved: string | undefined
+  const step = (edit: (notes: DataTypeCollection<string>) => Promise<unknown>) =>
+    cluster.ask(ada, async peer => {
+      const notes = peer.collection('notes', { of: text() })
+      await edit(notes)
+      for await (const { changes, cursor, reset, isCurrent } of notes.changes({ cursor: saved })) {
+        if (reset) copy.clear()
+        for (const { id, value } of changes) copy[value === undefined ? 'delete' : 'add'](id)
+        saved = cursor
+        if (isCurrent) return
+      }
+    })
+  await step(notes => notes.put('a', 'x'))
+  const { storage } = cluster.peer(ada)
+  const snapshot = storage.snapshot()
+  await step(async notes => [await notes.put('b', 'x'), await notes.delete('a')])
+  expect([...copy]).toEqual(['b'])
+  cluster.crash(ada)
+  storage.restore(snapshot)
+  cluster.start(ada)
+  await cluster.run(1000)
+  await step(async () => undefined)
+  expect([...copy]).toEqual(['a'])
 })

@@ -280,8 +280,12 @@ describe('a reader that crashes before it saves its cursor', () => {
     reader.stop()
     await cluster.ask(lagging, peer => peer.put([list, 'a'], null, 'beside', { w: 1 }))
     reader.crashesAt = ({ changes }) => changes.length > 0
-    await reader.start(lagging, 500)
+    // A reader goes back to an older state only if no owner that answers has its newest.
+    const { withholds } = cluster
+    cluster.withholds = (effect, from) => withholds(effect, from) || (effect.message.type === 'follow-list' && effect.to !== lagging)
+    await reader.start(lagging, 5000)
     expect(reader.copy['a']).toBe('1,beside')
+    cluster.withholds = withholds
     reader.crashesAt = () => false
     expect((await reader.start(other, 500)).copy['a']).toBe('newer')
   })

@@ -76,7 +76,7 @@ test.each(Array.from({ length: isLong ? 100 : 4 }, (_, seed) => seed))(
         () => cluster.network.reset(gateway, edge),
         () => cluster.network.reset(gateway, user.client)
       ]
-      await faults[random.below(6)]?.()
+      await Promise.resolve(faults[random.below(6)]?.())
       await user.add(list)
       added[list] = (added[list] ?? 0) + 1
       await cluster.run(random.below(1000))

@@ -211,11 +211,11 @@ describe('the quorum of a range', () => {
   })
 
   test('may be missed, and what one owner replied still adds to what the device keeps', async () => {
-    const cluster = await clusterOf(2)
+    const cluster = await clusterOf(3)
     const tab = await addTab(cluster, 0)
     await fill(cluster, ['a'])
     await range(cluster, tab)
-    cluster.crash(ben)
+    for (const owner of [ben, cyd]) cluster.crash(owner)
     await cluster.put(ada, 'list/b', 'b', { quorum: 1 })
     await cluster.ask(ada, peer => peer.delete(['list', 'a'], null, { force: true, w: 1 }))
     expect(await range(cluster, tab)).toMatchObject({ from: 'kept', entries: [{ itemText: 'b' }] })

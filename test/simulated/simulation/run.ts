@@ -114,7 +114,8 @@ async function runRange(pool: WorkerPool, range: SeedRange): Promise<{ totals: S
 function checkCoverage({ faults, outcomes: all }: SimulationTotals, { outcomes }: SimulationTotals): void {
   for (const [kind, times] of Object.entries(faults)) check(`the fault ${kind} happened`, times > 0)
   for (const outcome of outcomesExpected) check(`a call ended with: ${outcome}`, (all[outcome] ?? 0) > 0)
-  const calls = Object.values(outcomes).reduce((sum, times) => sum + times, 0)
+  // The pages of a feed are no calls.
+  const calls = Object.entries(outcomes).reduce((sum, [outcome, times]) => (outcome.startsWith('feed ') ? sum : sum + times), 0)
   const ok = (outcomes['put ok'] ?? 0) + (outcomes['get ok'] ?? 0)
   check(`${Math.round(okShareMin * 100)} % of all calls succeeded`, ok > calls * okShareMin)
 }

@@ -111,7 +111,7 @@ describe('a hello', () => {
   test('is read back as it was written', () => {
     expect(decodeHello(encodeHello(shop, greeting(ben)))).toEqual({
       versionMin: 1,
-      versionMax: 1,
+      versionMax: 2,
       configuration: shop,
       greeting: greeting(ben)
     })
