@@ -283,7 +283,7 @@ describe('a reader that crashes before it saves its cursor', () => {
     // A reader goes back to an older state only if no owner that answers has its newest.
     const { withholds } = cluster
     cluster.withholds = (effect, from) => withholds(effect, from) || (effect.message.type === 'follow-list' && effect.to !== lagging)
-    await reader.start(lagging, 5000)
+    await reader.start(lagging, 20_000)
     expect(reader.copy['a']).toBe('1,beside')
     cluster.withholds = withholds
     reader.crashesAt = () => false

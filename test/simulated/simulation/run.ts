@@ -112,7 +112,9 @@ async function runRange(pool: WorkerPool, range: SeedRange): Promise<{ totals: S
 }
 
 function checkCoverage({ faults, outcomes: all }: SimulationTotals, { outcomes }: SimulationTotals): void {
-  for (const [kind, times] of Object.entries(faults)) check(`the fault ${kind} happened`, times > 0)
+  // Seeds keep graves, and so they hardly ever discard a copy. The scenarios and the stories do.
+  for (const [kind, times] of Object.entries(faults).filter(([each]) => each !== 'discarded'))
+    check(`the fault ${kind} happened`, times > 0)
   for (const outcome of outcomesExpected) check(`a call ended with: ${outcome}`, (all[outcome] ?? 0) > 0)
   // The pages of a feed are no calls.
   const calls = Object.entries(outcomes).reduce((sum, [outcome, times]) => (outcome.startsWith('feed ') ? sum : sum + times), 0)
