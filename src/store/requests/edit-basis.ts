@@ -91,15 +91,21 @@ export class EditBasis {
     return ((await this.#view.find(key))?.record.siblings.length ?? 0) > 0
   }
 
-  /** `undefined` if the link turns out to be silent. A read would wait on for a late reply. */
+  /**
+   * `undefined` if the link turns out to be silent, or the view becomes current. A read would wait on for a late reply, and so would the
+   * later edits of the key, which are not on the disk yet.
+   */
   async #ask(key: Uint8Array, request: CheckedRequestOptions): Promise<Reading | undefined> {
     const { connectivity } = this.#run
-    const silent = Promise.withResolvers<undefined>()
-    const unsubscribe = connectivity.onChange(() => (connectivity.isOffline ? silent.resolve(undefined) : undefined))
+    const needless = Promise.withResolvers<undefined>()
+    const unsubscribe = connectivity.onChange(() => (connectivity.isOffline ? needless.resolve(undefined) : undefined))
+    const endIfCurrent = (): void => (this.#view.isCurrent(key) ? needless.resolve(undefined) : undefined)
+    this.#view.onCurrent.add(endIfCurrent)
     try {
-      return await Promise.race([this.#reads.read(key, request), silent.promise])
+      return await Promise.race([this.#reads.read(key, request), needless.promise])
     } finally {
       unsubscribe()
+      this.#view.onCurrent.delete(endIfCurrent)
     }
   }
 

@@ -43,7 +43,10 @@ export class ListWatch implements Holder {
       wantsAll: () => this.#wantsAll(),
       lack: () => this.#lack('followed'),
       isHeld: name => this.#isHeld(name),
-      changed: () => this.#review()
+      changed: () => {
+        this.#review()
+        for (const tell of peer.view.onCurrent) tell()
+      }
     })
     signal.addEventListener('abort', () => {
       this.held.items.close()

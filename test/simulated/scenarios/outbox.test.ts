@@ -366,3 +366,22 @@ test('a full outbox says what an application can do, and takes writes again when
   await cluster.run(30_000)
   expect(await put(room)).toMatchObject({ durable: true })
 })
+
+test('edits wait no longer for the owners once their list has become current', async () => {
+  const cluster = await guardedCluster(1)
+  const device = await cluster.client(own('u'))
+  cluster.withholds = ({ message }) => message.type === 'fetched'
+  await cluster.ask(device, async peer => void Promise.allSettled([counts(peer).put('n', 1), counts(peer).update('n', (n = 0) => n + 1)]))
+  await cluster.run(100)
+  await cluster.ask(device, async peer =>
+    counts(peer)
+      .live()
+      .subscribe(() => undefined)
+  )
+  await cluster.run(300)
+  cluster.crash(device, 'lost')
+  cluster.withholds = () => false
+  await cluster.restart(device)
+  await deliver({ cluster, device })
+  expect((await cluster.ask(ada, peer => counts(peer).get('n'))).values).toEqual([2])
+})
