@@ -17,7 +17,7 @@ import { textOf } from '../runtime/text.ts'
 import { pause } from '../runtime/wait.ts'
 import { preparing } from '../service/failing-early.ts'
 import type { Link } from '../service/link.ts'
-import { Actors } from './data-types/actors.ts'
+import { Actors, type Writer } from './data-types/actors.ts'
 import type { Format } from './formats.ts'
 
 type Siblings = readonly SiblingInfo[]
@@ -59,8 +59,10 @@ export class Editor {
   async write<Value>(key: Key, format: Format<Value>, change: Change<Value>, options: unknown): Promise<PutResult> {
     const edit = new Edit(keyBytes(key))
     const request = this.#request('update', options)
-    const bytesAfter = (siblings: Siblings, actors = this.#actors): Uint8Array =>
-      format.write(siblings, change.valueAfter(siblings), actors.writer(key, this.#link.clock.wallMs(), change.isPut))
+    // A put may be made several times: for the screen, as a draft, and for the owners. It is one edit, so it has one writer.
+    let writer: Writer | undefined
+    const bytesAfter = (siblings: Siblings): Uint8Array =>
+      format.write(siblings, change.valueAfter(siblings), (writer ??= this.#actors.writer(key, this.#link.clock.wallMs(), change.isPut)))
     const make = (base: Siblings): Made => {
       const own = { ...this.#sibling(bytesAfter(base), base), expiresAt: (request.expiresAtMs ?? keptExpiryMs(base)) || undefined }
       edit.leadsTo([own], true)
@@ -71,12 +73,18 @@ export class Editor {
     if (shown !== undefined && !request.named.includes('r') && this.#isFit(edit, shown)) {
       made = preparing(this.#link, edit.key, () => make(shown.siblings))
       edit.previous = shown.edit
-    } else if (shown !== undefined && change.isPut) this.#foresee(edit, shown, bytesAfter)
+    } else if (shown !== undefined && change.isPut) {
+      try {
+        // The put is shown now. Its bytes will be made again, of the state that the running peer reads.
+        edit.leadsTo([this.#sibling(bytesAfter(shown.siblings), shown.siblings)], false)
+      } catch {
+        // What is shown may be stale. If the fault is real, the second attempt reports it.
+      }
+    }
 
     let rounds = 0
     const back = async ({ siblings, plan, isDraft }: UpdateRound): Promise<PlannedWrite> => {
-      // A draft is almost always thrown away, so it must not use up a dot of this tab's actor.
-      if (isDraft === true) return { ...plan, value: bytesAfter(siblings, new Actors(this.#link, this.#link.random)) }
+      if (isDraft === true) return { ...plan, value: bytesAfter(siblings) }
       // After a concurrent write the result is among the siblings of the next round, so those are only merged.
       if (rounds++ > 0) return { ...plan, value: format.merge(siblings) }
       // The edit before this one may have failed just now, and the news may still be on its way.
@@ -101,7 +109,8 @@ export class Editor {
 
   /** Deletes whatever an entry has. One that is fit for an edit is deleted without waiting, or the edits behind it would wait too. */
   async delete(key: Key, options: WriteOptions | undefined): Promise<DeleteResult> {
-    const [edit, request] = [new Edit(keyBytes(key)), this.#request('delete', { ...options, force: true })]
+    const edit = new Edit(keyBytes(key))
+    const request = this.#request('delete', { ...options, force: true })
     const shown = this.#shown(edit, request)
     const isMade = shown !== undefined && hasValue(shown) && this.#isFit(edit, shown)
     return this.showing(key, { staying: () => [] }, options, () =>
@@ -135,22 +144,13 @@ export class Editor {
    * tab, because a text field that waits loses the letters that are typed meanwhile.
    */
   #isFit({ key }: Edit, { isKnown, isEditable, siblings }: Shown): boolean {
-    const [entry, nowMs] = [toMapKey(key), this.#link.clock.wallMs()]
+    const entry = toMapKey(key)
+    const nowMs = this.#link.clock.wallMs()
     // A tab that has just woken up may still show an overdue value. The running peer decides that.
     if ((keptExpiryMs(siblings) || Infinity) <= nowMs) return false
     const isFit = isKnown && (isEditable || Math.abs(nowMs - (this.#runs.get(entry) ?? -Infinity)) < runPauseMs)
     if (isFit) this.#runs.set(entry, nowMs)
     return isFit
-  }
-
-  /** Shows the value of a put whose bytes will be made again, of the state that the running peer reads. */
-  #foresee(edit: Edit, { siblings }: Shown, bytesAfter: (siblings: Siblings, actors: Actors) => Uint8Array): void {
-    try {
-      // These bytes are thrown away, so they must not use up a dot of this tab's actor.
-      edit.leadsTo([this.#sibling(bytesAfter(siblings, new Actors(this.#link, this.#link.random)), siblings)], false)
-    } catch {
-      // What is shown may be stale. If the fault is real, the second attempt reports it.
-    }
   }
 
   /** The write supersedes all of `siblings`, so it must contain those that the change did not see. */

@@ -55,23 +55,23 @@ export class Actors {
 
   /** The writer for one edit of the entry with this key. */
   writer(key: string | readonly string[], wallMs: number, isPut: boolean): Writer {
-    const [entry, nowMs] = [JSON.stringify(key), Math.floor(wallMs)]
+    const entry = JSON.stringify(key)
+    const nowMs = Math.floor(wallMs)
     const device = toBase64Url(sha256(utf8(this.#peer.peerId))).slice(0, 6)
+    let dot: EditDot | undefined
     const nextDot = (seen: ReadonlyMap<string, number>): EditDot => {
+      // An edit that is made again keeps its dot, if that is still its actor's next. So it counts once, should both forms ever meet.
+      if (dot !== undefined && mayGoOn(dot, new Map(seen).set(dot.actor, (seen.get(dot.actor) ?? 0) + 1), nowMs)) return dot
       const last = this.#lastDots.get(entry)
-      const dot =
+      const beganMs = Math.max(nowMs, (beginningsOf(device, seen)[0] ?? 0) + 1, (seen.get(device) ?? 0) + 1)
+      dot =
         last !== undefined && mayGoOn(last, seen, nowMs)
           ? { actor: last.actor, counter: last.counter + 1 }
-          : this.#begin(device, seen, nowMs)
+          : { actor: `${device}.${beganMs.toString(36)}${toBase64Url(this.#random.bytes(3))}`, counter: 1 }
       this.#lastDots.set(entry, dot)
       return dot
     }
     return { device, wallMs: nowMs, isPut, nextDot }
-  }
-
-  #begin(device: string, seen: ReadonlyMap<string, number>, nowMs: number): EditDot {
-    const beganMs = Math.max(nowMs, (beginningsOf(device, seen)[0] ?? 0) + 1, (seen.get(device) ?? 0) + 1)
-    return { actor: `${device}.${beganMs.toString(36)}${toBase64Url(this.#random.bytes(3))}`, counter: 1 }
   }
 }
 
