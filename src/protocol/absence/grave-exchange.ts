@@ -173,7 +173,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
       const record = row && withoutBuried(row.record, [tombstone])
       if (row === undefined || record === undefined || record === row.record) return { row }
       if (record.siblings.length > 0) return { row: { ...row, record } }
-      return { row: undefined, then: [{ kind: 'report', event: { type: 'key-discarded', key, record: row.record } }] }
+      return { row: undefined, then: [{ kind: 'report', event: { type: 'key-discarded', key, record: row.record, isBuried: true } }] }
     })
   }
 

@@ -102,8 +102,8 @@ export type ProtocolEvent =
   | { readonly type: 'difference-found'; readonly peer: PeerId; readonly partition: number; readonly copies: number }
   /** All owners hold the delete and its grace period is over, so the record is gone here. */
   | { readonly type: 'tombstone-reaped'; readonly key: Uint8Array; readonly record: StoredRecord }
-  /** A copy was dropped because it was deleted while this peer was away, or may have been. */
-  | { readonly type: 'key-discarded'; readonly key: Uint8Array; readonly record: StoredRecord }
+  /** A copy is dropped because it was deleted while this peer was away. Only if it `isBuried` is that certain. `key-dropped` follows. */
+  | { readonly type: 'key-discarded'; readonly key: Uint8Array; readonly record: StoredRecord; readonly isBuried?: true }
   /** A copy was kept after a long absence because it may be the last one. Its key may have been deleted meanwhile. */
   | { readonly type: 'key-kept'; readonly key: Uint8Array }
   | { readonly type: 'progress'; readonly moves: MoveProgress }

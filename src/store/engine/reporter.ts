@@ -73,6 +73,8 @@ export function reporter(
     if (watchers.size > 0) watchNamesOf(key).forEach(tellWatchers)
     if (events.hears('key:changed')) events.emit('key:changed', { key: key.slice() })
   }
+  /** Records that a grave has taken from the replica. They must not live on as kept copies. */
+  const buried = new WeakSet<StoredRecord>()
   return event => {
     switch (event.type) {
       case 'key-changed':
@@ -81,7 +83,7 @@ export function reporter(
         return keyChanged(event.key)
       case 'key-dropped':
         reclaimer.dropped()
-        copies.dropped(event.key, event.record)
+        if (!buried.delete(event.record)) copies.dropped(event.key, event.record)
         return keyChanged(event.key)
       case 'watched-changed':
         return tellWatchers(event.name)
@@ -123,6 +125,7 @@ export function reporter(
       case 'key-kept':
         return metrics.count('absence.kept-keys')
       case 'key-discarded':
+        if (event.isBuried === true) buried.add(event.record)
         return metrics.count('absence.discarded-keys')
       case 'tombstone-reaped':
         return metrics.count('tombstone.reaped')
