@@ -25,7 +25,7 @@ import { storedHere, unasked } from './outcomes.ts'
 import { isProvisional, provisionalDot } from './provisional.ts'
 import { withoutDots, withoutProvisional } from './seen-without.ts'
 import { idOf, outboxFull, reasonOf } from './refusals.ts'
-import { date, isOutlived, trim } from './retention.ts'
+import { date, isJustMade, isOutlived, trim } from './retention.ts'
 import { Sender, type Dispatch, type SenderParts } from './sender.ts'
 
 /** What the outbox tells the local view. */
@@ -419,6 +419,11 @@ export class Outbox implements Overlay, Dispatch {
 
   found(entry: Entry, record: WholeRecord): void {
     if (entry.stage === 'delivered') this.#echoed(entry, record)
+  }
+
+  /** True if an owner has just said that it has this write, so that others who lack it probably lag. */
+  isOnItsWay(entry: Entry): boolean {
+    return entry.stage === 'delivered' && this.#repeated.has(entry) && isJustMade(this.#parts, entry)
   }
 
   missing(entry: Entry): void {

@@ -29,6 +29,11 @@ export function isOutlived({ clock, protocol }: Parts, { receipt, isKept }: Entr
   return !isKept || ageMs >= protocol.tombstoneGraceMs / 2
 }
 
+/** True for a write that is too young to have been deleted and reaped. One with a caller's id may repeat a write of any age. */
+export function isJustMade({ clock }: Parts, { madeAtMs, hasCallersId }: Entry): boolean {
+  return !hasCallersId && Math.abs(clock.wallMs() - madeAtMs) < recentMs
+}
+
 /** Gives the oldest delivered writes to `forget`, a sixteenth at a time: a `Map` finds its oldest entry more slowly after each deletion. */
 export function trim({ at: { delivered } }: Entries, isDevice: boolean, forget: (entry: Entry) => void): void {
   const countMax = isDevice ? keptWritesMax : recentWritesMax

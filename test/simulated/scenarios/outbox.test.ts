@@ -385,3 +385,19 @@ test('edits wait no longer for the owners once their list has become current', a
   await deliver({ cluster, device })
   expect((await cluster.ask(ada, peer => counts(peer).get('n'))).values).toEqual([2])
 })
+
+test('a write that was repeated a moment ago stays in the view, although the owners that answer reads do not have it yet', async () => {
+  const cluster = await guardedCluster(3)
+  const device = await cluster.client(own('u'))
+  let results = 0
+  // Only ada gets the write, and her first answer is lost. Only the others answer reads.
+  cluster.withholds = ({ to, message: { type } }, from) => {
+    if (from !== ada) return to !== ada && type === 'forward-put'
+    return type === 'put-result' ? ++results === 1 : type === 'fetched' || (to !== ada && to !== device && !/^p[io]ng$/.test(type))
+  }
+  await cluster.ask(device, peer => peer.put('u:k', null, 'mine'))
+  expect(await cluster.runUntil(() => results > 1)).toBe(true)
+  await cluster.run(3000)
+  expect(cluster.copyValues(ben, 'u:k')).toEqual([])
+  expect(await texts(cluster, device, 'u:k')).toEqual(['mine'])
+})
