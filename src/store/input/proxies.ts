@@ -4,8 +4,7 @@ import type { OptionReader } from './option-reader.ts'
 
 export function proxiesOption(reader: OptionReader): readonly string[] {
   const proxies = reader.texts('proxies', [], joinAddressesMax)
-  if (!proxies.every(isNetwork))
-    reader.problem('ERR_OPTIONS', 'proxies takes IP addresses and networks, such as 127.0.0.1, ::1 and 10.0.0.0/8')
+  if (!proxies.every(isNetwork)) reader.problem('ERR_OPTIONS', 'proxies takes IP addresses and networks, such as 10.0.0.0/8')
   return proxies
 }
 

@@ -13,7 +13,7 @@ export function issuesOf(schema: StandardSchemaV1 | undefined, value: unknown): 
   result.then(undefined, () => undefined)
   throw new StoreError(
     'ERR_OPTIONS',
-    'The schema is asynchronous, and values are checked without waiting. Use one that answers at once, like those of Zod, Valibot or ArkType without asynchronous refinements. Yup always answers later: wrap its validateSync.'
+    'The schema is asynchronous, and values are checked without waiting. Use one without asynchronous refinements. With Yup, wrap its validateSync.'
   )
 }
 
