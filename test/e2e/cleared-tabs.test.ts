@@ -14,9 +14,10 @@ test('tabs from before and after the clearing agree on one leader, and find the 
   await (await site.browser.newCDPSession(first)).send('Storage.clearDataForOrigin', { origin: site.url, storageTypes: 'all' })
   await first.evaluate(() => app.add().catch(() => undefined))
   await reopened.evaluate(({ done }) => done)
+  const leader = await site.open()
   await site.open()
-  await site.open()
-  const leader = await site.leader()
+  // The first tab after the clearing gets a lock of its own. Until its peer has started and fenced the old leader, that one still leads.
+  await eventually(async () => ((await site.leader()) === leader ? undefined : 'the first tab after the clearing does not lead'))
   site.errors.length = 0
 
   await site.inAll(() => app.write(100))
