@@ -18,9 +18,9 @@ import { patienceMs } from './test/setup/patience.ts'
 import { WaitingFirst } from './test/setup/waiting-first.ts'
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
-const entries = ['core', 'react', 'simulation', 'conformance'].map(name => ({
+const entries = ['core', 'react', 'yjs/react', 'yjs', 'order', 'tanstack', 'simulation', 'conformance'].map(name => ({
   find: `dynamesh/${name}`,
-  replacement: at(`src/entry/${name}.ts`)
+  replacement: at(`src/entry/${name.replace('/', '-')}.ts`)
 }))
 const alias = [...entries, { find: /^dynamesh$/, replacement: at('src/entry/browser-split.ts') }]
 const executablePath = findBrowser()
