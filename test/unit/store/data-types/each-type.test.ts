@@ -38,6 +38,9 @@ const steps = fc.array(
   { minLength: 1, maxLength: 20, size: 'max' }
 )
 
+/** Two concurrent edits at the smallest times that a clock can show. Random cases seldom end like this. */
+const earliestClocks = [2, 0].map((wallMs, at): Step => ({ at, from: at, name: 'a', amount: 1, removes: false, wallMs }))
+
 const orders = <Each>(all: readonly Each[]): Each[][] =>
   all.length === 0 ? [[]] : all.flatMap((first, index) => orders(all.toSpliced(index, 1)).map(rest => [first, ...rest]))
 const siblingsOf = (...values: (Uint8Array | undefined)[]) => values.map(value => ({ value, dot: 'ab' }) as SiblingInfo)
@@ -82,7 +85,7 @@ function holds<Value>(
     expect(new Set(merges.map(bytes => Buffer.from(bytes).toString())).size).toBe(1)
     expect(format.read(siblingsOf(merges[0])).value).toEqual(model([...new Set(replicas.flatMap(({ edits }) => edits))]))
   }
-  fc.assert(fc.property(steps, run), { numRuns: sample(100) })
+  fc.assert(fc.property(steps, run), { numRuns: sample(100), examples: [[earliestClocks]] })
 }
 
 test('a counter is the sum of all changes', () => holds(counter(), 0, (value, { amount }) => value + amount, sum))
@@ -92,9 +95,10 @@ test('a set has the elements with an add that no removal has seen', () =>
 
 test('a field of a record has an edit that no other has seen, whatever the clocks say: the latest of those', () => {
   const times = new WeakMap<Edit, number>()
+  // The defaults that the first update filled in have the time 0, and each edit is later than all that it has seen.
   const timeOf = (edit: Edit): number => {
     const time =
-      times.get(edit) ?? Math.max(edit.wallMs, 2, ...edit.past.filter(({ name }) => name === edit.name).map(each => timeOf(each) + 1))
+      times.get(edit) ?? Math.max(edit.wallMs, 1, ...edit.past.filter(({ name }) => name === edit.name).map(each => timeOf(each) + 1))
     times.set(edit, time)
     return time
   }
