@@ -87,6 +87,8 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'store/api/',
     'store/runtime/live.ts',
     'store/input/key-input.ts',
+    'store/input/grant-input.ts',
+    'store/input/option-reader.ts',
     'store/collections/unknown.ts',
     'store/collections/last-write-wins.ts',
     'entry/browser-split.ts'
