@@ -302,7 +302,8 @@ export interface ErrorTable {
    */
   ERR_DUPLICATE_IDENTITY: 'ProtocolError'
   /**
-   * The peer is not let in: the secrets differ, its ticket is missing, invalid or expired, or it was revoked.
+   * The peer is not let in: the secrets differ, its ticket is missing, invalid or expired, or it was revoked. Over HTTP, the
+   * request has no valid login.
    * @remedy Give it the cluster's secret or a new ticket. The message says who refused, and why.
    */
   ERR_NOT_ADMITTED: 'NotAdmittedError'
@@ -312,7 +313,8 @@ export interface ErrorTable {
    */
   ERR_REVOKED: 'NotAdmittedError'
   /**
-   * The peer's ticket has no grant or role for this call. Or `revoke` with `onlyClient` was given a member.
+   * The peer's ticket has no grant or role for this call. Or `revoke` with `onlyClient` was given a member. Over HTTP, the login has
+   * no grant for the request, or the request comes from another site.
    * @remedy Issue a ticket that allows the call, and call `renewTicket()`.
    */
   ERR_FORBIDDEN: 'NotAdmittedError'
@@ -370,7 +372,8 @@ export interface ErrorTable {
    */
   ERR_USAGE: 'UsageError'
   /**
-   * On the command line, the key has no value, or the chosen sibling is a delete.
+   * On the command line, the key has no value, or the chosen sibling is a delete. Over HTTP, a route or a collection
+   * may also be missing.
    * @remedy Check the key with `dynamesh keys`. In a program, such a key has empty `values` and is no error.
    */
   ERR_NOT_FOUND: 'NotFoundError'
