@@ -86,6 +86,9 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
   bindings: [
     'store/api/',
     'store/runtime/live.ts',
+    'store/runtime/text.ts',
+    'store/collections/data-types/data-types.ts',
+    'store/collections/data-types/rebase.ts',
     'store/input/key-input.ts',
     'store/input/grant-input.ts',
     'store/input/option-reader.ts',
@@ -108,7 +111,7 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
 
 /** What the page may import besides its own files. */
 const pagePackages = /^(dynamesh(\/(core|simulation))?|preact(\/.*)?)$/
-const examplePackages = /^(dynamesh(\/.*)?|react|react-dom\/client|yjs|y-codemirror\.next|@codemirror\/.*|@tanstack\/.*|node:.*|vite)$/
+const examplePackages = /^(dynamesh(\/.*)?|react|react-dom\/client|yjs|y-codemirror\.next|@codemirror\/.*|@tanstack\/.*|node:.*|vite|express)$/
 
 const isLayer = (name: string): name is Layer => everyLayer.some(layer => layer === name)
 
