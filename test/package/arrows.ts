@@ -87,6 +87,7 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'store/api/',
     'store/runtime/live.ts',
     'store/runtime/text.ts',
+    'store/collections/same-data.ts',
     'store/operations/readable-values.ts',
     'store/collections/data-types/data-types.ts',
     'store/collections/data-types/rebase.ts',

@@ -3,7 +3,7 @@
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, readFileSync, symlinkSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import type { Browser, Page } from 'playwright'
 import ts from 'typescript'
@@ -27,7 +27,8 @@ beforeAll(() => {
   installed = installProject()
   project = installed
   // Optional packages that the pages use. A link fails if the tarball has brought one.
-  for (const name of ['react', 'react-dom', 'yjs', 'zod'])
+  mkdirSync(join(project.folder, 'node_modules', '@tanstack'))
+  for (const name of ['@tanstack/db', 'react', 'react-dom', 'y-protocols', 'yjs', 'zod'])
     symlinkSync(join(projectFolder, 'node_modules', name), join(project.folder, 'node_modules', name), 'junction')
   for (const block of blocks.filter(each => each.file !== '')) project.save(block.file, block.text)
 })
