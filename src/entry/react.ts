@@ -6,4 +6,4 @@
 'use client'
 
 export { type ReadOptions, type Synced, useEntries, useEntry, usePresence, useRefused, useSyncState } from '../bindings/react/live-hooks.ts'
-export { usePeer } from '../bindings/react/use-peer.ts'
+export { PeerProvider, usePeer } from '../bindings/react/use-peer.ts'

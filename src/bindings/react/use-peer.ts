@@ -1,7 +1,19 @@
 /** React's hook for the peer itself. */
-import { useEffect, useState } from 'react'
+import { createContext, createElement, useContext, useEffect, useState, type ReactNode } from 'react'
 import type { Peer } from '../../store/api/peer.ts'
 import { pagePeer, type NamedPeerOptions } from './page-peers.ts'
+
+const ProvidedPeer = /* @__PURE__ */ createContext<Peer | undefined>(undefined)
+
+/**
+ * Makes every `usePeer` below it return `peer`, and start none. A test uses it to give an unchanged app the device of one user.
+ * Whoever started the peer stops it.
+ *
+ * @example <PeerProvider peer={peer}><main /></PeerProvider>
+ */
+export function PeerProvider({ peer, children }: { readonly peer: Peer; readonly children?: ReactNode }): ReactNode {
+  return createElement(ProvidedPeer, { value: peer }, children)
+}
 
 /**
  * The page's peer for this cluster and storage; `undefined` until it has started, and on a server. A failed start goes to the error boundary.
@@ -12,6 +24,12 @@ import { pagePeer, type NamedPeerOptions } from './page-peers.ts'
  * @example const peer = usePeer({ cluster: 'family', storage: 'lists', join, secret })
  */
 export function usePeer(options: NamedPeerOptions | undefined): Peer | undefined {
+  const provided = useContext(ProvidedPeer)
+  const own = usePagePeer(provided === undefined ? options : undefined)
+  return options && (provided ?? own)
+}
+
+function usePagePeer(options: NamedPeerOptions | undefined): Peer | undefined {
   const name = JSON.stringify([options?.cluster, options?.storage])
   const [component] = useState(Symbol)
   const [started, setStarted] = useState<{ readonly name: string; readonly peer?: Peer; readonly error?: Error }>()

@@ -4,14 +4,14 @@
  * It keeps the port's contract, with real asynchrony: nothing is delivered within the call that sends it, hellos are exchanged and checked,
  * queues are bounded, `cut` stops all traffic. It never loses, duplicates or reorders a message of a connection; the simulation does.
  */
-import { toHex } from '../../src/core/bytes.ts'
-import { Writer } from '../../src/core/codec.ts'
-import { StoreError } from '../../src/core/errors.ts'
-import { sha256 } from '../../src/core/hash.ts'
-import type { PeerId } from '../../src/core/identifiers.ts'
-import { frameBytesMax, laneQueueBytesMax } from '../../src/core/limits.ts'
-import { DialOnDemand } from '../../src/adapters/dial-on-demand.ts'
-import type { ConnectionInfo, Lane, Network, NetworkHandlers, WantedPeer } from '../../src/ports/network.ts'
+import { toHex } from '../../core/bytes.ts'
+import { Writer } from '../../core/codec.ts'
+import { StoreError } from '../../core/errors.ts'
+import { sha256 } from '../../core/hash.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { frameBytesMax, laneQueueBytesMax } from '../../core/limits.ts'
+import { DialOnDemand } from '../dial-on-demand.ts'
+import type { ConnectionInfo, Lane, Network, NetworkHandlers, WantedPeer } from '../../ports/network.ts'
 
 /** Wait before a peer that could not be reached, or was refused, is tried again. */
 const retryMs = 20

@@ -1,0 +1,118 @@
+/**
+ * A cluster for the tests of an app. Its peers are the real ones, with tickets and signatures, but their storage and their network are in
+ * memory. So it needs neither sockets nor libp2p, which do not work among the globals of jsdom.
+ */
+import { clusterKey } from '../../adapters/identity/cluster-key.ts'
+import { ed25519Identity, ed25519Verifier } from '../../adapters/identity/ed25519-identity.ts'
+import { memoryAddress, memoryHub } from '../../adapters/memory/memory-network.ts'
+import { memoryStorage } from '../../adapters/memory/memory-storage.ts'
+import { systemClock } from '../../adapters/system/system-clock.ts'
+import { systemRandom } from '../../adapters/system/system-random.ts'
+import { StoreError } from '../../core/errors.ts'
+import { isKeyId, type PeerId } from '../../core/identifiers.ts'
+import { issuedTicket } from '../../store/access/issuing.ts'
+import type { TicketGrant, TicketOptions } from '../../store/api/access.ts'
+import type { PeerOptions } from '../../store/api/options.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { OptionReader } from '../../store/input/option-reader.ts'
+import { PublicPeer } from '../../store/peer.ts'
+import type { Platform } from '../../store/runtime/platform.ts'
+import { startPeer } from '../../store/service/start.ts'
+
+/** Options of {@link TestCluster.device}. */
+export interface TestDeviceOptions {
+  /** The rights in its ticket. @default it may read and write everything */
+  readonly grants?: readonly TicketGrant[] | undefined
+}
+
+/** One server, and the devices of a test's users. Two test clusters share nothing. */
+export interface TestCluster {
+  /** The one durable peer. Use it to put what a test begins with, and to see what has arrived. */
+  readonly server: Peer
+  /**
+   * Starts the peer of a device, which has an outbox and kept copies like a page with a ticket. `cutNetwork(true)` takes it offline.
+   *
+   * @example const ada = await testing.device({ grants: [{ prefix: 'notes', read: true, write: true }] })
+   */
+  device(options?: TestDeviceOptions): Promise<Peer>
+  /**
+   * Gives a device a new ticket with these grants, as your login route would after a change of the user's rights. It also works offline.
+   *
+   * @example await testing.setGrants(peer, [{ prefix: 'notes', read: true }])
+   */
+  setGrants(device: Peer, grants: readonly TicketGrant[]): Promise<void>
+  /**
+   * Stops all its peers. Their data is gone then.
+   *
+   * @example await testing.stop()
+   */
+  stop(): Promise<void>
+}
+
+const cluster = 'test'
+const everything: readonly TicketGrant[] = [{ prefix: [], read: true, write: true }]
+
+/**
+ * Starts a cluster inside this process, for one test. It works under Node.js, in jsdom and in a browser.
+ *
+ * @example const { server } = await testCluster()
+ */
+export async function testCluster(): Promise<TestCluster> {
+  const platform = memoryPlatform()
+  const authority = ed25519Identity(platform.random.bytes(32))
+  const ticketOf = (terms: Omit<TicketOptions, 'cluster'>): string => issuedTicket(authority, { cluster, ...terms }, Date.now(), isKeyId)
+  const starts: Promise<Peer>[] = []
+  let isStopped = false
+  const start = async (options: Partial<PeerOptions>): Promise<Peer> => {
+    if (isStopped) throw new StoreError('ERR_CLOSED', 'This test cluster has been stopped. Start one for each test.')
+    const all = { cluster, authority: authority.peerId, storage: 'memory', partitions: 64, ...options }
+    const starting = startPeer(platform, all).then(link => new PublicPeer(link))
+    starts.push(starting)
+    return starting
+  }
+  const server = await start({ weight: 4, durable: true, ticket: ({ peerId }) => ticketOf({ peerId, role: 'operator' }) })
+  const logins = new Map<Peer, { grants: readonly TicketGrant[] }>()
+  // A peer takes a ticket route that throws for one that is down, and tries again. Trying the grants here makes a mistake fail the call.
+  const checked = (grants: readonly TicketGrant[]): readonly TicketGrant[] => {
+    ticketOf({ peerId: server.peerId, grants })
+    return structuredClone(grants)
+  }
+  return {
+    server,
+    device: async options => {
+      new OptionReader('device options', options, ['grants']).finish()
+      const login = { grants: checked(options?.grants ?? everything) }
+      const device = await start({ join: memoryAddress(server.peerId as PeerId), ticket: ({ peerId }) => ticketOf({ peerId, ...login }) })
+      logins.set(device, login)
+      return device
+    },
+    setGrants: async (device, grants) => {
+      const login = logins.get(device)
+      if (login === undefined) throw new StoreError('ERR_OPTIONS', 'setGrants needs a peer that device() of this test cluster has started.')
+      login.grants = checked(grants)
+      await device.renewTicket()
+    },
+    stop: async () => {
+      isStopped = true
+      // The devices go first, so that none of them sees its server fail. One that did not start has told its caller.
+      for (const starting of starts.toReversed()) await (await starting.catch(() => undefined))?.stop()
+    }
+  }
+}
+
+function memoryPlatform(): Platform {
+  const hub = memoryHub()
+  return {
+    defaults: { weight: 0, durable: false, relay: false, listen: [], listenLocally: [], storageBytesMax: undefined },
+    clock: systemClock(),
+    random: systemRandom(),
+    verifier: ed25519Verifier,
+    identity: ed25519Identity,
+    storage: () => memoryStorage(),
+    network: ({ peerId, join }) => hub.network({ peerId, join }),
+    clusterKey,
+    isLocal: () => true,
+    checkAddress: () => undefined,
+    onGoodbye: () => () => undefined
+  }
+}
