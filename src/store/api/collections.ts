@@ -162,6 +162,8 @@ export interface CollectionReads<Value> {
  * checks that too if you name the kind: {@link DataTypeCollection} or {@link CodecCollection}.
  */
 export interface Collection<Value> extends CollectionReads<Value> {
+  /** The data type that was given as `of`, without its encryption. A collection with a codec has none. */
+  readonly type?: DataType<Value>
   /**
    * See {@link DataTypeCollection.in}.
    *

@@ -55,6 +55,7 @@ export class Collections {
     const formats = this.#formats(list, given.of, dataTypeFormat(given))
     return {
       ...collectionReads(this.#parts, list, formats),
+      type: plain(given.of),
       in: group => this.#ofDataType(groupOf(list, group), given),
       clear: options => clearCollection(peer, list, group => groupOf(list, group), options),
       put: async (id, value, options) => {

@@ -1,0 +1,384 @@
+/** `dynamesh/tanstack` with TanStack DB itself. `package/testing-guide.test.ts` has it with `useLiveQuery`. */
+import { createCollection, createLiveQueryCollection, createTransaction, eq, type Collection as Table } from '@tanstack/db'
+import fc from 'fast-check'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { inOrder, place, placeFor } from '../../../src/entry/order.ts'
+import { counter, encrypted, flag, json, map, number, record, register, set, text, type Peer } from '../../../src/entry/public.ts'
+import { dynameshOptions } from '../../../src/entry/tanstack.ts'
+import { rebased } from '../../../src/store/collections/data-types/rebase.ts'
+import { eventually, until } from '../../setup/until.ts'
+import { reconnect, twoUsers } from './devices.ts'
+
+const of = record({ title: text(), done: flag(), owner: text(), likes: counter(), tags: set() })
+const todo = (title: string, owner = 'ada') => ({ title, done: false, owner, likes: 0, tags: [] as readonly string[] })
+const todosOf = (peer: Peer) => peer.collection('todos', { of })
+const readOnly = [{ prefix: 'todos', read: true }]
+
+/** Loads a table, and cleans it up after the test. */
+async function loaded<Rows extends Pick<Table, 'preload' | 'cleanup'>>(table: Rows): Promise<Rows> {
+  onTestFinished(() => table.cleanup())
+  await table.preload()
+  return table
+}
+
+/** The server has the todos milk and tea, and Ada has them in a table. */
+async function begin() {
+  const users = await twoUsers()
+  const atServer = todosOf(users.cluster.server)
+  await Promise.all([atServer.put('milk', todo('Milk', 'ben')), atServer.put('tea', todo('Tea'))])
+  const rows = await loaded(createCollection(dynameshOptions(todosOf(users.ada))))
+  /** The titles after each change that the table has told of, without repetitions. */
+  const seen: string[] = []
+  const changed: string[] = []
+  const titles = (): string =>
+    rows.toArray
+      .map(({ title }) => title)
+      .sort()
+      .join(' ')
+  seen.push(titles())
+  rows.subscribeChanges(
+    changes => {
+      changed.push(...changes.map(({ type, key }) => `${type} ${key}`))
+      if (titles() !== seen.at(-1)) seen.push(titles())
+    },
+    { includeInitialState: false }
+  )
+  return { ...users, atServer, rows, seen, changed, titles, stored: async (id: string) => (await atServer.get(id)).value }
+}
+
+describe('reading', () => {
+  test('a query filters, joins and sorts, and follows the changes of another user', async () => {
+    const { ada, ben, rows } = await begin()
+    const peopleOf = (peer: Peer) => peer.collection('people', { of: record({ name: text() }) })
+    await Promise.all([peopleOf(ben).put('ada', { name: 'Ada' }), peopleOf(ben).put('ben', { name: 'Ben' })])
+    const people = await loaded(createCollection(dynameshOptions(peopleOf(ada))))
+    const open = await loaded(
+      createLiveQueryCollection(query =>
+        query
+          .from({ row: rows })
+          .innerJoin({ person: people }, ({ row, person }) => eq(row.owner, person.id))
+          .where(({ row }) => eq(row.done, false))
+          .orderBy(({ row }) => row.title, 'desc')
+          .select(({ row, person }) => ({ title: row.title, name: person.name }))
+      )
+    )
+    const shown = () => open.toArray.map(({ title, name }) => `${title}: ${name}`)
+    expect(shown()).toEqual(['Tea: Ada', 'Milk: Ben'])
+    await todosOf(ben).put('soap', todo('Soap'))
+    await todosOf(ben).update('milk', old => old && { ...old, done: true })
+    await peopleOf(ben).put('ada', { name: 'Lady Ada' })
+    await eventually(() => expect(shown()).toEqual(['Tea: Lady Ada', 'Soap: Lady Ada']))
+  })
+
+  test('only the rows that changed are written, also over a reconnect', async () => {
+    const { ada, atServer, changed, rows, titles } = await begin()
+    const milk = rows.get('milk')
+    ada.cutNetwork(true)
+    await until(() => rows.utils.state.snapshot().from === 'kept')
+    await Promise.all([atServer.delete('tea'), atServer.put('soap', todo('Soap'))])
+    ada.cutNetwork(false)
+    await until(() => titles() === 'Milk Soap' && rows.utils.state.snapshot().from === 'owners')
+    expect(changed.toSorted()).toEqual(['delete tea', 'insert soap'])
+    expect(rows.get('milk')).toBe(milk)
+  })
+
+  test('after any puts and deletes the rows are the entries, whatever the order of their ids in UTF-8 and UTF-16', async () => {
+    const { cluster } = await twoUsers()
+    const numbers = cluster.server.collection('numbers', { of: number() })
+    const rows = await loaded(createCollection(dynameshOptions(numbers, { field: 'value' })))
+    const writes = fc.array(fc.tuple(fc.constantFrom('a', 'B', '10', '9', '\uffff', '😀', '__proto__'), fc.option(fc.nat(3))))
+    await fc.assert(
+      fc.asyncProperty(writes, async all => {
+        await Promise.all(all.map(([id, value]) => (value === null ? numbers.delete(id) : numbers.put(id, value))))
+        const mapOf = (items: readonly { id: string; value: number }[]) => new Map(items.map(({ id, value }) => [id, value]))
+        await eventually(async () => expect(mapOf(rows.toArray)).toEqual(mapOf((await numbers.entries()).entries)), 2)
+      }),
+      { numRuns: 25 }
+    )
+  })
+
+  test('a long list comes in small commits, and the table is ready only when it is whole', async () => {
+    const { cluster } = await twoUsers()
+    const numbers = cluster.server.collection('numbers', { of: number() })
+    await Promise.all(Array.from({ length: 700 }, (_, index) => numbers.put(`n${index}`, index)))
+    const rows = createCollection(dynameshOptions(numbers, { field: 'value' }))
+    const [sizes, atReady]: [number[], number[]] = [[], []]
+    rows.onFirstReady(() => atReady.push(rows.size))
+    rows.subscribeChanges(({ length }) => sizes.push(length))
+    await loaded(rows)
+    expect(atReady).toEqual([700])
+    expect(Math.max(...sizes)).toBeLessThanOrEqual(250)
+  })
+
+  test('an entry that cannot be read or cannot be a row is told, and hides no other', async () => {
+    const { ada, cluster } = await twoUsers()
+    const anyOf = (peer: Peer) => peer.collection('any', { of: register<number | { id: number } | { n: number } | null>(null) })
+    const atServer = anyOf(cluster.server)
+    await Promise.all([atServer.put('fine', { n: 1 }), atServer.put('own-id', { id: 1 }), cluster.server.put(['any', 'bytes'], null, 'x')])
+    const rows = await loaded(createCollection(dynameshOptions(anyOf(ada) as never as ReturnType<typeof todosOf>)))
+    const told = () => [[...rows.keys()], rows.utils.state.snapshot().errors.map(({ id, error }) => `${id} ${error.code}`)]
+    expect(told()).toEqual([['fine'], ['bytes ERR_VALUE_MALFORMED', 'own-id ERR_VALUE_TYPE']])
+    await Promise.all([atServer.put('fine', 5), atServer.put('own-id', { n: 2 }), atServer.delete('bytes')])
+    await eventually(() => expect(told()).toEqual([['own-id'], ['fine ERR_VALUE_TYPE']]))
+  })
+
+  test('without a grant the table fails with our error, and its queries recover when the grant comes', async () => {
+    const { cluster, ada, rows } = await begin()
+    const all = await loaded(createLiveQueryCollection(query => query.from({ row: rows })))
+    vi.spyOn(console, 'error').mockImplementation(() => undefined)
+    await cluster.setGrants(ada, [])
+    await until(() => all.status === 'error')
+    await expect(loaded(createCollection(dynameshOptions(todosOf(ada))))).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
+    expect([rows.size, all.size, rows.utils.state.snapshot().errors[0]?.error.code]).toEqual([0, 0, 'ERR_FORBIDDEN'])
+    await cluster.setGrants(ada, readOnly)
+    await eventually(() => expect([all.status, all.size, rows.utils.state.snapshot().errors]).toEqual(['ready', 2, []]))
+  })
+
+  test('a device that is offline and has never read the list says so, and takes inserts', async () => {
+    const { ben, stored } = await begin()
+    ben.cutNetwork(true)
+    const rows = await loaded(createCollection(dynameshOptions(todosOf(ben))))
+    expect(rows.utils.state.snapshot()).toMatchObject({ isWhole: false, errors: [{ error: { code: 'ERR_NOT_KNOWN_YET' } }] })
+    await rows.insert({ id: 'soap', ...todo('Soap') }).isPersisted.promise
+    expect([...rows.keys()]).toEqual(['soap'])
+    await reconnect(ben)
+    await eventually(() => expect([rows.size, rows.utils.state.snapshot()]).toEqual([3, { from: 'owners', isWhole: true, errors: [] }]))
+    expect(await stored('soap')).toEqual(todo('Soap'))
+  })
+
+  test('nothing is watched before the start or after the clean-up, and the table can start again', async () => {
+    const { ben, atServer } = await begin()
+    const todos = todosOf(ben)
+    let watches = 0
+    const live: typeof todos.live = () => {
+      const list = todos.live()
+      const subscribe: typeof list.subscribe = listener => {
+        const stop = list.subscribe(listener)
+        watches++
+        return () => void (watches--, stop())
+      }
+      return { ...list, subscribe }
+    }
+    const rows = createCollection(dynameshOptions({ ...todos, live }))
+    const isWhole: boolean[] = []
+    rows.utils.state.subscribe(state => isWhole.push(state.isWhole))
+    expect(watches).toBe(0)
+    await loaded(rows)
+    expect([watches, isWhole.at(-1)]).toEqual([1, true])
+    await rows.cleanup()
+    expect([watches, isWhole.at(-1)]).toEqual([0, false])
+    await atServer.delete('milk')
+    await rows.preload()
+    await eventually(() => expect([watches, [...rows.keys()]]).toEqual([1, ['tea']]))
+  })
+
+  test('when the peer stops, the rows stay, and a write is rolled back', async () => {
+    const { ada, rows, titles } = await begin()
+    await ada.stop()
+    await expect(rows.delete('tea').isPersisted.promise).rejects.toMatchObject({ code: 'ERR_CLOSED' })
+    expect(titles()).toBe('Milk Tea')
+  })
+})
+
+describe('writing', () => {
+  test.each(['online', 'offline'])('%s, each write shows at once and never flickers, however quickly the next one follows', async mode => {
+    const { ada, atServer, rows, seen, stored, titles } = await begin()
+    ada.cutNetwork(mode === 'offline')
+    const rename = (title: string) => rows.update('soap', draft => void (draft.title = title))
+    const made = [rows.insert({ id: 'soap', ...todo('S') }), rename('So'), rename('Soap'), rows.delete('milk'), rows.delete('tea')]
+    made.push(rows.insert({ id: 'tea', ...todo('Chai') }))
+    expect(titles()).toBe('Chai Soap')
+    await Promise.all(made.map(({ isPersisted }) => isPersisted.promise))
+    await reconnect(ada)
+    await atServer.put('last', todo('Z'))
+    await until(() => rows.has('last'))
+    expect(seen).toEqual(['Milk Tea', 'Milk S Tea', 'Milk So Tea', 'Milk Soap Tea', 'Soap Tea', 'Soap', 'Chai Soap', 'Chai Soap Z'])
+    expect([await stored('soap'), await stored('milk'), await stored('tea')]).toEqual([todo('Soap'), undefined, todo('Chai')])
+    expect(rows.toArray.every(row => row.$synced)).toBe(true)
+  })
+
+  test('an update states only the fields that it changes', async () => {
+    const { ada, atServer, rows, stored } = await begin()
+    ada.cutNetwork(true)
+    await atServer.update('tea', old => old && { ...old, title: 'Chai', likes: 2 })
+    await rows.update('tea', draft => void Object.assign(draft, { done: true, likes: 1 })).isPersisted.promise
+    await reconnect(ada)
+    expect(await stored('tea')).toEqual({ ...todo('Chai'), done: true, likes: 3 })
+  })
+
+  test('an edit of a row that has since moved on keeps the counts, elements and fields of others', async () => {
+    const { atServer, rows, stored } = await begin()
+    const edit = createTransaction({ autoCommit: false, mutationFn: ({ transaction }) => rows.utils.acceptMutations(transaction) })
+    edit.mutate(() =>
+      rows.update('tea', draft => {
+        draft.likes += 1
+        draft.tags.push('mine')
+      })
+    )
+    await atServer.update('tea', old => old && { ...old, title: 'Chai', likes: 5, tags: ['theirs'] })
+    await atServer.put('later', todo('Later'))
+    await until(() => rows.has('later'))
+    await edit.commit()
+    const merged = { ...todo('Chai'), likes: 6, tags: ['mine', 'theirs'] }
+    expect(await stored('tea')).toEqual(merged)
+    expect(rows.get('tea')).toMatchObject(merged)
+  })
+
+  test('a write that is refused at once rejects and rolls back', async () => {
+    const { cluster, ada, rows, seen } = await begin()
+    await expect(rows.insert({ id: 'bad', ...todo('Bad'), likes: 0.5 }).isPersisted.promise).rejects.toMatchObject({
+      code: 'ERR_VALUE_TYPE'
+    })
+    await cluster.setGrants(ada, readOnly)
+    await expect(rows.update('tea', draft => void (draft.title = 'Chai')).isPersisted.promise).rejects.toMatchObject({
+      code: 'ERR_FORBIDDEN'
+    })
+    expect(seen).toEqual(['Milk Tea', 'Bad Milk Tea', 'Milk Tea', 'Chai Milk', 'Milk Tea'])
+  })
+
+  test('an offline write that is refused later leaves the table, and is kept for the app', async () => {
+    const { cluster, ada, rows, seen } = await begin()
+    ada.cutNetwork(true)
+    await rows.update('tea', draft => void (draft.title = 'Chai')).isPersisted.promise
+    await cluster.setGrants(ada, readOnly)
+    ada.cutNetwork(false)
+    await eventually(() => expect(seen).toEqual(['Milk Tea', 'Chai Milk', 'Milk Tea']))
+    await eventually(() => expect(ada.refused().snapshot()).toMatchObject([{ item: 'tea', error: { code: 'ERR_FORBIDDEN' } }]))
+  })
+
+  test('of a transaction over two tables, the rows that were written stay when another fails', async () => {
+    const { ada, rows, titles } = await begin()
+    const notes = await loaded(createCollection(dynameshOptions(ada.collection('notes', { of: text() }), { field: 'text' })))
+    const both = createTransaction({
+      autoCommit: false,
+      mutationFn: ({ transaction }) => Promise.all([notes, rows].map(({ utils }) => utils.acceptMutations(transaction)))
+    })
+    both.mutate(() => {
+      notes.insert({ id: 'tea', text: 'green' })
+      rows.insert([
+        { id: 'bad', ...todo('Bad'), likes: 0.5 },
+        { id: 'soap', ...todo('Soap') }
+      ])
+    })
+    both.isPersisted.promise.catch(() => undefined)
+    await expect(both.commit()).rejects.toMatchObject({ code: 'ERR_VALUE_TYPE' })
+    expect([titles(), notes.toArray.map(note => note.text)]).toEqual(['Milk Soap Tea', ['green']])
+  })
+
+  test('a copy of a row can be inserted', async () => {
+    const { rows, stored } = await begin()
+    await rows.insert(rows.toArray.map(row => ({ ...row, id: `${row.id} 2` }))).isPersisted.promise
+    expect(await stored('tea 2')).toEqual(todo('Tea'))
+  })
+
+  test('an edit that follows a large insert is made after it', async () => {
+    const { ada } = await twoUsers()
+    const numbers = ada.collection('numbers', { of: number() })
+    const rows = await loaded(createCollection(dynameshOptions(numbers, { field: 'value' })))
+    const inserted = rows.insert(Array.from({ length: 300 }, (_, value) => ({ id: `n${value}`, value })))
+    await Promise.all([inserted, rows.update('n299', draft => void (draft.value = -1))].map(({ isPersisted }) => isPersisted.promise))
+    expect([rows.size, rows.get('n299')?.value, (await numbers.get('n299')).value]).toEqual([300, -1, -1])
+  })
+
+  test('encrypted collections and those with a codec work too', async () => {
+    const { ada, ben } = await twoUsers()
+    const keys = [{ id: 'k', key: new Uint8Array(32).fill(7) }]
+    const kinds = [
+      (peer: Peer) => peer.collection('sealed', { of: encrypted(record({ a: number(), b: number() }), keys) }),
+      (peer: Peer) => peer.collection('coded', { codec: json<{ a: number; b: number }>(), merge: 'last-write-wins' })
+    ]
+    for (const open of kinds) {
+      const rows = await loaded(createCollection(dynameshOptions<{ a: number; b: number }>(open(ada))))
+      await rows.insert(['x', 'y'].map(id => ({ id, a: 0, b: 0 }))).isPersisted.promise
+      const edit = createTransaction({ autoCommit: false, mutationFn: ({ transaction }) => rows.utils.acceptMutations(transaction) })
+      edit.mutate(() => [rows.update('x', draft => void (draft.a = 1)), rows.delete('y')])
+      await open(ada).update('x', () => ({ a: 0, b: 2 }))
+      await edit.commit()
+      expect((await open(ben).entries()).entries).toEqual([{ id: 'x', value: { a: 1, b: 2 } }])
+    }
+  })
+
+  test('an edit is carried over to a newer value by the rules of each type', () => {
+    const type = record({ votes: map(counter()), tags: set(), size: number(), at: register({ x: 0, y: 0 }) })
+    const before = { votes: { soup: 1, rice: 1, fish: 1 }, tags: ['a', 'b'], size: 1, at: { x: 0, y: 0 } }
+    const after = { votes: { soup: 2, rice: 2 }, tags: ['b', 'c'], size: 2, at: { x: 1, y: 0 } }
+    const now = { votes: { soup: 4, fish: 1, pie: 1 }, tags: ['a', 'd'], size: 4, at: { x: 0, y: 1 } }
+    expect(rebased(type, { before, after, now })).toEqual({ votes: { soup: 5, rice: 2, pie: 1 }, tags: ['c', 'd'], size: 2, at: after.at })
+  })
+
+  test('a query sorts by position as inOrder does', async () => {
+    const { ada } = await twoUsers()
+    const rows = await loaded(createCollection(dynameshOptions(ada.collection('cards', { of: record({ place: place() }) }))))
+    const sorted = await loaded(createLiveQueryCollection(query => query.from({ row: rows }).orderBy(({ row }) => row.place.position)))
+    for (const id of 'abcdef') rows.insert({ id, place: placeFor(sorted.toArray, id, { index: sorted.size >> 1 }) })
+    await rows.update('a', draft => void (draft.place = placeFor(sorted.toArray, 'a', { before: 'b' }))).isPersisted.promise
+    for (const items of [sorted.toArray, inOrder(rows.toArray)]) expect(items.map(({ id }) => id).join('')).toBe('abdfec')
+  })
+})
+
+describe('groups', () => {
+  async function boards() {
+    const users = await twoUsers()
+    const atServer = todosOf(users.cluster.server)
+    for (const group of ['home', 'work', 'club']) await atServer.in(group).put('x', todo(group))
+    return { ...users, atServer }
+  }
+
+  test('one query finds my rows in several groups, and writes go to the group of their row', async () => {
+    const { ada, atServer } = await boards()
+    const rows = await loaded(createCollection(dynameshOptions(todosOf(ada), { groups: ['home', 'work'] })))
+    const mine = await loaded(createLiveQueryCollection(query => query.from({ row: rows }).where(({ row }) => eq(row.owner, 'ada'))))
+    expect([...mine.keys()]).toEqual(['home/x', 'work/x'])
+    await rows.update('work/x', draft => void (draft.owner = 'ben')).isPersisted.promise
+    await rows.insert({ id: 'y', group: 'home', ...todo('Y') }).isPersisted.promise
+    expect([...mine.keys()]).toEqual(['home/x', 'home/y'])
+    expect([(await atServer.in('work').get('x')).value, await atServer.in('home').keys()]).toEqual([todo('work', 'ben'), ['x', 'y']])
+    expect(rows.getKeyFromItem({ id: 'c', group: 'a/b', ...todo('') })).not.toBe(
+      rows.getKeyFromItem({ id: 'b/c', group: 'a', ...todo('') })
+    )
+  })
+
+  test('setGroups adds and removes rows, and leaves the others alone', async () => {
+    const { ada } = await boards()
+    const rows = await loaded(createCollection(dynameshOptions(todosOf(ada), { groups: [] })))
+    rows.utils.setGroups(['home', 'work'])
+    await until(() => rows.size === 2)
+    const home = rows.get('home/x')
+    for (const groups of [['home'], ['home', 'work'], ['club', 'home', 'home']]) rows.utils.setGroups(groups)
+    expect(rows.has('work/x')).toBe(false)
+    await eventually(() => expect([[...rows.keys()], rows.utils.state.snapshot().isWhole]).toEqual([['club/x', 'home/x'], true]))
+    expect(rows.get('home/x')).toBe(home)
+  })
+
+  test('the groups can be the ids of another collection', async () => {
+    const { ada, ben } = await boards()
+    const namesOf = (peer: Peer) => peer.collection('boards', { of: text() })
+    await Promise.all([namesOf(ben).put('home', 'Home'), namesOf(ben).put('work', 'Work')])
+    const rows = await loaded(createCollection(dynameshOptions(todosOf(ada), { groups: namesOf(ada) })))
+    expect([...rows.keys()]).toEqual(['home/x', 'work/x'])
+    await Promise.all([namesOf(ben).delete('home'), namesOf(ben).put('club', 'Club')])
+    await eventually(() => expect([...rows.keys()]).toEqual(['club/x', 'work/x']))
+  })
+
+  test('a group that is no longer shared loses its rows, and stops no other', async () => {
+    const { cluster, ada } = await boards()
+    const rows = await loaded(createCollection(dynameshOptions(todosOf(ada), { groups: ['home', 'work'] })))
+    await cluster.setGrants(ada, [{ prefix: 'todos:home', read: true, write: true }])
+    await eventually(() => expect(rows.utils.state.snapshot().errors).toMatchObject([{ group: 'work', error: { code: 'ERR_FORBIDDEN' } }]))
+    await rows.update('home/x', draft => void (draft.done = true)).isPersisted.promise
+    expect([rows.status, [...rows.keys()]]).toEqual(['ready', ['home/x']])
+  })
+})
+
+test('mistakes get clear errors', async () => {
+  const { ada, rows } = await begin()
+  const todos = todosOf(ada)
+  expect(() => dynameshOptions(undefined as never)).toThrow(/needs a collection/)
+  expect(() => dynameshOptions(todos, { group: ['home'] } as never)).toThrow(/did you mean groups/)
+  expect(() => dynameshOptions(todos, { groups: 'home' as never })).toThrow(/array of strings/)
+  expect(() => dynameshOptions(todos, { field: 'id' })).toThrow(/field must be/)
+  expect(() => dynameshOptions(ada.collection('notes', { of: text() }))).toThrow(/is a string.*field: 'value'/)
+  expect(() => dynameshOptions(ada.collection('notes', { of: record({ id: text() }) }))).toThrow(/has a field id of its own/)
+  expect(() => rows.utils.setGroups(['home'])).toThrow(/made with an array of groups/)
+  expect(() => rows.insert({ id: 7 as never, ...todo('Seven') })).toThrow(/id of a row must be a string/)
+})
