@@ -3,4 +3,5 @@
  *
  * @packageDocumentation
  */
-export { type DocOptions, syncDoc, type SyncedDoc } from '../bindings/yjs.ts'
+export type { DocAwareness } from '../bindings/yjs/awareness.ts'
+export { deleteDoc, type DocOptions, type DocStatus, syncDoc, type SyncedDoc } from '../bindings/yjs/sync-doc.ts'

@@ -40,7 +40,8 @@ test('every public call has an example', () => {
     'store/collections/json-codec',
     'bindings/react/live-hooks',
     'bindings/react/use-peer',
-    'bindings/yjs',
+    'bindings/yjs/sync-doc',
+    'bindings/yjs/use-doc',
     'platforms/secret',
     'entry/browser',
     'entry/nodejs'

@@ -1,0 +1,22 @@
+/** What the reader, the saver and the compactor of one document share. */
+import type { Doc } from 'yjs'
+import type { Peer } from '../../store/api/peer.ts'
+import type { Failures } from './failures.ts'
+import type { ItemMaker } from './log-items.ts'
+import type { Surroundings } from './surroundings.ts'
+
+export interface DocParts {
+  readonly peer: Peer
+  readonly key: Uint8Array
+  /** The name of the list that has the edits. */
+  readonly log: Uint8Array
+  readonly doc: Doc
+  readonly items: ItemMaker
+  readonly failures: Failures
+  readonly surroundings: Surroundings
+  /** Aborts when the sync or the peer has stopped. */
+  readonly signal: AbortSignal
+}
+
+/** The pause before a read or a save that has failed is tried again. */
+export const retryMs = 2000

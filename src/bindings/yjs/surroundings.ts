@@ -1,0 +1,35 @@
+/** Time, chance and sizes, as the sync of a document uses them. Tests bring their own, so that a seed decides a run and short runs compact. */
+
+export interface Surroundings {
+  /** Calls `act` after a delay. Returns a function that cancels it. */
+  schedule(delayMs: number, act: () => void): () => void
+  randomBytes(count: number): Uint8Array
+  /** A larger update is cut into parts. */
+  readonly partBytesMax: number
+  /** A compaction is due when it would replace this many records. */
+  readonly recordsPerCompaction: number
+}
+
+export const realSurroundings: Surroundings = {
+  schedule: (delayMs, act) => {
+    const timer = setTimeout(act, delayMs)
+    return () => clearTimeout(timer)
+  },
+  randomBytes: count => crypto.getRandomValues(new Uint8Array(count)),
+  partBytesMax: 512 * 1024,
+  recordsPerCompaction: 100
+}
+
+/** Resolves after a delay, or as soon as the signal has aborted. */
+export function pause(surroundings: Surroundings, delayMs: number, signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return Promise.resolve()
+  return new Promise(resolve => {
+    const end = (): void => {
+      cancel()
+      signal.removeEventListener('abort', end)
+      resolve()
+    }
+    const cancel = surroundings.schedule(delayMs, end)
+    signal.addEventListener('abort', end)
+  })
+}

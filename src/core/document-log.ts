@@ -1,0 +1,31 @@
+/**
+ * The edits of a Yjs document are the items of a list, its *log*. This file names that list after the document's key.
+ *
+ * The name is the key's path and a colon, followed by a mark. So every grant that covers the key covers the log too. The keys `'a/b'` and
+ * `['a', 'b']` have the same path, so the mark of a two-part key ends with the length of its first part: `a/b:@yjs` and `a/b:@yjs.1`.
+ */
+import { concatBytes, toHex, toMapKey } from './bytes.ts'
+import { encodeUtf8 } from './codec.ts'
+import { sha256 } from './hash.ts'
+import { itemKey, partsOf } from './ring/two-part-key.ts'
+
+const mark = ':@yjs'
+/** A longer path would leave no room for the names of the items. It is cut, and a hash of the key stands for the rest. */
+const pathBytesMax = 920
+
+/** The name of the list that has the edits of the document at `key`. */
+export function logOf(key: Uint8Array): Uint8Array {
+  const parts = partsOf(key)
+  const path = parts === undefined ? key : concatBytes(parts[0], encodeUtf8('/'), parts[1])
+  const ending = path.length > pathBytesMax ? `#${toHex(sha256(key)).slice(0, 32)}` : parts === undefined ? '' : `.${parts[0].length}`
+  return concatBytes(path.subarray(0, pathBytesMax), encodeUtf8(mark + ending))
+}
+
+/** The key of the document whose log has this item. It is `undefined` for any other key, and if the path was cut. */
+export function documentOf(key: Uint8Array): Uint8Array | undefined {
+  const list = partsOf(key)?.[0]
+  const found = list === undefined ? null : /:@yjs(?:\.(\d+))?$/.exec(toMapKey(list))
+  if (list === undefined || found === null) return undefined
+  const [path, length] = [list.subarray(0, found.index), Number(found[1])]
+  return found[1] === undefined ? path : itemKey(path.subarray(0, length), path.subarray(length + 1))
+}

@@ -1,0 +1,65 @@
+/** Opens Yjs documents on simulated peers, with virtual time and seeded chance. */
+import { Doc } from 'yjs'
+import { DocSync } from '../../../src/bindings/yjs/doc-sync.ts'
+import { realSurroundings, type Surroundings } from '../../../src/bindings/yjs/surroundings.ts'
+import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { KeyInput, Peer, StoreError } from '../../../src/entry/public.ts'
+import type { DocOptions, SyncedDoc } from '../../../src/entry/yjs.ts'
+import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
+
+export interface Opening extends Pick<DocOptions, 'awareness'>, Partial<Pick<Surroundings, 'partBytesMax' | 'recordsPerCompaction'>> {
+  readonly key?: KeyInput
+  readonly doc?: Doc
+}
+
+export interface OpenNote {
+  readonly peer: Peer
+  readonly doc: Doc
+  readonly synced: SyncedDoc
+  /** What `onError` has got. */
+  readonly errors: readonly StoreError[]
+  readonly text: () => string
+  /** Appends to the text. */
+  readonly type: (letters: string) => void
+  /** No timer of this sync fires any more, as after the crash of its page. */
+  readonly freeze: () => void
+}
+
+export async function openNote(
+  cluster: Cluster,
+  at: PeerId,
+  { key = 'note', doc = new Doc(), awareness, ...sizes }: Opening = {}
+): Promise<OpenNote> {
+  const { time, random } = cluster
+  const errors: StoreError[] = []
+  let isFrozen = false
+  const surroundings: Surroundings = {
+    ...realSurroundings,
+    ...sizes,
+    schedule: (delayMs, act) => {
+      let isCancelled = false
+      time.after(delayMs, () => (isCancelled || isFrozen ? undefined : act()))
+      return () => (isCancelled = true)
+    },
+    randomBytes: count => Uint8Array.from({ length: count }, () => random.below(256))
+  }
+  if (doc.store.clients.size === 0 && awareness === undefined) doc.clientID = random.uint32()
+  return cluster.ask(at, async peer => ({
+    peer,
+    doc,
+    errors,
+    synced: new DocSync(peer, key, doc, { awareness, onError: error => errors.push(error) }, surroundings),
+    text: () => doc.getText().toJSON(),
+    type: letters => doc.getText().insert(doc.getText().length, letters),
+    freeze: () => (isFrozen = true)
+  }))
+}
+
+/** The text that somebody sees who opens the document now. */
+export async function storedText(cluster: Cluster, at: PeerId, key: KeyInput = 'note'): Promise<string> {
+  const note = await openNote(cluster, at, { key })
+  await cluster.ask(at, async () => note.synced.loaded)
+  await cluster.run(1000)
+  await cluster.ask(at, note.synced.stop)
+  return note.text()
+}
