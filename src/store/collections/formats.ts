@@ -7,6 +7,7 @@ import type { SiblingInfo } from '../api/requests.ts'
 import { decodeStore, encodeStore, sortedJson, type DotStore } from './data-types/dot-store.ts'
 import { edited } from './data-types/edit.ts'
 import { mergeStores } from './data-types/merge.ts'
+import { withoutRepeats } from './data-types/repeats.ts'
 import { retired } from './data-types/retirement.ts'
 import { upgraded } from './data-types/upgrades.ts'
 import { isProvisional } from '../outbox/provisional.ts'
@@ -55,20 +56,22 @@ export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
 
 export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }: DataTypeCollectionOptions<Value>): Format<Value> {
   const of = plain(type)
-  const merged = (stores: readonly DotStore[]): DotStore | undefined => (stores.length === 0 ? undefined : mergeStores(stores))
-  const storesOf = (siblings: readonly SiblingInfo[]): readonly DotStore[] =>
-    siblings.flatMap(({ value }) => (value === undefined ? [] : [decodeStore(value)]))
+  const merged = (siblings: readonly SiblingInfo[]): DotStore | undefined => {
+    const writes = siblings.filter(({ value }) => value !== undefined)
+    const stores = writes.map(({ value }) => decodeStore(value as Uint8Array))
+    return stores.length === 0 ? undefined : mergeStores(withoutRepeats(stores, writes))
+  }
   const valueOf = (store: DotStore): Value =>
     store.version < version && upgrade !== undefined ? upgrade(of.read(store.root), store.version) : of.read(store.root)
   return {
     read: siblings =>
-      readEach(siblings, decodeStore, stores => {
-        const value = validated(schema, valueOf(mergeStores(stores)), 'ERR_VALUE_MALFORMED')
+      readEach(siblings, decodeStore, (stores, writes) => {
+        const value = validated(schema, valueOf(mergeStores(withoutRepeats(stores, writes))), 'ERR_VALUE_MALFORMED')
         return { value, values: stores.length === 1 ? [value] : stores.map(store => valueOf(mergeStores([store]))) }
       }),
     write: (siblings, given, writer) => {
       const value = jsonCopy(validated(schema, given, 'ERR_VALUE_TYPE'))
-      let held = merged(storesOf(siblings))
+      let held = merged(siblings)
       if (held !== undefined && held.version > version) validated(schema, valueOf(held), 'ERR_VALUE_MALFORMED')
       if (held !== undefined && held.version < version)
         held = upgrade === undefined ? { ...held, version } : upgraded(of, held, valueOf(held), version)
@@ -76,7 +79,7 @@ export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }
       return encodeStore(siblings.every(isAtOwners) ? retired(store, writer.device, writer.wallMs) : store)
     },
     merge: siblings => {
-      const store = merged(storesOf(siblings))
+      const store = merged(siblings)
       return store && encodeStore(store)
     }
   }

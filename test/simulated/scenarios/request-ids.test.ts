@@ -5,8 +5,8 @@ import type { StoreError } from '../../../src/core/errors.ts'
 import { requestOf, type RequestId } from '../../../src/core/identifiers.ts'
 import { supersededWritesMax } from '../../../src/core/limits.ts'
 import { retryIdOf } from '../../../src/core/request-names.ts'
-import { counter, encrypted, json, type Peer, type UpdateChange } from '../../../src/entry/public.ts'
-import { ada, ben, clusterOf, cyd } from '../../setup/cast.ts'
+import { counter, encrypted, json, record, text, type Peer, type UpdateChange } from '../../../src/entry/public.ts'
+import { ada, ben, clusterOf, cutOff, cyd } from '../../setup/cast.ts'
 
 const start = '0123456789abcdef01234567'
 const ends = ['00000000', '00000001', '00000002', '00000010', '00ffffff', '01000000', '80000000', '6b2f91c4', 'ffffffff']
@@ -119,5 +119,43 @@ describe('after a first attempt that is stored as 817c4ac stored it', () => {
       for (const end of ['00000002', '00000003']) await peer.update('n', increment, { requestId: start + end })
       expect(await textsOf(peer, 'n')).toEqual(['3'])
     })
+  })
+})
+
+describe('an update that is retried through another peer, which is cut off from its first attempt', () => {
+  const posts = (peer: Peer) => peer.collection('posts', { of: record({ likes: counter(), title: text() }) })
+  const like = (peer: Peer, options = {}) => posts(peer).update('p', post => post && { ...post, likes: post.likes + 1 }, options)
+  const requestId = `${start}6b2f91c4`
+
+  /** Ada is alone, and does this before her attempt. Ben does that after his. Returns the post after they have met, and after an edit. */
+  async function postsAfter(before: (peer: Peer) => Promise<unknown>, after: (peer: Peer) => Promise<unknown>): Promise<unknown[]> {
+    const cluster = await clusterOf(3)
+    await cluster.ask(ada, peer => posts(peer).put('p', { likes: 10, title: 'old' }, { w: 3 }))
+    await cutOff(cluster, ada)
+    await cluster.ask(ada, before)
+    await cluster.ask(ada, peer => like(peer, { requestId, ...alone }))
+    await cluster.ask(ben, peer => like(peer, { requestId }))
+    await cluster.ask(ben, after)
+    cluster.heal()
+    await cluster.settle()
+    const read = async (): Promise<unknown> => (await cluster.ask(cyd, peer => posts(peer).get('p'))).value
+    const met = await read()
+    await cluster.ask(ada, peer => like(peer))
+    return [met, await read()]
+  }
+  const alone = { r: 1, w: 1 }
+  const nothing = async (): Promise<void> => undefined
+
+  test('counts once', async () => {
+    expect(await postsAfter(nothing, nothing)).toMatchObject([{ likes: 11 }, { likes: 12 }])
+  })
+
+  test('counts once if the retry was edited further', async () => {
+    expect(await postsAfter(nothing, peer => like(peer).then(() => like(peer)))).toMatchObject([{ likes: 13 }, { likes: 14 }])
+  })
+
+  test('counts once, and loses no edit that only the first attempt has', async () => {
+    const rename = (peer: Peer) => posts(peer).update('p', post => post && { ...post, title: 'new' }, alone)
+    expect(await postsAfter(rename, nothing)).toEqual([11, 12].map(likes => ({ likes, title: 'new' })))
   })
 })
