@@ -44,6 +44,8 @@ export class Receipt implements Dot {
   atMs = Number.NEGATIVE_INFINITY
   /** How often this peer had been away for long. */
   absences = 0
+  /** True if the owners wrote nothing because they knew the write, until a read has shown what became of it. */
+  isRepeated = false
 
   constructor({ actor, counter }: Dot, stamp: number, wallTime: number) {
     this.actor = actor
@@ -86,6 +88,8 @@ export class Entry implements Write {
   hasCallersId = false
   /** True if it was stored ahead of the owners' answer, in place of a write that had yet to be made. */
   isDraft = false
+  /** True if it was sent again because a read lacked it, until a read has it. */
+  wasMissed = false
   receipt: Receipt | undefined
   reason: RefusalReason | undefined
 

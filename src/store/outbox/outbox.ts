@@ -55,8 +55,6 @@ export class Outbox implements Overlay, Dispatch {
   readonly #rows: OutboxRows
   readonly #callers: Callers
   readonly #sender: Sender
-  /** Delivered entries that the owners have acknowledged without writing them, because they knew them already. */
-  readonly #repeated = new WeakSet<Entry>()
   readonly #drafts = new Set<Entry>()
   #last = 0
   #stopped: StoreError | undefined
@@ -130,7 +128,7 @@ export class Outbox implements Overlay, Dispatch {
     for (const entry of this.entries.ofKey(key)) {
       if (entry.stage !== 'delivered') continue
       if (isOutlived(this.#parts, entry)) this.#remove(entry)
-      else if (!entry.isKept && !this.#repeated.has(entry)) continue
+      else if (!entry.isKept && entry.receipt?.isRepeated !== true) continue
       else if (!entry.isIn(record)) this.#sender.doubt(entry)
       else this.#echoed(entry, record)
     }
@@ -138,10 +136,13 @@ export class Outbox implements Overlay, Dispatch {
 
   /** The owners' record has a delivered entry, or a write that has superseded it. */
   #echoed(entry: Entry, record: WholeRecord): void {
-    const wasRepeated = this.#repeated.delete(entry)
+    const { receipt } = entry
+    if (receipt === undefined) return
+    const wasRepeated = receipt.isRepeated
+    receipt.isRepeated = entry.wasMissed = false
     this.#sender.trust(entry)
     if (record.siblings.some(({ request }) => request === entry.request)) {
-      if (wasRepeated && entry.receipt !== undefined) this.view?.confirm(entry.key, entry.recordWith(entry.receipt))
+      if (wasRepeated) this.view?.confirm(entry.key, entry.recordWith(receipt))
       return
     }
     // This device no longer has the last copy of anything. A repeated write may be of any age, so its delete may be reaped at any time.
@@ -341,6 +342,7 @@ export class Outbox implements Overlay, Dispatch {
     // A caller's retry may have a newer context than the attempt that was written. A write with a fresh id has only met two coordinators.
     if (isRepeated && !wasSent && entry.hasCallersId) [entry.seen, entry.follows] = [nothingSeen, []]
     const receipt = new Receipt(dot, stamp, isRepeated ? hybridTime(entry.madeAtMs, []) : wallTime)
+    receipt.isRepeated = isRepeated
     const isHere = this.#parts.protocol.holds(entry.key)
     this.#file(entry, receipt, outcome, isHere)
     const w = Math.min(outcome.w, Math.max(outcome.n, 1))
@@ -349,8 +351,7 @@ export class Outbox implements Overlay, Dispatch {
     // The owners know such a write only as one that another has superseded.
     if (isProvisional(dot)) return this.#remove(entry)
     this.#passOn(entry, told)
-    if (isRepeated) this.#repeated.add(entry)
-    else if (entry.isKept || !isHere) this.view?.confirm(entry.key, entry.recordWith(receipt))
+    if (!isRepeated && (entry.isKept || !isHere)) this.view?.confirm(entry.key, entry.recordWith(receipt))
     if (entry.stage === 'held') this.#sender.wake(entry.name, false)
     else if (isRepeated && this.isDevice) this.#sender.doubt(entry)
     this.#changed(entry)
@@ -421,20 +422,26 @@ export class Outbox implements Overlay, Dispatch {
     if (entry.stage === 'delivered') this.#echoed(entry, record)
   }
 
-  /** True if an owner has just said that it has this write, so that others who lack it probably lag. */
-  isOnItsWay(entry: Entry): boolean {
-    return entry.stage === 'delivered' && this.#repeated.has(entry) && isJustMade(this.#parts, entry)
-  }
-
   missing(entry: Entry): void {
-    // Owners that knew the write when it was repeated have not lost it. It was deleted, and its tombstone was reaped.
-    if (entry.stage === 'delivered' && (this.#repeated.has(entry) || isOutlived(this.#parts, entry))) return this.#remove(entry)
+    if (entry.stage === 'delivered' && this.#isGone(entry)) return this.#remove(entry)
+    // Without a row it is no last copy, and it leaves the view by itself.
+    if (entry.stage === 'delivered' && !entry.isKept && entry.receipt?.isRepeated === true) return
+    entry.wasMissed = true
     this.#parts.metrics.count('outbox.resent')
     entry.receipt = undefined
     entry.mayBeStored = true
     entry.isAccepted = true
     this.entries.move(entry, 'waiting')
     this.#changed(entry)
+  }
+
+  /**
+   * True for a delivered entry that a read lacks because it was deleted, and its tombstone reaped. Owners that knew a repeated write may
+   * also have lost it since. Only sending it once more tells: then they write it anew, or still know it.
+   */
+  #isGone(entry: Entry): boolean {
+    if (isOutlived(this.#parts, entry)) return true
+    return entry.receipt?.isRepeated === true && (entry.wasMissed || !entry.isKept) && !isJustMade(this.#parts, entry)
   }
 
   /** Gives an acknowledged write's dot to the entries that have seen it, and lets go of those that it has seen. */

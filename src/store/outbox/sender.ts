@@ -44,8 +44,6 @@ export interface Dispatch {
   found(entry: Entry, record: WholeRecord): void
   /** A fresh read of the owners lacks the acknowledged entry. */
   missing(entry: Entry): void
-  /** True while it is too early to call a delivered entry missing. */
-  isOnItsWay(entry: Entry): boolean
 }
 
 export type SenderParts = Omit<Run, 'seal'>
@@ -247,7 +245,6 @@ export class Sender {
     const read = mayRead ? await this.#read(key) : undefined
     if (!isUnchanged()) return true
     if (read !== undefined && read.status !== 'ok') return false
-    if (read !== undefined && !entry.isIn(read.record) && this.#outbox.isOnItsWay(entry)) return false
     this.#doubted.delete(entry)
     // A context that is full may have forgotten the write.
     const mayHaveIt = read !== undefined && (entry.isIn(read.record) || read.record.context.vector.size >= contextActorsMax)

@@ -401,3 +401,21 @@ test('a write that was repeated a moment ago stays in the view, although the own
   expect(cluster.copyValues(ben, 'u:k')).toEqual([])
   expect(await texts(cluster, device, 'u:k')).toEqual(['mine'])
 })
+
+test('a repeated write is sent again if its only server has lost it before the device could look', async () => {
+  const scene = await (kinds['a client'] as () => Promise<Scene>)()
+  const { cluster, device } = scene
+  const { storage } = cluster.peer(ada)
+  const snapshot = storage.snapshot()
+  let results = 0
+  cluster.withholds = ({ message: { type } }) => (type === 'put-result' ? ++results === 1 : type === 'fetched')
+  await cluster.ask(device, peer => peer.put('u:k', null, 'mine'))
+  expect(await cluster.runUntil(() => results > 1)).toBe(true)
+  await cluster.run(100)
+  cluster.crash(ada)
+  storage.restore(snapshot)
+  cluster.withholds = () => false
+  await cluster.restart(ada)
+  await cluster.run(90_000)
+  expect([cluster.copyValues(ada, 'u:k'), await texts(cluster, device, 'u:k')]).toEqual([['mine'], ['mine']])
+})
