@@ -63,8 +63,10 @@ class Lease extends Machine<RequestParts> {
     this.#renew()
   }
 
+  /** A joining owner may not get all writes yet, so it cannot report them all. */
   get isLive(): boolean {
-    return (this.#version !== 0 && !this.#isRefused) || this.#isOwner
+    const hasAllWrites = this.#owner !== undefined && !this.parts.routing.isJoining(this.#owner)
+    return (hasAllWrites && this.#version !== 0 && !this.#isRefused) || this.#isOwner
   }
 
   get owner(): PeerId | undefined {
@@ -115,9 +117,9 @@ class Lease extends Machine<RequestParts> {
 
   #renew(): void {
     const { routing, rpc } = this.parts
-    const first = (but: Iterable<PeerId>): PeerId | undefined =>
-      firstReachable(routing, this.#partition, 1, true, new Set([routing.self, ...but]))[0]
-    const owner = this.#isOwner ? undefined : (first(this.#cutOff) ?? first([]))
+    const rank = (peer: PeerId): number => 2 * Number(this.#cutOff.has(peer)) + Number(routing.isJoining(peer))
+    const reachable = firstReachable(routing, this.#partition, Infinity, true, new Set([routing.self]))
+    const [owner] = this.#isOwner ? [] : reachable.toSorted((a, b) => rank(a) - rank(b))
     if (owner !== this.#owner) {
       rpc.forget(this.#id)
       this.#id = rpc.expect<'fetched'>(this)

@@ -25,7 +25,7 @@ export interface Holder {
   isCurrent(key: Uint8Array): boolean
   /** The owners have answered a read of the key. */
   told(key: Uint8Array, record: WholeRecord): void
-  /** The owners have acknowledged this write. */
+  /** Some owner has these writes. */
   acknowledged(key: Uint8Array, record: WholeRecord): void
   /** The own writes of the key have changed. */
   changed(key: Uint8Array): void
@@ -154,6 +154,14 @@ export class LocalView {
     if (!this.#parts.protocol.holds(key)) return this.kept.add(key, record)
     this.kept.forget(key)
     return undefined
+  }
+
+  /** Adds what too few owners have said. It is shown, so it must not be missing after a reload. */
+  async heard(key: Uint8Array, record: WholeRecord): Promise<void> {
+    if (record.siblings.length === 0 || hasAll((await this.find(key))?.confirmed, record)) return
+    this.#overtake(key)
+    for (const holder of this.holdersOf(key)) holder.acknowledged(key, record)
+    await this.kept.add(key, record)
   }
 
   /** The own writes of a key have changed. */

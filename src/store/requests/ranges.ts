@@ -81,6 +81,7 @@ export class Ranges {
       if (bounds !== first) return page(quorum, startOf(range, bounds))
       const untilMs = Math.max(endsAtMs, this.#parts.clock.monotonicMs() + keptMs)
       const heard = (quorum.entries ?? []).flatMap(({ key, record }) => (isWhole(record) ? [{ key, record }] : []))
+      if (!isFirm) await Promise.all(heard.map(({ key, record }) => this.#view.heard(key, record)))
       const kept = isFirm ? undefined : await this.#view.range(range, { heard, untilMs })
       const { replied, r, n } = quorum
       return { status: kept === undefined ? 'quorum' : 'ok', from: 'kept', items, next: undefined, isWhole: false, replied, r, n, ...kept }

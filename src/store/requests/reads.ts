@@ -127,6 +127,7 @@ export class Reads {
 
   /** The local view, with what too few owners have said in `outcome`; `undefined` if the key is unknown. */
   async #kept(key: Uint8Array, outcome: GetOutcome): Promise<Reading | undefined> {
+    await this.#view.heard(key, outcome.record)
     const found = await this.#view.find(key)
     if (found === undefined && outcome.record.siblings.length === 0) return undefined
     this.#parts.metrics.count('get.kept')

@@ -310,6 +310,7 @@ export class ListFollower implements Source {
       if (next === undefined) break
       const rest = await this.#fillOnce(this.#attempt, reads, next)
       if (outdated !== undefined && rest !== undefined) this.#outdated = withSpan(this.#outdated, rest)
+      this.#parts.changed()
       if (rest === next.span) await ended.within(peer.run.clock, retryMs)
     }
     signal.removeEventListener('abort', ended.tell)
@@ -318,7 +319,7 @@ export class ListFollower implements Source {
 
   /** Returns what is left of the stretch. That is the very same span if the owners have not answered. */
   async #fillOnce(attempt: Attempt, reads: WatchReads, { span, count, reverse }: Lack): Promise<Span | undefined> {
-    const { peer, held, changed } = this.#parts
+    const { peer, held } = this.#parts
     const range = { ...boundsOf(held.list, span), limit: Math.min(count, rangeRowsMax - 1), reverse }
     const fill = (this.#fill = { span, read: new Set<string>(), paged: new Set<string>() })
     const isEnough = including(attempt.source?.owner)
@@ -337,7 +338,6 @@ export class ListFollower implements Source {
       this.#keepCursor(attempt)
       this.#judge()
     }
-    changed()
     return splitAtHole([read], span, reverse).rest
   }
 

@@ -98,6 +98,7 @@ export class RangeWindow {
     const isFirst = this.#stretch === undefined
     if (isFirst && !this.#isCurrent && (this.#isWaiting || this.lack(held.loaded) !== undefined)) return undefined
     if (isFirst && !this.#isKnown(stretch)) return this.#unknown()
+    if (this.#isDrained(stretch)) return undefined
     this.#moveTo(stretch)
     const { changed, removed } = this.#piece(stretch)
     const state = this.#dirty.size > 0 ? undefined : this.#stateOf(stretch)
@@ -112,6 +113,12 @@ export class RangeWindow {
 
   get #isWaiting(): boolean {
     return this.#cancelWait !== undefined && !this.#peer.run.connectivity.isOffline
+  }
+
+  /** True while items have left, and those that take their place are on their way. The reader gets both in one change. */
+  #isDrained(stretch: Span): boolean {
+    const { held, isDownloading } = this.#source
+    return isDownloading && held.names.count(stretch) < Math.min(this.limit, this.#sent.size) && this.lack(held.followed) !== undefined
   }
 
   #wait(ms: number): void {

@@ -307,6 +307,23 @@ describe('a window', () => {
     }
   })
 
+  test.each(['deleted', 'added'])('stays full after a reconnect, if many items were %s meanwhile', async what => {
+    const { cluster, device } = await withNotes(100)
+    cluster.network.lines.set(device, { bytesPerMs: 10_000, distanceMs: 100 })
+    const screen = await show(cluster, device, { reverse: true, limit: 10 })
+    await cutOff(cluster, device)
+    if (what === 'deleted')
+      await notesAt(cluster, ada, notes => Promise.all(Array.from({ length: 40 }, (_, index) => notes.delete(idOf(99 - index)))))
+    if (what === 'added') await add(cluster, 100, 40)
+    cluster.heal()
+    await cluster.run(30_000)
+    expect(screen.last()).toMatchObject({
+      from: 'owners',
+      entries: (await notesAt(cluster, ada, notes => notes.entries({ reverse: true, limit: 10 }))).entries
+    })
+    expect([...new Set(screen.states.map(({ entries }) => entries.length))]).toEqual([10])
+  })
+
   test('is read again, and not its whole list, where the owners serve no feed', async () => {
     const { cluster, device } = await withNotes(200)
     const whole = await bytesOf(cluster, async () => notesAt(cluster, await addTab(cluster, 0), notes => notes.entries()))
@@ -373,4 +390,24 @@ test('a live value follows a read that finds its key deleted and reaped, althoug
   expect((await notesAt(cluster, device, notes => notes.get('tea'))).value).toBeUndefined()
   await cluster.run(100)
   expect(entry.snapshot().value).toBeUndefined()
+})
+
+test.each(['get', 'entries'])('what too few owners have told a %s is still known offline', async call => {
+  const cluster = await clusterOf(3)
+  await add(cluster, 0, 1)
+  const device = await addTab(cluster, 0)
+  const read = async (): Promise<readonly unknown[]> => {
+    const { value, from } =
+      call === 'get'
+        ? await notesAt(cluster, device, notes => notes.get(idOf(0)))
+        : await notesAt(cluster, device, async notes => notes.entries().then(({ entries, from }) => ({ ...entries[0], from })))
+    return [value, from]
+  }
+  await read()
+  await notesAt(cluster, ada, notes => notes.put(idOf(0), 'newer'))
+  cluster.withholds = ({ message }, from) => from !== ada && message.type.startsWith('fetched')
+  expect(await read()).toEqual(['newer', 'kept'])
+  await cutOff(cluster, device)
+  await cluster.restart(device)
+  expect(await read()).toEqual(['newer', 'kept'])
 })
