@@ -49,6 +49,10 @@ export async function startInBrowser(
     loadOutbox,
     load: 'ServiceWorkerGlobalScope' in globalThis ? undefined : load,
     persist: canAskToPersist() ? async () => void (await navigator.storage.persist()) : undefined,
+    onLeaving: leaving => {
+      globalThis.addEventListener('beforeunload', leaving)
+      return () => globalThis.removeEventListener('beforeunload', leaving)
+    },
     onLifecycle: (away, back) => {
       const ended = new AbortController()
       // `freeze` and `resume` are fired at the document and do not bubble.

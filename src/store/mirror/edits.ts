@@ -84,11 +84,12 @@ export class Edits {
       const { state, items, subject } = mirror
       const edit = onTopOf(mirror, queue)
       const siblings = (edit?.item ?? items.get(name))?.siblings
-      const isAbsent = state?.isWhole === true && subject.order.isBefore(name, mirror.reach(Infinity))
+      const isReached = subject.order.isBefore(name, mirror.reach(Infinity))
+      const isAbsent = isReached && state?.isWhole === true
       const isKnown = edit !== undefined || (state?.isKnown === true && (siblings !== undefined || isAbsent))
-      return [{ siblings: siblings ?? [], edit, isKnown: isKnown && !isAnyWaiting, isEditable: state?.isEditable === true }]
+      return [{ siblings: siblings ?? [], edit, isKnown: isKnown && !isAnyWaiting, isEditable: isReached && state?.isEditable === true }]
     })
-    // A mirror that has the last edit may also have what others wrote since.
+    // A mirror that has the last edit may also have what others wrote since. Among equals, the first one wins.
     const rank = ({ isKnown, isEditable, edit }: Shown): number => Number(isKnown) * 4 + Number(isEditable) * 2 + Number(edit === undefined)
     return all.toSorted((a, b) => rank(b) - rank(a))[0]
   }

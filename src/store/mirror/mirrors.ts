@@ -140,11 +140,14 @@ export class Mirrors {
     return mirror
   }
 
-  /** The mirrors in whose range a key lies, each with the name that it has there. */
+  /**
+   * The mirrors in whose range a key lies, each with the name that it has there. Those of its list come first: a list gets all that the
+   * key's own watch reads, and may hear of a change before it.
+   */
   #of(key: Uint8Array): readonly (readonly [Mirror, name: string])[] {
     if (this.#mirrors.size === 0) return []
     const [whole, list] = [toMapKey(key), partsOf(key)?.[0]]
-    const prefixes = list === undefined ? [whole] : [whole, toMapKey(listPrefix(list))]
+    const prefixes = list === undefined ? [whole] : [toMapKey(listPrefix(list)), whole]
     return prefixes
       .flatMap(prefix => this.#mirrors.get(prefix) ?? [])
       .flatMap(mirror => {

@@ -4,7 +4,12 @@
  * An edit of a stale copy undoes what others did meanwhile, and an edit that waits for the network is lost by a reload. So a device edits
  * its view at once if that is current, or if it knows that it is offline. Otherwise it asks the owners, for as long as they can be
  * expected to answer.
+ *
+ * The writes of a key take turns, so one that waits keeps those behind it off the disk too. If one of those is on the screen already, it
+ * *hurries* the edits before it, and they take the view.
  */
+import { toMapKey } from '../../core/bytes.ts'
+import { Counts } from '../../core/counts.ts'
 import { emptyRecord } from '../../core/versions/record.ts'
 import { aborted } from '../engine/calls.ts'
 import type { Run } from '../engine/run.ts'
@@ -25,14 +30,17 @@ import type { Reading, Reads } from './reads.ts'
  */
 export type Patience = 'always' | 'if-known' | 'if-online' | 'never'
 
-/** How long a write waits for the owners' answer before a draft of it is stored. On a quick link that saves a commit. */
-const draftAfterMs = 20
+/** How long a write that is on the screen may stay off the disk for the owners' answer. On a quick link that answer comes first. */
+export const unsavedMs = 20
 
 export class EditBasis {
   readonly #run: Run
   readonly #reads: Reads
   readonly #view: LocalView
   readonly #outbox: Outbox
+  /** By key: the writes that hurry it, and the function that ends the wait of the edit whose turn it is. */
+  readonly #hurrying = new Counts<string>()
+  readonly #waits = new Map<string, () => void>()
 
   constructor(run: Run, reads: Reads, view: LocalView, outbox: Outbox) {
     this.#run = run
@@ -43,7 +51,25 @@ export class EditBasis {
 
   read(key: Uint8Array, request: CheckedRequestOptions, patience: Patience): Promise<Reading> {
     const isDirect = !this.#outbox.takes(key, request) || mustBeMet(request, 'r')
-    return isDirect ? this.#reads.read(key, request) : this.#onDevice(key, request, patience)
+    return isDirect ? this.#reads.read(key, request) : this.#unlessHurried(key, request, patience)
+  }
+
+  /** From `afterMs` on, and until the returned function is called, the edits of the key wait for no owner. */
+  hurry(key: Uint8Array, afterMs: number): () => void {
+    const name = toMapKey(key)
+    let end = this.#run.clock.schedule(afterMs, () => {
+      this.#hurrying.add(name, 1)
+      end = () => this.#hurrying.add(name, -1)
+      this.#waits.get(name)?.()
+    })
+    return () => {
+      end()
+      end = () => undefined
+    }
+  }
+
+  isHurried(key: Uint8Array): boolean {
+    return this.#hurrying.size > 0 && this.#hurrying.has(toMapKey(key))
   }
 
   /**
@@ -58,7 +84,7 @@ export class EditBasis {
   ): Promise<Entry | undefined> {
     const { clock, tickets } = this.#run
     const isOver = (): boolean => true
-    if (!this.#outbox.takes(key, request) || (await atMost(clock, draftAfterMs, read.then(isOver, isOver))) === true) return undefined
+    if (!this.#outbox.takes(key, request) || (await atMost(clock, unsavedMs, read.then(isOver, isOver))) === true) return undefined
     try {
       tickets?.mustGrant('write', key)
       const write = await drafted(await this.#local(key, request))
@@ -69,11 +95,23 @@ export class EditBasis {
     }
   }
 
+  async #unlessHurried(key: Uint8Array, request: CheckedRequestOptions, patience: Patience): Promise<Reading> {
+    this.#run.tickets?.mustGrant('read', key)
+    const name = toMapKey(key)
+    // An update of a key that the view does not know would fail, so it waits on.
+    const willDo = ({ status }: Reading): boolean => status === 'ok' || patience !== 'always'
+    const local = this.isHurried(key) ? await this.#local(key, request) : undefined
+    if (local !== undefined && willDo(local)) return local
+    return new Promise<Reading>((resolve, reject) => {
+      this.#waits.set(name, () => void this.#local(key, request).then(found => willDo(found) && resolve(found), reject))
+      this.#onDevice(key, request, patience).then(resolve, reject)
+    }).finally(() => this.#waits.delete(name))
+  }
+
   async #onDevice(key: Uint8Array, request: CheckedRequestOptions, patience: Patience): Promise<Reading> {
-    const { connectivity, tickets } = this.#run
+    const { connectivity } = this.#run
     const { signal } = request
     const isDecided = (): boolean => connectivity.isReaching || connectivity.isOffline
-    tickets?.mustGrant('read', key)
     if (!isDecided() && (patience === 'always' || (patience === 'if-known' && (await this.#wasWritten(key)))))
       await connectivity.when(isDecided, signal)
     if (signal?.aborted === true) throw aborted(undefined, signal)
@@ -91,10 +129,7 @@ export class EditBasis {
     return ((await this.#view.find(key))?.record.siblings.length ?? 0) > 0
   }
 
-  /**
-   * `undefined` if the link turns out to be silent, or the view becomes current. A read would wait on for a late reply, and so would the
-   * later edits of the key, which are not on the disk yet.
-   */
+  /** `undefined` if the link turns out to be silent, or the view becomes current. A read would wait on for a late reply. */
   async #ask(key: Uint8Array, request: CheckedRequestOptions): Promise<Reading | undefined> {
     const { connectivity } = this.#run
     const needless = Promise.withResolvers<undefined>()

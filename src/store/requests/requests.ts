@@ -7,9 +7,9 @@ import type { Reads } from './reads.ts'
 import { rangeError } from './results.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import type { SyncStates } from '../outbox/sync-state.ts'
-import { EditBasis } from './edit-basis.ts'
+import { EditBasis, unsavedMs } from './edit-basis.ts'
 import { withRetryId } from './retries.ts'
-import { Turns, type Turn } from './turns.ts'
+import { Turns, type Turn, type WaitLimits } from './turns.ts'
 import type { Run } from '../engine/run.ts'
 import type { LocalView } from '../local/local-view.ts'
 import { rangeChange, readResult, writeResult } from './sealed-results.ts'
@@ -35,6 +35,7 @@ export class Requests {
   readonly #sync: SyncStates
   readonly #mustRun: () => void
   readonly #turns: Turns
+  readonly #basis: EditBasis
   readonly #reads: Reads
   readonly #ranges: Ranges
   readonly #writes: Writes
@@ -48,6 +49,7 @@ export class Requests {
     this.#sync = sync
     this.#mustRun = mustRun
     this.#turns = new Turns(run.clock)
+    this.#basis = parts.basis
     this.#reads = reads
     this.#ranges = new Ranges(run, view, reads)
     this.#writes = new Writes(parts)
@@ -113,7 +115,15 @@ export class Requests {
 
   update(key: Uint8Array, change: Change, request: CheckedRequestOptions): Promise<PutResult> {
     const update = (turn: Turn): Promise<PutResult> => this.#updates.run(key, change, request, turn)
-    return this.#editing(key, request, this.#turns.isTaken(key), () => this.#inTurn(key, request, update))
+    // An update that has yet to run is not on the screen, and must not cost the one before it the owners' answer.
+    const inTurn = (): Promise<PutResult> =>
+      change.patience === 'always' ? this.#turns.run(key, waitOf(request), update) : this.#inTurn(key, request, update)
+    return this.#editing(key, request, this.#turns.isTaken(key), inTurn)
+  }
+
+  /** The page of a caller is about to end, so the edits of the key that have been called by now wait no longer for the owners. */
+  hurry(key: Uint8Array): Promise<void> {
+    return this.#hurrying(key, 0, { signal: undefined, timeoutMs: undefined }, async () => undefined)
   }
 
   /** Counts a call that reads and then writes, and tells the sync state of it. */
@@ -139,8 +149,19 @@ export class Requests {
     }
   }
 
+  /** For a write whose value is settled. On a device it belongs on the disk at once. */
   #inTurn<Result>(key: Uint8Array, request: CheckedRequestOptions, action: (turn: Turn) => Promise<Result>): Promise<Result> {
-    return this.#turns.run(key, waitOf(request), action)
+    const isBehind = this.#turns.isTaken(key) && this.#outbox.takes(key, request)
+    return isBehind ? this.#hurrying(key, unsavedMs, waitOf(request), action) : this.#turns.run(key, waitOf(request), action)
+  }
+
+  #hurrying<Result>(key: Uint8Array, afterMs: number, limits: WaitLimits, action: (turn: Turn) => Promise<Result>): Promise<Result> {
+    const end = this.#basis.hurry(key, afterMs)
+    const begin = (turn: Turn): Promise<Result> => {
+      end()
+      return action(turn)
+    }
+    return this.#turns.run(key, limits, begin).finally(end)
   }
 
   #admit(request: CheckedRequestOptions, wouldWait = false): void {

@@ -17,7 +17,6 @@ import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { Entry, Write } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
-import { provisionalDot } from '../outbox/provisional.ts'
 import type { EditBasis, Patience } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
 import { earlierUpdate } from './retries.ts'
@@ -91,7 +90,9 @@ export class Updates {
       const reading = await read
       const repeated = this.#repeated(key, reading, request, turn)
       if (repeated !== undefined) return await repeated
-      written = await this.#round(key, reading, { ...change, decide }, request, turn, draft)
+      // The draft may yet count: the next leading tab finds it, and a backup has it. So the write supersedes it, and must contain it.
+      const basis = draft === undefined ? reading : { ...reading, record: draft.onTopOf(reading.record) }
+      written = await this.#round(key, basis, { ...change, decide }, request, turn, draft)
     } finally {
       if (draft !== undefined) await this.#outbox.dropDraft(draft)
     }
@@ -119,20 +120,8 @@ export class Updates {
     return { key, seen, value, request: storedRequest(requestId, value), isUpdate: request.requestId !== undefined, expiresAtMs }
   }
 
-  #plan(
-    { record }: Reading,
-    siblings: readonly SiblingInfo[],
-    { requestId, expiresAtMs }: CheckedRequestOptions,
-    draft?: Entry
-  ): WritePlan {
-    const { context, writes } = seenOf(record)
-    // The next leading tab may find the draft, and get this write too.
-    const drafted = draft === undefined ? [] : [{ request: draft.request, dot: provisionalDot(draft.request) }]
-    return {
-      seen: { context, writes: [...drafted, ...writes].slice(0, seenWritesMax) },
-      requestId: requestId ?? this.#writes.nextRequest(),
-      expiresAtMs: expiresAtMs ?? keptExpiryMs(siblings)
-    }
+  #plan({ record }: Reading, siblings: readonly SiblingInfo[], { requestId, expiresAtMs }: CheckedRequestOptions): WritePlan {
+    return { seen: seenOf(record), requestId: requestId ?? this.#writes.nextRequest(), expiresAtMs: expiresAtMs ?? keptExpiryMs(siblings) }
   }
 
   /** `undefined` if a later write has merged the siblings already. */
@@ -185,7 +174,7 @@ export class Updates {
   ): Promise<PutResult> {
     const isBlind = change.patience !== 'always' && reading.status === 'quorum' && !mustBeMet(request, 'r')
     const { siblings } = isBlind ? resultOf(this.#run, key, reading) : readResult(this.#run, key, reading, request)
-    const plan = this.#plan(reading, siblings, request, draft)
+    const plan = this.#plan(reading, siblings, request)
     const unsent = this.#outbox.entries.ofKey(key).filter(({ stage }) => stage === 'waiting')
     const write = await change.decide({ siblings, plan })
     if (unsent.some(({ stage }) => stage === 'refused')) throw madeToRefused()
@@ -203,7 +192,8 @@ export class Updates {
   ): Promise<PutResult> {
     const { seen, value, requestId, expiresAtMs } = write
     const options = { ...request, requestId: retryId, expiresAtMs: value === undefined ? 0 : expiresAtMs }
-    const origin = { isEdit: true, isUpdate: request.requestId !== undefined, firstId: requestId, draft, entered: turn.end }
+    const isEdit = !this.#basis.isHurried(key)
+    const origin = { isEdit, isUpdate: request.requestId !== undefined, firstId: requestId, draft, entered: turn.end }
     try {
       const written = await this.#writes.put(key, seen, value, options, origin)
       return writeResult(this.#run, key, isRepetition(request, written) ? nothingSeen : seen, written)

@@ -58,6 +58,7 @@ export function serviceOf(peer: Lifecycle) {
       peer.requests.delete(key, context, served(request, caller)),
     update: (caller: AskedCaller<UpdateRound, PlannedWrite>, key: Uint8Array, patience: Patience, request: Request) =>
       peer.requests.update(key, { decide: caller.back, patience }, served(request, caller)),
+    hurry: (_caller: Caller, key: Uint8Array) => peer.requests.hurry(key),
     watch: ({ signal }: Caller, key: Uint8Array, id: string) => {
       peer.mustRun()
       return watches.key(key, id, signal)

@@ -187,7 +187,9 @@ function writes(tab: Tab): Careful {
         let rounds = 0
         return round => (round.isDraft === true ? back(round) : rounds++ === 0 ? (first ??= decide(round)) : decide(round))
       }
-      return tab.calls.run('update', [key, patience, sent(request)], { ...waitOf(request), attempt, requestId: () => requestId })
+      const updated = tab.calls.run('update', [key, patience, sent(request)], { ...waitOf(request), attempt, requestId: () => requestId })
+      // A function that has not run cannot be stored, so a reload would lose it.
+      return patience === 'always' ? updated.finally(tab.platform.onLeaving?.(() => tab.unawaited(tab.calls.run('hurry', [key])))) : updated
     }
   }
 }

@@ -38,6 +38,8 @@ export interface TabPlatform {
   readonly load: (() => Promise<Lead>) | undefined
   /** Asks the browser to keep the site's data. `undefined` in a worker, which cannot ask. */
   readonly persist?: (() => Promise<void>) | undefined
+  /** Reports when the user begins to leave or reload the page, which can still write then. Returns a function that unsubscribes. */
+  readonly onLeaving?: (leaving: () => void) => () => void
   /** Reports when the page is frozen or left, and when it is back. Returns a function that ends the platform. */
   onLifecycle(away: () => void, back: () => void): () => void
 }

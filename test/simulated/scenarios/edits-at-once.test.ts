@@ -143,3 +143,21 @@ test('an offline edit that is refused later leaves the screen, and is back when 
   await cluster.run(5000)
   expect(shown).toEqual(['one', 'one two', 'one', 'one two'])
 })
+
+test('an edit is made to the list, where the live value of its entry has yet to hear of a change', async () => {
+  const { cluster, tab, screen } = await farDevice()
+  const peer = await cluster.ask(tab, async each => each)
+  const entry = notes(peer).liveEntry('a')
+  entry.subscribe(() => undefined)
+  await cluster.run(3000)
+  // From now on the entry's own watch waits for a read, so it does not begin to ride on the list.
+  cluster.withholds = ({ message }) => message.type === 'fetched' && message.version === 0
+  await cluster.ask(ada, each => notes(each).put('a', 'one two'))
+  await cluster.run(200)
+  const shown = await screen()
+  expect(await cluster.runUntil(() => shown.includes('one two'))).toBe(true)
+  expect(entry.snapshot()).toMatchObject({ value: 'one', from: 'owners' })
+  const updated = notes(peer).update('a', note => `${note} three`)
+  expect(shown.at(-1)).toBe('one two three')
+  await cluster.ask(tab, () => updated)
+})

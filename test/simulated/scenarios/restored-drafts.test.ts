@@ -7,11 +7,15 @@ import { guardedCluster, own } from './authority.ts'
 
 const carts = (peer: Peer) => peer.collection('u', { of: record({ count: counter(), goods: map(counter()) }) })
 
-test.each(['a new entry', 'an entry that the page has written'])('a put of %s counts once beside its restored draft', async kind => {
+const kinds = ['a new entry', 'an entry that the page has written', 'an entry that was deleted', 'an entry that another has changed']
+
+test.each(kinds)('a put of %s counts once beside its restored draft', async kind => {
   const cluster = await guardedCluster(1)
   const device = await cluster.client(own('u'))
   const { storage } = cluster.peer(device)
   if (kind !== 'a new entry') await cluster.ask(device, peer => carts(peer).put('c', { count: 5, goods: { tea: 1 } }))
+  if (kind === 'an entry that was deleted') await cluster.ask(ada, peer => carts(peer).delete('c'))
+  if (kind === 'an entry that another has changed') await cluster.ask(ada, peer => carts(peer).put('c', { count: 7, goods: { jam: 1 } }))
   cluster.network.quality = { ...cluster.network.quality, delayMinMs: 150, delayMaxMs: 150 }
   await cluster.ask(device, async peer => void carts(peer).put('c', { count: 45, goods: { tea: 3 } }))
   await cluster.run(100)
