@@ -1,12 +1,17 @@
 /**
- * Entry of the page. A tab is one real peer of the ring or, with a seed in its address, a simulator of a whole cluster. Each mode loads only
- * its own code. Everything shown comes from the public interface of `dynamesh`.
+ * Entry of the page. A tab is one real peer of the ring, a simulator of a whole cluster, or the data browser of `dynamesh browse`. Each mode
+ * loads only its own code. Everything shown comes from the public interface of `dynamesh`.
  */
-import { render } from 'preact'
+import { render, type FunctionComponent } from 'preact'
+
+async function pageFor(query: URLSearchParams): Promise<FunctionComponent> {
+  if (query.has('seed')) return (await import('./simulator/simulator.tsx')).Simulator
+  if (query.has('browse')) return (await import('./browse/browse.tsx')).Browse
+  return (await import('./app.tsx')).App
+}
 
 async function show(root: HTMLElement): Promise<void> {
-  const isSimulator = new URLSearchParams(location.search).has('seed')
-  const Page = isSimulator ? (await import('./simulator/simulator.tsx')).Simulator : (await import('./app.tsx')).App
+  const Page = await pageFor(new URLSearchParams(location.search))
   root.replaceChildren()
   render(<Page />, root)
 }

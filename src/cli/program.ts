@@ -37,6 +37,7 @@ const commands: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['id', async () => (await import('./commands/id.ts')).idCommand],
   ['ticket', async () => (await import('./commands/ticket.ts')).ticketCommand],
   ['demo', async () => (await import('./commands/demo.ts')).demoCommand],
+  ['browse', async () => (await import('./commands/browse.ts')).browseCommand],
   ['simulate', async () => (await import('./commands/simulate.ts')).simulateCommand]
 ])
 

@@ -314,7 +314,7 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
   inspect: fc.record({
     type: fc.constant('inspect'),
     id,
-    task: fc.constantFrom('hot', 'scan', 'repair'),
+    task: fc.constantFrom('hot', 'scan', 'repair', 'names'),
     after: key,
     owners: fc.array(peer, { maxLength: 1 }),
     partitions: fc.subarray([0, 7, 8, 255])

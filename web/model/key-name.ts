@@ -1,9 +1,9 @@
 /** The key that is open: as the library takes it, and as text for people. */
-import type { KeyInput } from 'dynamesh'
+import type { KeyPart } from 'dynamesh'
 import { partsOf } from 'dynamesh/core'
 
 export interface KeyName {
-  readonly input: KeyInput
+  readonly input: KeyPart
   /** Tells keys apart: the text itself, or hexadecimal for a binary key. */
   readonly id: string
   readonly text: string

@@ -1,6 +1,7 @@
 /** The open key: where it lives, its values, the editor, and the requests on it. */
 import { useMemo } from 'preact/hooks'
 import type { KeyName } from '../model/key-name.ts'
+import { entryText } from '../model/readable.ts'
 import type { Draft } from '../model/use-draft.ts'
 import type { OpenKey, Quorum } from '../model/use-key.ts'
 import { usePeerView } from '../model/use-peer.ts'
@@ -43,7 +44,11 @@ export function KeyPanel({ keyName, open, draft, quorum, onQuorum, onOpen }: Key
         </p>
       </div>
       <SiblingCompare open={open} />
-      <ValueEditor keyName={keyName} open={open} draft={draft} />
+      {entryText(open.reading?.siblings ?? []) === undefined ? (
+        <ValueEditor keyName={keyName} open={open} draft={draft} />
+      ) : (
+        <p class='fine'>This is an entry of a collection. Only an app that knows its data type can change it.</p>
+      )}
       <RequestResult outcome={open.outcome} />
       <RequestSettings quorum={quorum} onQuorum={onQuorum} />
     </section>

@@ -4,6 +4,7 @@
  */
 import type { SiblingInfo } from 'dynamesh'
 import { commonLines } from '../model/merge-lines.ts'
+import { entryText } from '../model/readable.ts'
 import type { OpenKey } from '../model/use-key.ts'
 import { usePeerView } from '../model/use-peer.ts'
 import { MemberName } from './member-badge.tsx'
@@ -14,14 +15,21 @@ const siblingsShownMax = 16
 
 export function SiblingCompare({ open }: { readonly open: OpenKey }) {
   const siblings = open.reading?.siblings ?? []
-  const texts = siblings.flatMap(({ text }) => (text === undefined ? [] : [text]))
+  const texts = siblings.flatMap(sibling => textOf(sibling) ?? [])
+  const merged = siblings.length > 1 ? entryText(siblings) : undefined
   const common = siblings.length > 1 ? commonLines(texts) : undefined
   return (
     <div class='siblings' role='group' aria-label='Stored values'>
       <p class={siblings.length > 1 ? 'siblings-told is-conflict' : 'siblings-told'} role='status'>
-        {toldAbout(open)}
+        {merged === undefined ? toldAbout(open) : `${siblings.length} siblings, which the collection merges by itself.`}
         {open.reading?.from === 'kept' && ' From this device only: the owners cannot be reached, and others may have written since.'}
       </p>
+      {merged !== undefined && (
+        <div class='sibling merged' role='group' aria-label='Merged entry'>
+          <p class='sibling-head'>What apps see</p>
+          <ValueText value={new TextEncoder().encode(merged)} text={merged} />
+        </div>
+      )}
       <ul class={`sibling-row count-${Math.min(siblings.length, 3)}`}>
         {siblings.slice(0, siblingsShownMax).map((sibling, index) => (
           <Sibling
@@ -29,6 +37,7 @@ export function SiblingCompare({ open }: { readonly open: OpenKey }) {
             sibling={sibling}
             open={open}
             common={common}
+            canBeKept={merged === undefined}
             letter={siblings.length > 1 ? versionLetter(index) : undefined}
           />
         ))}
@@ -54,10 +63,12 @@ interface SiblingProps {
   readonly sibling: SiblingInfo
   readonly open: OpenKey
   readonly common: ReadonlySet<string> | undefined
+  /** False for a collection's entry, where keeping one sibling would drop the edits of the others. */
+  readonly canBeKept: boolean
   readonly letter: string | undefined
 }
 
-function Sibling({ sibling, open, common, letter }: SiblingProps) {
+function Sibling({ sibling, open, common, canBeKept, letter }: SiblingProps) {
   const { peer } = usePeerView()
   const context = open.reading?.context
   const keep = (): void => void (sibling.value === undefined ? open.remove(context) : open.put(sibling.value, context))
@@ -67,7 +78,7 @@ function Sibling({ sibling, open, common, letter }: SiblingProps) {
       <div class='sibling-head'>
         {letter !== undefined && <span class='sibling-letter'>{letter}</span>}
         <span class='sibling-writer'>
-          {sibling.writer === undefined ? <span>a peer that is gone</span> : <MemberName peerId={sibling.writer} />}
+          {sibling.writer === undefined ? <span>a device, or a peer that is gone</span> : <MemberName peerId={sibling.writer} />}
           {sibling.writer === peer.peerId && <span class='visually-hidden'> (this tab)</span>}
         </span>
         <time class='sibling-time' dateTime={isoTime(writtenMs)} title={sibling.dot}>
@@ -77,9 +88,9 @@ function Sibling({ sibling, open, common, letter }: SiblingProps) {
       {sibling.value === undefined ? (
         <p class='value value-deleted'>Deleted here</p>
       ) : (
-        <ValueText value={sibling.value} text={sibling.text} common={common} />
+        <ValueText value={sibling.value} text={textOf(sibling)} common={common} />
       )}
-      {letter !== undefined && (
+      {letter !== undefined && canBeKept && (
         <button
           type='button'
           class='button button-small'
@@ -92,6 +103,10 @@ function Sibling({ sibling, open, common, letter }: SiblingProps) {
       )}
     </li>
   )
+}
+
+function textOf(sibling: SiblingInfo): string | undefined {
+  return entryText([sibling]) ?? sibling.text
 }
 
 function versionLetter(index: number): string {

@@ -22,8 +22,12 @@ const requestTimeoutMsDefault = 5000
 /** How long a client tries to tell the others that it is gone. */
 const leaveTimeoutMs = 2000
 
-/** Joins `cluster` by the addresses of --join. Rejects with `ERR_NETWORK` when nobody answers, with the refusal when one refuses. */
 export async function clientPeer(invocation: Invocation, terminal: Terminal, cluster: string): Promise<Access> {
+  return peerAccess(await joinedPeer(invocation, terminal, cluster), Math.min(2, invocation.number('replicas') ?? 2))
+}
+
+/** Joins `cluster` by the addresses of --join. Rejects with `ERR_NETWORK` when nobody answers, with the refusal when one refuses. */
+export async function joinedPeer(invocation: Invocation, terminal: Terminal, cluster: string): Promise<Peer> {
   const partitions = invocation.number('partitions')
   const replicas = invocation.number('replicas')
   let hasJoined = false
@@ -49,7 +53,7 @@ export async function clientPeer(invocation: Invocation, terminal: Terminal, clu
     await peer.stop()
     throw error
   }
-  return peerAccess(peer, Math.min(2, replicas ?? 2))
+  return peer
 }
 
 /**
@@ -110,7 +114,7 @@ function isUnmet(member: MemberInfo): boolean {
 }
 
 /** Says goodbye for good: a client never comes back under its identity, so the others need not wait for it. */
-async function leave(peer: Peer): Promise<void> {
+export async function leave(peer: Peer): Promise<void> {
   await peer.leave({ signal: AbortSignal.timeout(leaveTimeoutMs) }).catch(() => peer.stop())
 }
 

@@ -47,6 +47,12 @@ export interface PageConfig {
   readonly peers: readonly { readonly name: string; readonly peerId: string | undefined }[]
 }
 
+/** Answers requests below `/browse/`. They have passed the checks of all other requests. */
+export type PageRoutes = (request: IncomingMessage, response: ServerResponse) => Promise<void>
+
+/** What is served beside the files: the demo's configuration, or the routes of `dynamesh browse`. */
+export type PageSource = (() => PageConfig) | { readonly routes: PageRoutes }
+
 /** A running page server. */
 export interface PageServer {
   readonly port: number
@@ -54,8 +60,8 @@ export interface PageServer {
 }
 
 /** Serves `folder` on `port` of this machine. Rejects with the system's error when the port is taken. */
-export async function pageServer(folder: string, port: number, config: () => PageConfig): Promise<PageServer> {
-  const listener = (request: IncomingMessage, response: ServerResponse): void => void respond(folder, config, request, response)
+export async function pageServer(folder: string, port: number, source: PageSource): Promise<PageServer> {
+  const listener = (request: IncomingMessage, response: ServerResponse): void => void respond(folder, source, request, response)
   const servers = [createServer(listener)]
   const first = await listen(servers[0] as Server, '127.0.0.1', port)
   // Browsers may try the IPv6 address of localhost first; another program there would be mistaken for the demo.
@@ -90,7 +96,7 @@ async function closeAll(servers: readonly Server[]): Promise<void> {
   )
 }
 
-async function respond(folder: string, config: () => PageConfig, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function respond(folder: string, source: PageSource, request: IncomingMessage, response: ServerResponse): Promise<void> {
   response.setHeader('content-security-policy', POLICY)
   response.setHeader('x-content-type-options', 'nosniff')
   response.setHeader('referrer-policy', 'no-referrer')
@@ -100,7 +106,8 @@ async function respond(folder: string, config: () => PageConfig, request: Incomi
   const path = pathOf(request.url ?? '/')
   const isHead = request.method === 'HEAD'
   if (request.method !== 'GET' && !isHead) return refuse(response, 405, 'This server takes GET and HEAD.')
-  if (path === '/dynamesh.json') return sendConfig(response, config(), isHead)
+  if (typeof source === 'function' && path === '/dynamesh.json') return sendConfig(response, source(), isHead)
+  if (typeof source === 'object' && path?.startsWith('/browse/') === true) return source.routes(request, response)
   if (path === undefined) return refuse(response, 400, 'The path is not acceptable.')
   await sendFile(response, folder, path === '/' ? '/index.html' : path, isHead)
 }

@@ -1,12 +1,13 @@
 /**
- * Serves `dynamesh top` and `dynamesh repair`. Only peers under Node.js have it.
+ * Serves `dynamesh top`, `dynamesh repair` and `dynamesh browse`. Only peers under Node.js have it.
  *
  * Each request is a bounded piece of background work and leaves no state here. So the work ends when the operator stops asking.
  */
+import { compareBytes } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { inspectionsMax, topKeysMax } from '../../core/limits.ts'
-import { maximalSiblings, valueBytes } from '../../core/versions/record.ts'
+import { isDeleted, maximalSiblings, valueBytes } from '../../core/versions/record.ts'
 import type { Quotas } from '../access/quotas.ts'
 import type { Sender, SenderParts } from '../handoff/sender.ts'
 import { workOf } from '../machine/admission-control.ts'
@@ -19,8 +20,11 @@ import { nothingInspected } from '../wire/refusals.ts'
 import { heaviest } from './client-stats.ts'
 import { HotKeys } from './hot-keys.ts'
 import { leaders } from './key-stats.ts'
+import { endOfName } from './names.ts'
 
 const page = { limit: 1024, bytesMax: 1024 * 1024 } as const
+/** Names are sought in short steps, because the rest of a list is skipped. */
+const step = { limit: 16, bytesMax: 64 * 1024 } as const
 /** How long a repair waits for its copies to be stored before it replies, and how often it looks. */
 const deliveryMs = { most: 2000, every: 20 } as const
 
@@ -62,6 +66,7 @@ export class Inspector extends Machine<SenderParts & { readonly sender: Sender; 
     if (this.#open > inspectionsMax) return { status: 'overloaded' }
     yield* this.parts.admission.turn()
     if (task === 'scan') return yield* this.#scan(after)
+    if (task === 'names') return yield* this.#names(after)
     if (task === 'repair') return owner === undefined ? { status: 'failed' } : yield* this.#repair(owner, partitions)
     const rates = this.#hot.rates(this.nowMs)
     this.parts.admission.spend(rates.length)
@@ -74,7 +79,31 @@ export class Inspector extends Machine<SenderParts & { readonly sender: Sender; 
     const last = rows.at(-1)
     const bytes = rows.reduce((sum, { value }) => sum + value.length, 0)
     this.parts.admission.spend(workOf(rows.length, bytes))
-    return last === undefined ? {} : { keys: leaders(rows.flatMap(statsOf)), copies: rows.length, last: keyOfRow(last.key) }
+    return last === undefined
+      ? {}
+      : { keys: leaders(rows.flatMap(row => statsOf(row, 'all'))), copies: rows.length, last: keyOfRow(last.key) }
+  }
+
+  /** The keys that have a value, and of each list only the first. `last` is empty at the end. */
+  *#names(after: Uint8Array): Task<Findings> {
+    const keys: KeyStats[] = []
+    let [last, copies, bytes] = [after, 0, 0]
+    while (keys.length < topKeysMax && copies < page.limit && bytes < page.bytesMax) {
+      const rows = yield* this.io.scan({ prefix: prefixes.row, after: last.length === 0 ? undefined : rowKey(last), ...step })
+      if (rows === undefined) return { status: 'failed' }
+      if (rows.length === 0) return { keys, copies }
+      const read = rows.reduce((sum, { value }) => sum + value.length, 0)
+      this.parts.admission.spend(workOf(rows.length, read))
+      copies += rows.length
+      bytes += read
+      for (const row of rows) {
+        if (compareBytes(keyOfRow(row.key), last) <= 0) continue
+        const [stats] = statsOf(row, 'with a value')
+        last = stats === undefined ? keyOfRow(row.key) : endOfName(stats.key)
+        if (stats !== undefined) keys.push(stats)
+      }
+    }
+    return { keys, copies, last }
   }
 
   *#repair(owner: PeerId, partitions: readonly number[]): Task<Findings> {
@@ -115,9 +144,10 @@ export class Inspector extends Machine<SenderParts & { readonly sender: Sender; 
   }
 }
 
-function statsOf({ key, value }: ScannedRow): readonly KeyStats[] {
+function statsOf({ key, value }: ScannedRow, wanted: 'all' | 'with a value'): readonly KeyStats[] {
   try {
     const { record } = decodeRow(value)
+    if (wanted === 'with a value' && isDeleted(record)) return []
     return [{ key: keyOfRow(key), reads: 0, writes: 0, conflicts: 0, bytes: valueBytes(record), siblings: maximalSiblings(record).length }]
   } catch (error) {
     if (!isStoreError(error)) throw error

@@ -534,8 +534,8 @@ export const messages = {
   /** One step of `dynamesh top` or `dynamesh repair`. Peers in browsers refuse it. */
   inspect: message(22, 'member', {
     id: id(),
-    /** 1: the most requested keys. 2: the largest and most conflicting of a page of keys. 3: compare and hand off now. */
-    task: word(2, ['hot', 'scan', 'repair']),
+    /** 1: the most requested keys. 2: the largest and most conflicting of a page of keys. 3: compare and hand off now. 4, since version 2: a page of keys, with one item for each list. */
+    task: word(2, ['hot', 'scan', 'repair', 'names']),
     /** The page begins after this key. */
     after: bytes(3, keyBytesMax),
     /** The one co-owner to repair. */

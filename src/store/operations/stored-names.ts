@@ -1,0 +1,73 @@
+/**
+ * The lists and the keys of one part that a cluster has, a page at a time. No peer knows them all, so it asks the durable members, among
+ * which every partition has an owner. The cost grows with the number of lists, and not with their length.
+ */
+import { compareBytes, toMapKey } from '../../core/bytes.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { topKeysMax } from '../../core/limits.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
+import { endOfName } from '../../protocol/inspection/names.ts'
+import type { MessageOf } from '../../protocol/wire/messages.ts'
+import type { Peer } from '../api/peer.ts'
+import type { Run } from '../engine/run.ts'
+import { runOf } from '../service/direct-link.ts'
+import { inspect } from './inspect.ts'
+
+/** Members that are asked at the same time. */
+const askedMax = 16
+/** Keys of one part come first in a storage, and the lists begin after this key. */
+const beforeLists = Uint8Array.of(0xff)
+
+export type NameKind = 'lists' | 'keys'
+
+export interface StoredNames {
+  /** Keys are in byte order. Lists are ordered by the length of their names, and then by their bytes. */
+  readonly names: readonly Uint8Array[]
+  /** The `after` of the next page, or `undefined` at the end. A page of nothing but deleted keys is empty, and has a next one. */
+  readonly next: Uint8Array | undefined
+  /** False if some partition has no owner that answered, so that names may be missing. */
+  readonly isWhole: boolean
+}
+
+export async function storedNames(peer: Peer, kind: NameKind, after: Uint8Array | undefined, signal: AbortSignal): Promise<StoredNames> {
+  const run = runOf(peer)
+  const { serving } = run.ringPeer.rings()
+  const replies = await askOwners(run, peer.peerId, after ?? (kind === 'lists' ? beforeLists : new Uint8Array()), signal)
+  const found = [...replies.values()].flatMap(({ keys }) => keys.map(({ key }) => endOfName(key)))
+  const ends = [...new Map(found.map(end => [toMapKey(end), end])).values()].sort(compareBytes)
+  // Each member has read up to a key of its own. Only up to the lowest of them is nothing missing.
+  const stops = [...[...replies.values()].map(({ last }) => last), ...ends.slice(topKeysMax - 1, topKeysMax)]
+  const [next] = stops.filter(stop => stop.length > 0).sort(compareBytes)
+  const known = ends.filter(end => next === undefined || compareBytes(end, next) <= 0)
+  const hasEnded = kind === 'keys' && next !== undefined && compareBytes(next, beforeLists) > 0
+  return {
+    names: kind === 'lists' ? known.flatMap(end => partsOf(end)?.slice(0, 1) ?? []) : known.filter(end => partsOf(end) === undefined),
+    next: hasEnded ? undefined : next,
+    isWhole: new Set([...replies.keys()].flatMap(member => serving.partitionsOf(member))).size === serving.partitions
+  }
+}
+
+async function askOwners(
+  run: Run,
+  self: string,
+  after: Uint8Array,
+  signal: AbortSignal
+): Promise<ReadonlyMap<PeerId, MessageOf<'inspected'>>> {
+  const { ringPeer } = run
+  const replies = new Map<PeerId, MessageOf<'inspected'>>()
+  const ask = async (member: PeerId): Promise<void> => {
+    const knowsTask = (): boolean => member === self || ringPeer.wireVersions.with(member) >= 2
+    // A member's version is known once it is connected, and every version understands this question.
+    if (!knowsTask()) await inspect(run, member, { task: 'hot' }, signal)
+    const reply = knowsTask() ? await inspect(run, member, { task: 'names', after }, signal) : undefined
+    if (reply !== undefined) replies.set(member, reply)
+  }
+  const members = ringPeer.rings().serving.members.map(({ peerId }) => peerId)
+  const waiting = members.filter(member => ringPeer.isDurable(member)).values()
+  await Promise.all(
+    Array.from({ length: askedMax }, async () => {
+      for (const member of waiting) await ask(member)
+    })
+  )
+  return replies
+}
