@@ -2,17 +2,19 @@
  * `peer.presence` in the calling tab. It shows the own visitor at once, and the others as the running peer tells them (`service/visit.ts`).
  * How rooms work between peers is in `protocol/presence/`.
  */
-import { toHex } from '../../core/bytes.ts'
+import { equalBytes, toHex } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { presenceBytesMax, visitorsMax, visitorsOfPeerMax } from '../../core/limits.ts'
 import { presencePrefix } from '../../core/room-key.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Peer } from '../api/peer.ts'
 import type { Presence, Visitor, Visitors } from '../api/presence.ts'
 import { keyBytes } from '../input/key-input.ts'
 import { live } from '../runtime/live.ts'
-import { kindOf, textOf, utf8, utf8Bytes } from '../runtime/text.ts'
+import { kindOf, utf8, utf8Bytes } from '../runtime/text.ts'
 import { compare } from './data-types/dot-store.ts'
 import { jsonCopy } from './formats.ts'
-import { KeyVisit, type KeyVisitParts, type Own, type Somebody } from './key-presence.ts'
+import { ownOf, saidBy, type Own } from '../service/said.ts'
 import type { RoomNews, VisitAnswer, VisitQuestion } from '../service/visit.ts'
 
 /**
@@ -21,7 +23,14 @@ import type { RoomNews, VisitAnswer, VisitQuestion } from '../service/visit.ts'
  */
 const visitMs = { alive: 1000, takeover: 5000 } as const
 
-interface VisitParts extends KeyVisitParts {
+interface Somebody extends Own {
+  readonly id: string
+  readonly peerId: string
+}
+
+interface VisitParts {
+  readonly peer: Pick<Peer, 'peerId'>
+  readonly clock: Clock
   readonly random: { bytes(count: number): Uint8Array }
   /** Makes the call `visit`. */
   call(room: Uint8Array, back: (question: VisitQuestion) => Promise<VisitAnswer>): Promise<void>
@@ -29,12 +38,13 @@ interface VisitParts extends KeyVisitParts {
 
 export function presenceOf<State>(parts: VisitParts, room: string): Presence<State> {
   if (typeof room !== 'string') throw new StoreError('ERR_KEY_TYPE', `the name of a room must be a string, got ${kindOf(room)}.`)
-  const key = keyBytes(presencePrefix + room)
+  // The name must fit into the room's key.
+  keyBytes(presencePrefix + room)
   let own: Own | undefined
   let visit: Visit | undefined
   return {
     ...live<Visitors<State>>([], (set, signal) => {
-      visit = new Visit(parts, { name: room, key }, visitors => set(visitors as Visitors<State>))
+      visit = new Visit(parts, room, visitors => set(visitors as Visitors<State>))
       visit.set(own)
       void visit.run(signal)
     }),
@@ -55,7 +65,7 @@ export function presenceOf<State>(parts: VisitParts, room: string): Presence<Sta
 /** One stay in a room, until its last subscriber has gone or the peer stops. */
 class Visit {
   readonly #parts: VisitParts
-  readonly #room: { readonly name: string; readonly key: Uint8Array }
+  readonly #room: string
   readonly #tell: (visitors: Visitors<unknown>) => void
   readonly #stayId: string
   #own: Own | undefined
@@ -67,12 +77,11 @@ class Visit {
   /** What earlier leading tabs told, until the present one tells it too. */
   #earlier = new Map<string, Somebody>()
   #earlierUntilMs = 0
-  #news: Pick<RoomNews, 'status' | 'isHosted'> = { status: 'ok', isHosted: false }
-  #inKey: KeyVisit | undefined
+  #status: RoomNews['status'] = 'ok'
   #shown: Visitors<unknown> | undefined
   #cancelTick: () => void = () => undefined
 
-  constructor(parts: VisitParts, room: { readonly name: string; readonly key: Uint8Array }, tell: (visitors: Visitors<unknown>) => void) {
+  constructor(parts: VisitParts, room: string, tell: (visitors: Visitors<unknown>) => void) {
     this.#parts = parts
     this.#room = room
     this.#tell = tell
@@ -81,10 +90,9 @@ class Visit {
 
   set(own: Own | undefined): void {
     if (this.#hasLeft) return
-    if (saidBy(own) !== saidBy(this.#own)) {
+    if (!equalBytes(saidBy(own), saidBy(this.#own))) {
       this.#own = own
       this.#version += 1
-      this.#inKey?.set(own)
       this.#wake()
     }
     this.#show()
@@ -94,9 +102,7 @@ class Visit {
     signal.addEventListener('abort', () => this.#leave())
     this.#tick()
     try {
-      await this.#parts.call(utf8(this.#room.name), async question =>
-        'after' in question ? this.#stay(question.after) : this.#take(question)
-      )
+      await this.#parts.call(utf8(this.#room), async question => ('after' in question ? this.#stay(question.after) : this.#take(question)))
     } catch {
       // The peer does not run, so nobody is here.
     }
@@ -114,7 +120,6 @@ class Visit {
     this.#own = undefined
     this.#hasLeft = true
     this.#cancelTick()
-    this.#inKey?.end()
     this.#wake()
   }
 
@@ -134,10 +139,10 @@ class Visit {
 
   async #stay(after: number): Promise<VisitAnswer> {
     if (this.#version <= after && !this.#hasLeft) await this.#due.promise
-    return { id: this.#stayId, version: this.#version, said: utf8(saidBy(this.#own)), hasLeft: this.#hasLeft }
+    return { id: this.#stayId, version: this.#version, said: saidBy(this.#own), hasLeft: this.#hasLeft }
   }
 
-  #take({ isFirst, changed, gone, hasOldHost, ...news }: RoomNews): undefined {
+  #take({ isFirst, changed, gone, status }: RoomNews): undefined {
     if (this.#hasLeft) return
     if (isFirst) {
       this.#earlier = new Map([...this.#earlier, ...this.#others])
@@ -151,23 +156,15 @@ class Visit {
       else this.#others.set(id, { id, peerId, ...own })
       this.#earlier.delete(id)
     }
-    this.#news = news
-    this.#meetInKey(hasOldHost)
+    this.#status = status
     this.#show()
-  }
-
-  #meetInKey(isNeeded: boolean): void {
-    if (isNeeded === (this.#inKey !== undefined)) return
-    this.#inKey?.end()
-    this.#inKey = isNeeded ? new KeyVisit(this.#parts, this.#room.key, this.#id, () => this.#show()) : undefined
-    this.#inKey?.set(this.#own)
   }
 
   /** A visitor that has not changed stays the same object, and so does the list. */
   #show(): void {
     if (this.#hasLeft) return
     const self = this.#own === undefined ? [] : [{ id: this.#id, peerId: this.#parts.peer.peerId, ...this.#own }]
-    const all = [...(this.#inKey?.others() ?? []), ...this.#earlier.values(), ...this.#others.values(), ...self]
+    const all = [...this.#earlier.values(), ...this.#others.values(), ...self]
     const before = new Map(this.#shown?.map(visitor => [visitor.id, visitor]))
     const visitors = [...new Map(all.map(each => [each.id, each])).values()]
       .map(each => visitorOf(each, each === self[0], before.get(each.id)))
@@ -181,8 +178,7 @@ class Visit {
 
   /** The same object while the reason is the same. */
   #error(): StoreError | undefined {
-    const isKeyRefused = this.#inKey?.isRefused === true && !this.#news.isHosted
-    const refusal = refusalOf(isKeyRefused ? 'forbidden' : this.#news.status, this.#room.name, this.#own !== undefined)
+    const refusal = refusalOf(this.#status, this.#room, this.#own !== undefined)
     const known = this.#shown?.error
     return refusal?.[1] === known?.message ? known : refusal && new StoreError(...refusal)
   }
@@ -191,22 +187,6 @@ class Visit {
 function visitorOf({ id, peerId, name, state }: Somebody, self: boolean, known: Visitor<unknown> | undefined): Visitor<unknown> {
   const isSame = known?.name === name && (known.state === state || JSON.stringify(known.state) === JSON.stringify(state))
   return isSame ? known : { id, peerId, name, state, self }
-}
-
-/** What a visitor says on the wire. A hidden one says nothing. */
-function saidBy(own: Own | undefined): string {
-  if (own === undefined) return ''
-  return JSON.stringify(own.state === undefined ? [own.name] : [own.name, own.state])
-}
-
-/** A visitor that says anything else is not shown. */
-export function ownOf(said: Uint8Array): Own | undefined {
-  try {
-    const parts: unknown = JSON.parse(textOf(said) ?? '')
-    return Array.isArray(parts) && typeof parts[0] === 'string' ? { name: parts[0], state: parts[1] } : undefined
-  } catch {
-    return undefined
-  }
 }
 
 function refusalOf(

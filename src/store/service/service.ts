@@ -23,6 +23,7 @@ import type { RangePatch } from '../watch/patches.ts'
 import { Watches } from '../watch/watches.ts'
 import { listChanges } from './changes.ts'
 import type { Lifecycle } from './lifecycle.ts'
+import { roomKeyCalls } from './room-key-calls.ts'
 import { serveVisit, type VisitAnswer, type VisitQuestion } from './visit.ts'
 
 /** Whoever makes a call. */
@@ -73,7 +74,8 @@ export function serviceOf(peer: Lifecycle) {
       peer.mustRun()
       return listChanges(peer, asked, signal)
     },
-    visit: ({ signal, back }: AskedCaller<VisitQuestion, VisitAnswer>, room: Uint8Array) => serveVisit(peer, room, back, signal),
+    visit: ({ signal, back }: AskedCaller<VisitQuestion, VisitAnswer>, room: Uint8Array) =>
+      serveVisit(peer, room, roomKeyCalls(peer, watches, room), back, signal),
     async *keys(_caller: Caller, listing: CheckedListing) {
       yield* keysOf(running(), listing)
     },

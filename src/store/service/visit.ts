@@ -5,17 +5,19 @@
  * neither side queues anything for a slow other side, a tab that is closed or frozen simply stops answering, and a new leader that gets the
  * call again learns all that it needs.
  */
-import { nameOf, type Entry } from '../../protocol/presence/roster.ts'
+import { equalBytes } from '../../core/bytes.ts'
+import { nameOf } from '../../protocol/presence/roster.ts'
 import type { RoomState } from '../../protocol/presence/visited-room.ts'
 import type { Stay } from '../../protocol/wire/messages.ts'
 import type { Run } from '../engine/run.ts'
 import { untilAborted } from '../runtime/wait.ts'
+import { KeyVisit, type RoomKeyCalls, type Somebody } from './key-visit.ts'
 
-export interface RoomNews extends Omit<RoomState, 'visitors'> {
+export interface RoomNews extends Pick<RoomState, 'status'> {
   /** True for the first news from this leader, which may know nothing of the room yet. */
   readonly isFirst: boolean
   /** Other visitors that have come or changed. */
-  readonly changed: readonly { readonly id: string; readonly peerId: string; readonly said: Uint8Array }[]
+  readonly changed: readonly Somebody[]
   readonly gone: readonly string[]
 }
 
@@ -31,7 +33,13 @@ interface VisitedPeer {
 type Back = (question: VisitQuestion) => Promise<VisitAnswer>
 
 /** Ends when the visitor has left, the caller is gone, or the peer stops. */
-export async function serveVisit(peer: VisitedPeer, room: Uint8Array, back: Back, signal: AbortSignal | undefined): Promise<void> {
+export async function serveVisit(
+  peer: VisitedPeer,
+  room: Uint8Array,
+  key: RoomKeyCalls,
+  back: Back,
+  signal: AbortSignal | undefined
+): Promise<void> {
   // A signal of its own, so that many visits do not all listen to the peer's.
   const stopped = AbortSignal.any([peer.stopped])
   let teller: Teller | undefined
@@ -41,10 +49,10 @@ export async function serveVisit(peer: VisitedPeer, room: Uint8Array, back: Back
       if (answer === undefined) return
       const { hasLeft, ...stay } = answer
       const { protocol } = peer.run
-      teller ??= new Teller(() => peer.run.protocol.roomState(room), nameOf(protocol.peerId, stay.id), back)
+      teller ??= new Teller(() => peer.run.protocol.roomState(room), nameOf(protocol.peerId, stay.id), key, back)
       protocol.showVisitor(room, stay, teller.wake)
       if (hasLeft) return
-      teller.wake()
+      teller.heard(stay.said)
       after = stay.version
     }
   } finally {
@@ -56,16 +64,19 @@ export async function serveVisit(peer: VisitedPeer, room: Uint8Array, back: Back
 class Teller {
   readonly #state: () => RoomState | undefined
   readonly #self: string
+  readonly #key: RoomKeyCalls
   readonly #back: Back
-  readonly #told = new Map<string, Entry>()
-  #toldFlags: string | undefined
+  #told = new Map<string, Somebody>()
+  #toldStatus: RoomState['status'] | undefined
+  #inKey: KeyVisit | undefined
   #isDue = false
   #isTelling = false
   #hasEnded = false
 
-  constructor(state: () => RoomState | undefined, self: string, back: Back) {
+  constructor(state: () => RoomState | undefined, self: string, key: RoomKeyCalls, back: Back) {
     this.#state = state
     this.#self = self
+    this.#key = key
     this.#back = back
   }
 
@@ -75,8 +86,22 @@ class Teller {
     if (!this.#isTelling) this.#tell().catch(() => this.end())
   }
 
+  /** The tab has answered what its visitor says. */
+  heard(said: Uint8Array): void {
+    if (this.#state()?.hasOldHost === true && !this.#hasEnded) this.#inKey ??= new KeyVisit(this.#key, this.#self, this.wake)
+    else this.#leaveKey()
+    this.#inKey?.say(said)
+    this.wake()
+  }
+
   end(): void {
     this.#hasEnded = true
+    this.#leaveKey()
+  }
+
+  #leaveKey(): void {
+    this.#inKey?.end()
+    this.#inKey = undefined
   }
 
   async #tell(): Promise<void> {
@@ -92,15 +117,20 @@ class Teller {
     this.#isTelling = false
   }
 
-  #newsOf({ visitors, status, isHosted, hasOldHost }: RoomState): RoomNews | undefined {
-    const gone = [...this.#told.keys()].filter(id => !visitors.has(id))
-    const changed = [...visitors].filter(([id, { version }]) => id !== this.#self && this.#told.get(id)?.version !== version)
-    const before = this.#toldFlags
-    this.#toldFlags = [status, isHosted, hasOldHost].join()
-    if (gone.length + changed.length === 0 && before === this.#toldFlags) return undefined
-    for (const id of gone) this.#told.delete(id)
-    for (const [id, entry] of changed) this.#told.set(id, entry)
-    const others = changed.map(([id, { peer, said }]) => ({ id, peerId: peer, said }))
-    return { isFirst: before === undefined, changed: others, gone, status, isHosted, hasOldHost }
+  #newsOf({ visitors, isHosted, status: hostStatus }: RoomState): RoomNews | undefined {
+    const hosted = [...visitors].map(([id, { peer, said }]) => ({ id, peerId: peer, said }))
+    const others = new Map([...(this.#inKey?.others() ?? []), ...hosted].map(each => [each.id, each]))
+    others.delete(this.#self)
+    const status = this.#inKey?.isRefused === true && !isHosted ? 'forbidden' : hostStatus
+    const gone = [...this.#told.keys()].filter(id => !others.has(id))
+    const changed = [...others.values()].filter(({ id, said }) => !isSame(this.#told.get(id)?.said, said))
+    const before = this.#toldStatus
+    this.#told = others
+    this.#toldStatus = status
+    return gone.length + changed.length === 0 && status === before ? undefined : { isFirst: before === undefined, changed, gone, status }
   }
+}
+
+function isSame(told: Uint8Array | undefined, said: Uint8Array): boolean {
+  return told === said || (told !== undefined && equalBytes(told, said))
 }

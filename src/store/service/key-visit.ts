@@ -5,50 +5,56 @@
  * A visitor is here while its counter keeps rising, timed on the reader's monotonic clock. Each write leaves out the silent ones, so there
  * are no tombstones. The cost grows with the square of the visitors, and whoever may write the key can name any peer id in it.
  */
+import { equalBytes } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { presenceBytesMax } from '../../core/limits.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { Peer } from '../api/peer.ts'
 import type { GetResult } from '../api/requests.ts'
 import { utf8Bytes } from '../runtime/text.ts'
+import { ownOf, saidBy, type Own } from './said.ts'
 
 /** The time between heartbeats, the least time between writes, and the silence after which a visitor is gone. */
 const presenceMs = { beat: 2000, tick: 200, silence: 7000 } as const
 /** Other visitors that are followed in the key. Further ones are not shown until some leave. */
 const othersMax = 128
 
-/** What a visitor says about itself. */
-export interface Own {
-  readonly name: string
-  readonly state: unknown
-}
-
-export interface Somebody extends Own {
+/** A visitor that has left has no name. */
+interface Heartbeat extends Partial<Own> {
   readonly id: string
   readonly peerId: string
-}
-
-/** A visitor that has left has no name. */
-interface Heartbeat extends Omit<Somebody, keyof Own>, Partial<Own> {
   readonly count: number
 }
 
-export interface KeyVisitParts {
-  readonly peer: Peer
+export interface Somebody {
+  readonly id: string
+  readonly peerId: string
+  readonly said: Uint8Array
+}
+
+type Contents = Pick<GetResult, 'texts' | 'from' | 'context'>
+
+/** The key of a room, at the running peer. */
+export interface RoomKeyCalls {
   readonly clock: Clock
+  readonly peerId: string
+  isOffline(): boolean
+  get(): Promise<Contents>
+  /** Goes to the owners at once or fails, and does not wait in the outbox. */
+  put(context: Contents['context'], text: string): Promise<unknown>
+  watch(signal: AbortSignal): AsyncIterable<Contents>
 }
 
 export class KeyVisit {
   /** True while the ticket does not allow reading the key. */
   isRefused = false
-  readonly #parts: KeyVisitParts
-  readonly #key: Uint8Array
+  readonly #key: RoomKeyCalls
   readonly #id: string
   readonly #changed: () => void
   readonly #ended = new AbortController()
   /** A heartbeat that was seen only once may be days old, so its visitor is not alive yet. */
   readonly #others = new Map<string, { readonly beat: Heartbeat; readonly atMs: number; readonly isAlive: boolean }>()
-  #own: Own | undefined
+  #said: Uint8Array = new Uint8Array()
+  #saidAtMs = 0
   #count: number
   #dueMs = 0
   #watchDueMs = 0
@@ -57,31 +63,38 @@ export class KeyVisit {
   #cancel: () => void
 
   /** `changed` is called when {@link others} may give something new. */
-  constructor(parts: KeyVisitParts, key: Uint8Array, id: string, changed: () => void) {
-    this.#parts = parts
+  constructor(key: RoomKeyCalls, id: string, changed: () => void) {
     this.#key = key
     this.#id = id
     this.#changed = changed
-    // A visitor may meet in the key again during one stay, and its counter must go on rising.
-    this.#count = Math.floor(parts.clock.monotonicMs())
-    this.#cancel = parts.clock.schedule(0, () => this.#tick())
+    // A visitor may meet in the key again during one stay, also by way of another leading tab. Its counter must go on rising.
+    this.#count = Math.floor(key.clock.wallMs())
+    this.#cancel = key.clock.schedule(0, () => this.#tick())
   }
 
-  set(own: Own | undefined): void {
-    this.#own = own
-    this.#dueMs = 0
+  /** To be called with each answer of the visitor's tab. A tab that no longer answers is taken to have left. */
+  say(said: Uint8Array): void {
+    if (!equalBytes(said, this.#said)) this.#dueMs = 0
+    this.#said = said
+    this.#saidAtMs = this.#key.clock.monotonicMs()
   }
 
   others(): readonly Somebody[] {
-    return this.#alive().flatMap(({ id, peerId, name, state }) => (name === undefined ? [] : [{ id, peerId, name, state }]))
+    return this.#alive().flatMap(({ id, peerId, name, state }) =>
+      name === undefined ? [] : [{ id, peerId, said: saidBy({ name, state }) }]
+    )
   }
 
   end(): void {
     if (this.#ended.signal.aborted) return
     this.#ended.abort()
     this.#cancel()
-    this.#own = undefined
+    this.#said = new Uint8Array()
     void this.#sayGoodbye()
+  }
+
+  get #own(): Own | undefined {
+    return this.#isRecent(this.#saidAtMs) ? ownOf(this.#said) : undefined
   }
 
   async #sayGoodbye(): Promise<void> {
@@ -91,10 +104,10 @@ export class KeyVisit {
 
   /** A watch that was refused is started again, because the grant may come back. */
   async #watch(): Promise<void> {
-    const { peer, clock } = this.#parts
+    const { clock } = this.#key
     this.#watchDueMs = Number.POSITIVE_INFINITY
     try {
-      for await (const change of peer.watch(this.#key, { signal: this.#ended.signal })) this.#hear(change)
+      for await (const change of this.#key.watch(this.#ended.signal)) this.#hear(change)
     } catch (error) {
       this.isRefused = isStoreError(error) && error.code === 'ERR_FORBIDDEN'
     }
@@ -102,7 +115,7 @@ export class KeyVisit {
   }
 
   #tick(): void {
-    const { clock } = this.#parts
+    const { clock } = this.#key
     this.#cancel = clock.schedule(presenceMs.tick, () => this.#tick())
     if (clock.monotonicMs() >= this.#watchDueMs) void this.#watch()
     this.#changed()
@@ -112,23 +125,21 @@ export class KeyVisit {
   }
 
   async #beat(): Promise<void> {
-    const { peer } = this.#parts
     try {
-      if (peer.status().state === 'isolated') return
-      const read = await peer.get(this.#key)
+      if (this.#key.isOffline()) return
+      const read = await this.#key.get()
       this.#hear(read)
       // A heartbeat that was seen only once is not passed on, or those of departed visitors would circulate for ever.
       const others = this.#alive()
-      const own: Heartbeat = { id: this.#id, peerId: peer.peerId, count: ++this.#count, ...this.#own }
+      const own: Heartbeat = { id: this.#id, peerId: this.#key.peerId, count: ++this.#count, ...this.#own }
       this.#isListed = own.name !== undefined
-      // A write that names `w` goes to the owners at once or fails, and does not wait in the outbox.
-      await peer.put(this.#key, read.context, JSON.stringify([own, ...others]), { w: 1 })
+      await this.#key.put(read.context, JSON.stringify([own, ...others]))
     } catch {
       // The next heartbeat replaces this one.
     }
   }
 
-  #hear({ texts, from }: Pick<GetResult, 'texts' | 'from'>): void {
+  #hear({ texts, from }: Contents): void {
     this.isRefused &&= from === 'kept'
     // A kept copy may be old, and the owners' answer would then look like new heartbeats.
     if (from === 'kept' && this.#others.size === 0) return
@@ -143,7 +154,7 @@ export class KeyVisit {
     for (const [id, beat] of beats) {
       const known = this.#others.get(id)
       if (known === undefined ? this.#others.size >= othersMax : beat.count <= known.beat.count) continue
-      this.#others.set(id, { beat, atMs: this.#parts.clock.monotonicMs(), isAlive: known !== undefined })
+      this.#others.set(id, { beat, atMs: this.#key.clock.monotonicMs(), isAlive: known !== undefined })
       // Answer a newcomer at once, so that both soon see a counter rise.
       if (known?.isAlive !== true) this.#dueMs = 0
     }
@@ -151,7 +162,7 @@ export class KeyVisit {
   }
 
   #isRecent(atMs: number): boolean {
-    return this.#parts.clock.monotonicMs() - atMs < presenceMs.silence
+    return this.#key.clock.monotonicMs() - atMs < presenceMs.silence
   }
 
   #alive(): readonly Heartbeat[] {

@@ -1,0 +1,23 @@
+/** What a visitor says about itself, and the bytes in which that travels. */
+import { textOf, utf8 } from '../runtime/text.ts'
+
+export interface Own {
+  readonly name: string
+  readonly state: unknown
+}
+
+/** A hidden visitor says nothing. */
+export function saidBy(own: Own | undefined): Uint8Array {
+  if (own === undefined) return new Uint8Array()
+  return utf8(JSON.stringify(own.state === undefined ? [own.name] : [own.name, own.state]))
+}
+
+/** A visitor that says anything else is not shown. */
+export function ownOf(said: Uint8Array): Own | undefined {
+  try {
+    const parts: unknown = JSON.parse(textOf(said) ?? '')
+    return Array.isArray(parts) && typeof parts[0] === 'string' ? { name: parts[0], state: parts[1] } : undefined
+  } catch {
+    return undefined
+  }
+}
