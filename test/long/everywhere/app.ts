@@ -36,10 +36,14 @@ async function visit(query: URLSearchParams): Promise<string | undefined> {
   return undefined
 }
 
+/** Not a static import: Next.js also builds this file for the server, whose entry has no IndexedDB. */
+function browserEntry(): Promise<typeof import('../../../src/entry/browser-split.ts')> {
+  return import('dynamesh') as never
+}
+
 /** Browsers differ in when they abort a transaction, and fencing depends on it. */
 async function checkFence(): Promise<void> {
-  // Not a static import: Next.js also builds this file for the server, whose entry has no IndexedDB.
-  const { indexedDbStorage } = await import('dynamesh')
+  const { indexedDbStorage } = await browserEntry()
   const [old, next, key] = [indexedDbStorage('fence'), indexedDbStorage('fence'), Uint8Array.of(1)]
   await old.open()
   await navigator.locks.request('dynamesh:fence', { steal: true }, () => undefined)
@@ -51,7 +55,7 @@ async function checkFence(): Promise<void> {
 
 /** Writes enough for checkpoints, and reads it from the pages in both directions. */
 async function checkPages(): Promise<void> {
-  const storage = (await import('dynamesh')).indexedDbStorage('pages')
+  const storage = (await browserEntry()).indexedDbStorage('pages')
   const row = (number: number) => ({
     key: Uint8Array.of(number >> 8, number),
     value: new Uint8Array(number % 50 === 0 ? 3000 : 900).fill(number)
