@@ -2,16 +2,15 @@
 import { StoreError } from '../../core/errors.ts'
 import { sha256 } from '../../core/hash.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { clientTicketMsMax, grantsMax, keyBytesMax, nameBytesMax } from '../../core/limits.ts'
-import type { Grant } from '../../core/members/grants.ts'
-import { issueTicket, limitNames, roles, ticketBytesMax, type Limits } from '../../core/members/ticket.ts'
+import { clientTicketMsMax, grantsMax, nameBytesMax } from '../../core/limits.ts'
+import { issueTicket, roles, ticketBytesMax } from '../../core/members/ticket.ts'
 import type { Identity } from '../../ports/identity.ts'
+import { grantOf, limitsIn } from '../input/grant-input.ts'
 import { OptionReader } from '../input/option-reader.ts'
 import { utf8 } from '../runtime/text.ts'
 import { ticketText } from './ticket-text.ts'
 
 const clientTicketMsDefault = 3_600_000
-const limitMax = 2 ** 32
 
 /** `options` are `TicketOptions`. Throws `ERR_OPTIONS`. */
 export function issuedTicket(key: Identity, options: unknown, wallMs: number, isPeerId: (text: string) => boolean): string {
@@ -47,29 +46,4 @@ export function issuedTicket(key: Identity, options: unknown, wallMs: number, is
   if (ticket.length > ticketBytesMax)
     throw new StoreError('ERR_OPTIONS', `A ticket has at most ${ticketBytesMax} bytes: shorten its grants.`)
   return ticketText({ ticket, contextKey: isClient ? undefined : sha256(key.sign(utf8('dynamesh contexts'))) })
-}
-
-function limitsIn(given: unknown): Partial<Limits> {
-  const reader = new OptionReader('limits', given, limitNames)
-  const limits = limitNames.map(name => [name, reader.integer(name, undefined, 1, limitMax)] as const)
-  reader.finish()
-  return Object.fromEntries(limits.filter(([, limit]) => limit !== undefined))
-}
-
-function grantOf(given: unknown): Grant {
-  const reader = new OptionReader('a grant', given, ['prefix', 'read', 'write', 'itemsMax'])
-  const parts: readonly unknown[] = [reader.get('prefix')].flat()
-  // An id that is empty by mistake must not grant the keys of all users.
-  const texts = parts.filter(part => typeof part === 'string').filter(part => part.isWellFormed() && /[^:]$/.test(part))
-  const grant = { prefix: utf8(texts.join('/')), read: reader.boolean('read', false), write: reader.boolean('write', false) }
-  if (texts.length < parts.length || parts.length > 2 || grant.prefix.length > keyBytesMax)
-    reader.problem(
-      'ERR_OPTIONS',
-      `prefix must be a text of 1..${keyBytesMax} bytes that does not end in a colon, [list, item], or [] for every key`
-    )
-  if (!grant.read && !grant.write) reader.problem('ERR_OPTIONS', 'it needs read: true, write: true, or both')
-  const itemsMax = reader.integer('itemsMax', undefined, 1, limitMax)
-  if (itemsMax !== undefined && !grant.write) reader.problem('ERR_OPTIONS', 'itemsMax needs write: true')
-  reader.finish()
-  return itemsMax === undefined ? grant : { ...grant, itemsMax }
 }
