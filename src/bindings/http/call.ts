@@ -1,0 +1,28 @@
+/** What a route gets: a request that has been let in, and what it needs to answer it. */
+import type { Peer } from '../../store/api/peer.ts'
+import type { Admission } from './accounts.ts'
+import type { Failure } from './failures.ts'
+import type { Login } from './login.ts'
+import type { Settings } from './options.ts'
+import type { Target } from './target.ts'
+
+export interface Call extends Pick<Admission, 'charge'> {
+  readonly peer: Peer
+  readonly settings: Settings
+  readonly request: Request
+  readonly target: Target
+  readonly login: Login
+  /** Asks the application again. Throws like the first time. */
+  loginAgain(): Promise<Login>
+  /** Reads the body, and counts it against the user's rate. */
+  body(): Promise<Uint8Array>
+  /** Makes a write that may add `key` to its list, unless that list is full. */
+  adding<Result>(key: Uint8Array, write: () => Promise<Result>): Promise<Result>
+  /** What the client may know of an error. The application is told if it is a fault of the server. */
+  failure(error: unknown): Failure
+}
+
+/** The context that a write was sent with. An empty header, as from a shell variable that is not set, is none. */
+export function contextOf({ request }: Call): string | undefined {
+  return request.headers.get('dynamesh-context') || undefined
+}

@@ -1,0 +1,98 @@
+/**
+ * The routes of keys and lists, which deal in bytes. As in Riak, a read gives a context in a header and a write takes it back, and
+ * concurrent values are answered with 300. As in Garage's K2V, a client that accepts JSON always gets the list of siblings.
+ */
+import { toBase64Url } from '../../core/bytes.ts'
+import { StoreError } from '../../core/errors.ts'
+import type { PutResult, RangeEntry, SiblingInfo } from '../../store/api/requests.ts'
+import { keyBytes, partBytes } from '../../store/input/key-input.ts'
+import { contextOf, type Call } from './call.ts'
+import { eventsReply } from './events.ts'
+import { mustGrantKey, mustGrantList } from './login.ts'
+import { pageReply } from './pages.ts'
+import { contextReply, type Reply } from './replies.ts'
+import { encoded } from './target.ts'
+
+export async function getKey(call: Call): Promise<Reply> {
+  const { peer, request, target } = call
+  const key = keyOf(call)
+  mustGrantKey(call.login, key, 'read')
+  const { values, siblings, context, from } = await peer.get(key, { ...target.options, signal: request.signal })
+  if (values.length === 0) return notFoundReply(call, context)
+  const wantsJson = /\bapplication\/json\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/i.test(request.headers.get('accept') ?? '')
+  if (wantsJson || values.length > 1) return contextReply({ siblings: siblings.map(plainSibling), from }, context, wantsJson ? 200 : 300)
+  const headers = {
+    'content-type': 'application/octet-stream',
+    'content-disposition': 'attachment',
+    'dynamesh-context': toBase64Url(context),
+    'dynamesh-from': from
+  }
+  return { status: 200, headers, body: values[0] }
+}
+
+export async function putKey(call: Call): Promise<Reply> {
+  const key = keyOf(call)
+  mustGrantKey(call.login, key, 'write')
+  const value = await call.body()
+  // A write gets no signal. If its client leaves, it is better finished than left in doubt.
+  const result = await call.adding(key, () => call.peer.put(key, contextOf(call), value, call.target.options))
+  return contextReply(plainWrite(result), result.context)
+}
+
+export async function deleteKey(call: Call): Promise<Reply> {
+  const key = keyOf(call)
+  mustGrantKey(call.login, key, 'write', 'read')
+  const { existed, durable, context } = await call.peer.delete(key, contextOf(call), call.target.options)
+  return contextReply({ existed, durable }, context)
+}
+
+export function getList(call: Call): Promise<Reply> {
+  const list = partBytes(call.target.name('list'))
+  mustGrantList(call.login, list)
+  return pageReply(call, async options => {
+    const page = await call.peer.range(list, options)
+    return { ...page, entries: page.entries.map(plainItem) }
+  })
+}
+
+export function followList(call: Call): Reply {
+  const list = partBytes(call.target.name('list'))
+  return eventsReply(call, {
+    list,
+    follow: options => call.peer.changes(list, options),
+    plain: page => ({ ...page, changes: page.changes.map(change => ({ ...plainItem(change), deleted: change.values.length === 0 })) })
+  })
+}
+
+/** It has a context too, with which a write replaces the delete that may be there. */
+export function notFoundReply({ failure }: Call, context: Uint8Array): Reply {
+  const { status, error } = failure(notFound())
+  return contextReply({ error }, context, status)
+}
+
+export function notFound(): StoreError {
+  return new StoreError('ERR_NOT_FOUND', 'There is no value under this name.')
+}
+
+export function plainWrite({ durable, siblings, requestId }: PutResult): object {
+  return { durable, siblings, requestId }
+}
+
+function keyOf({ target }: Call): Uint8Array {
+  return keyBytes(target.name('key') ?? [target.name('list'), target.name('item')])
+}
+
+function plainItem({ item, itemText, siblings, context }: RangeEntry): object {
+  return { item: itemText ?? null, itemEncoded: encoded(item), siblings: siblings.map(plainSibling), context: toBase64Url(context) }
+}
+
+function plainSibling({ value, text, writer, wallTimeMs, expiresAt, requestId }: SiblingInfo): object {
+  const content = value === undefined ? { deleted: true } : text === undefined ? { base64: base64Of(value) } : { text }
+  return { ...content, writer, wallTimeMs, expiresAt, requestId }
+}
+
+/** With padding and the usual alphabet, which is what other languages decode by default. */
+function base64Of(bytes: Uint8Array): string {
+  const text = toBase64Url(bytes).replaceAll('-', '+').replaceAll('_', '/')
+  return text.padEnd(Math.ceil(text.length / 4) * 4, '=')
+}
