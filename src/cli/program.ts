@@ -20,6 +20,8 @@ const commands: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['put', async () => (await import('./commands/put.ts')).putCommand],
   ['delete', async () => (await import('./commands/delete.ts')).deleteCommand],
   ['keys', async () => (await import('./commands/keys.ts')).keysCommand],
+  ['list', async () => (await import('./commands/list.ts')).listCommand],
+  ['watch', async () => (await import('./commands/watch.ts')).watchCommand],
   ['members', async () => (await import('./commands/members.ts')).membersCommand],
   ['ring', async () => (await import('./commands/ring.ts')).ringCommand],
   ['status', async () => (await import('./commands/status.ts')).statusCommand],

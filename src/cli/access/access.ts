@@ -3,7 +3,18 @@
  * that stores nothing. Both look the same to the command.
  */
 import type { ExpireTicketsResult, RevokeResult } from '../../entry/public.ts'
-import type { DeleteOptions, DeleteResult, GetOptions, GetResult, PutOptions, PutResult } from '../../store/api/requests.ts'
+import type { ChangesOptions, ListChanges } from '../../store/api/changes.ts'
+import type {
+  DeleteOptions,
+  DeleteResult,
+  GetOptions,
+  GetResult,
+  PutOptions,
+  PutResult,
+  RangeEntry,
+  RangeOptions,
+  RangeResult
+} from '../../store/api/requests.ts'
 import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../store/api/status.ts'
 import type { ImportOptions, ImportResult } from '../../entry/public.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from '../../store/api/members.ts'
@@ -16,12 +27,25 @@ export interface KeyRange {
   readonly limit?: number
 }
 
+export type ListItem = Pick<RangeEntry, 'item' | 'siblings' | 'context'>
+export type ListPage<Rest> = Rest & { readonly items: readonly ListItem[] }
+export type RangePage = ListPage<Pick<RangeResult, 'from' | 'isWhole'>>
+export type ChangesPage = ListPage<Omit<ListChanges, 'changes'>>
+
+/** Which items of a list to read. Without a `limit`, all are read. */
+export interface ItemRange extends RangeOptions {
+  readonly from?: Uint8Array | undefined
+  readonly to?: Uint8Array | undefined
+}
+
 /** A peer from a command's point of view; see the methods of the same names in `Peer`. */
 export interface Access extends RingTools {
   get(key: Uint8Array, options: GetOptions): Promise<GetResult>
   put(key: Uint8Array, context: Uint8Array | undefined, value: Uint8Array, options: PutOptions): Promise<PutResult>
   delete(key: Uint8Array, context: Uint8Array | undefined, options: DeleteOptions): Promise<DeleteResult>
   keys(range: KeyRange): AsyncIterable<KeyInfo>
+  range(list: Uint8Array, range: ItemRange): AsyncIterable<RangePage>
+  changes(list: Uint8Array, options: ChangesOptions): AsyncIterable<ChangesPage>
   members(): Promise<readonly MemberInfo[]>
   ring(): Promise<RingInfo>
   place(key: Uint8Array): Promise<KeyPlacement>

@@ -4,10 +4,12 @@
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { asContext, createPeer } from '../../entry/nodejs.ts'
-import type { GetOptions, GetResult } from '../../store/api/requests.ts'
+import type { GetOptions, GetResult, RangeOptions, RangeResult } from '../../store/api/requests.ts'
+import type { KeyPart } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { MemberInfo } from '../../store/api/members.ts'
 import type { Access } from './access.ts'
+import { changesPages, rangePages } from './list-pages.ts'
 import { ringTools } from './ring-tools.ts'
 import { entryOptions } from './secrets.ts'
 import { timerDelay } from './timer-delay.ts'
@@ -60,9 +62,13 @@ export async function joinedPeer(invocation: Invocation, terminal: Terminal, clu
  * A peer of this process as an {@link Access}. It is gone with the command, so W is always explicit: fewer acknowledgements are a failure.
  */
 function peerAccess(peer: Peer, w: number): Access {
+  const range = (list: KeyPart, options: RangeOptions = {}): Promise<RangeResult> =>
+    readOnceMet(peer, options, timeoutMs => peer.range(list, { ...options, timeoutMs }))
   return {
     ...ringTools(peer),
-    get: (key, options) => getOnceMet(peer, key, options),
+    get: (key, options) => readOnceMet(peer, options, timeoutMs => peer.get(key, { ...options, timeoutMs })),
+    range: (list, options) => rangePages({ range }, list, options),
+    changes: (list, options) => changesPages(peer, list, options),
     put: (key, context, value, options) => peer.put(key, asContext(context), value, { w, ...options }),
     delete: (key, context, options) => peer.delete(key, asContext(context), { w, ...options }),
     keys: range => peer.keys(range),
@@ -79,17 +85,21 @@ function peerAccess(peer: Peer, w: number): Access {
 }
 
 /**
- * A new client may not be connected to enough owners yet. While it has not met all members, a get that misses its quorum is retried after
+ * A new client may not be connected to enough owners yet. While it has not met all members, a read that misses its quorum is retried after
  * each new connection.
  */
-async function getOnceMet(peer: Peer, key: Uint8Array, options: GetOptions): Promise<GetResult> {
+async function readOnceMet<Result extends Pick<GetResult, 'from'>>(
+  peer: Peer,
+  options: GetOptions,
+  read: (timeoutMs: number) => Promise<Result>
+): Promise<Result> {
   const endsAt = performance.now() + (options.timeoutMs ?? requestTimeoutMsDefault)
   for (;;) {
     const attempt = new AbortController()
     const met = nextMet(peer, endsAt - performance.now(), attempt.signal)
     const mayImprove = async (): Promise<boolean> => peer.members().some(isUnmet) && (await met)
     try {
-      const result = await peer.get(key, { ...options, timeoutMs: Math.max(Math.ceil(endsAt - performance.now()), 1) })
+      const result = await read(Math.max(Math.ceil(endsAt - performance.now()), 1))
       if (result.from === 'owners' || !(await mayImprove())) return result
     } catch (error) {
       const isShort = isStoreError(error) && (error.code === 'ERR_READ_QUORUM' || error.code === 'ERR_NOT_KNOWN_YET')

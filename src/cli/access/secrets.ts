@@ -97,7 +97,8 @@ function namedAuthorities(invocation: Invocation): readonly string[] {
   return invocation.has('authority') ? invocation.list('authority') : []
 }
 
-async function readPrivateFile(terminal: Terminal, file: string, what: 'secret' | 'key' | 'ticket'): Promise<string> {
+/** The text of the file that the flag `--<what>-file` names. */
+export async function readPrivateFile(terminal: Terminal, file: string, what: 'secret' | 'key' | 'ticket' | 'http-token'): Promise<string> {
   const { text, isGuessed } = await readTextFile(terminal, file, fileBytesMax, 'ERR_SECRET_WEAK').catch((error: unknown) => {
     throw isStoreError(error) && error.code === 'ERR_IO' ? unread(terminal, error, what) : error
   })
@@ -110,6 +111,6 @@ async function readPrivateFile(terminal: Terminal, file: string, what: 'secret' 
 function unread({ folder }: Terminal, { cause }: StoreError, what: string): StoreError {
   return new StoreError(
     'ERR_IO',
-    `The file that --${what}-file names cannot be read from ${folder}: ${reason(cause)}. It takes a file's name, not the ${what} itself.`
+    `The file that --${what}-file names cannot be read from ${folder}: ${reason(cause)}. It takes a file's name, not the ${what.replace('http-', '')} itself.`
   )
 }

@@ -19,13 +19,14 @@ import { reason } from '../terminal/named-file.ts'
 import { accessFlags, commonFlags, keyHelp, readFlags } from '../invocation/shared-flags.ts'
 import { getJson, siblingTable } from '../report/sibling-list.ts'
 import type { Terminal } from '../terminal/terminal.ts'
-import { writeFrames, writeValue } from '../requests/value-output.ts'
+import { writeEntry, writeFrames, writeValue } from '../requests/value-output.ts'
 
 export const getCommand: Command = {
   name: 'get',
   summary: 'Write the value of a key to standard output.',
   description: [
     'Writes the bytes of the value as they are; on a terminal, characters that could act on it are escaped. A key without a value writes nothing and ends with exit code 1.',
+    "On a terminal, and with --readable, a collection's entry is shown as its JSON value, with its siblings merged. A counter, set or map that holds nothing is left out, because only the app knows the type.",
     'A key with several concurrent values (siblings) writes nothing, lists them on standard error, and ends with exit code 2: choose one with --sibling, or take all with --all or --json. `dynamesh put --resolve` then makes one value of them.',
     keyHelp
   ],
@@ -34,6 +35,7 @@ export const getCommand: Command = {
     sibling: { kind: 'integer', value: 'K', min: 1, max: siblingsMax * 16, help: 'Write sibling number K of the list.' },
     all: { kind: 'switch', help: 'Write all siblings, each as <bytes>:<value>, and a line end.' },
     raw: { kind: 'switch', help: 'Write the bytes as they are, onto a terminal too.' },
+    readable: { kind: 'switch', help: "Write what a terminal is shown, into a pipe or file too: a collection's entry as JSON." },
     'context-file': { kind: 'text', value: 'FILE', help: 'Write the context to FILE, for put --context-file.' },
     ...keyFlags,
     ...readFlags,
@@ -44,6 +46,7 @@ export const getCommand: Command = {
     ['dynamesh get hello', 'the value of a key'],
     ['dynamesh get photo > photo.jpg', 'byte for byte into a file'],
     [`dynamesh get '["chat:7","09:12"]'`, 'an item of a list'],
+    [`dynamesh get '["todos","milk"]' --readable | jq .title`, "a field of a collection's entry"],
     ['dynamesh get cart:42 --json', 'all siblings, who wrote each, and the context'],
     ['dynamesh get cart:42 --sibling 2', 'one of several concurrent values'],
     ['dynamesh get hello --cluster shop --join /ip4/127.0.0.1/tcp/4301/p2p/12D3Koo…', 'without a peer on this machine']
@@ -53,6 +56,9 @@ export const getCommand: Command = {
     const modes = ['all', 'sibling', 'json'].filter(name => invocation.has(name))
     if (modes.includes('sibling') && modes.length > 1)
       throw usageError('--sibling writes one value, --all and --json write all; give one of them.')
+    const other = ['raw', 'json'].find(name => invocation.switch(name))
+    if (other !== undefined && invocation.switch('readable'))
+      throw usageError(`--readable and --${other} are two forms of output; give one of them.`)
     const result = await withAccess(invocation, terminal, access => access.get(key, getOptions(invocation, terminal)))
     await saveContext(invocation, terminal, result)
     if (result.from === 'kept')
@@ -70,30 +76,40 @@ async function output(invocation: Invocation, terminal: Terminal, key: Uint8Arra
   if (result.values.length === 0) throw notFound(key)
   const chosen = invocation.number('sibling')
   if (chosen !== undefined) return writeSibling(invocation, terminal, result, chosen)
-  if (isAll) return writeAll(terminal, result)
-  if (result.values.length > 1) return listSiblings(terminal, key, result)
+  if (isAll) return writeAll(invocation, terminal, result)
+  const isReadable = wantsReadable(invocation, terminal)
+  if (result.values.length > 1 && isReadable && (await writeEntry(terminal, result.values))) {
+    terminal.note(`(merged from ${result.values.length} concurrent values, as the app would; --all lists them)`)
+    return exitCode.ok
+  }
+  if (result.values.length > 1) return listSiblings(terminal, key, result, isReadable)
   if (result.siblings.length > 1) terminal.note(`(a delete is concurrent with this value; the next put settles it)`)
-  await writeValue(terminal, result.values[0] ?? new Uint8Array(), invocation.switch('raw'))
+  await writeValue(terminal, result.values[0] ?? new Uint8Array(), isReadable)
   return exitCode.ok
+}
+
+function wantsReadable(invocation: Invocation, terminal: Terminal): boolean {
+  return invocation.switch('readable') || (terminal.stdoutIsTerminal && !invocation.switch('raw'))
 }
 
 async function writeSibling(invocation: Invocation, terminal: Terminal, { siblings }: GetResult, chosen: number): Promise<number> {
   const sibling = siblings[chosen - 1]
   if (sibling === undefined) throw usageError(`--sibling ${chosen}: the key has ${counted(siblings.length, 'sibling')}, counted from 1.`)
   if (sibling.value === undefined) throw new StoreError('ERR_NOT_FOUND', `Sibling ${chosen} is a delete; it has no value.`)
-  await writeValue(terminal, sibling.value, invocation.switch('raw'))
+  await writeValue(terminal, sibling.value, wantsReadable(invocation, terminal))
   return exitCode.ok
 }
 
-async function writeAll(terminal: Terminal, { siblings }: GetResult): Promise<number> {
-  if (terminal.stdoutIsTerminal) await terminal.print(siblingTable(siblings))
+async function writeAll(invocation: Invocation, terminal: Terminal, { siblings }: GetResult): Promise<number> {
+  if (terminal.stdoutIsTerminal || invocation.switch('readable'))
+    await terminal.print(siblingTable(siblings, wantsReadable(invocation, terminal)))
   else await writeFrames(terminal, siblings)
   return exitCode.ok
 }
 
-function listSiblings(terminal: Terminal, key: Uint8Array, { siblings }: GetResult): number {
+function listSiblings(terminal: Terminal, key: Uint8Array, { siblings }: GetResult, isReadable: boolean): number {
   terminal.note(`${keyText(key)} has ${siblings.length} concurrent values; none is written to standard output.`)
-  terminal.note(siblingTable(siblings))
+  terminal.note(siblingTable(siblings, isReadable))
   terminal.note('Choose one with --sibling K, or take all with --all or --json; make one of them with `dynamesh put --resolve`.')
   return exitCode.siblings
 }

@@ -12,6 +12,7 @@ import { readConfigFile } from '../start/config-file.ts'
 import { controlClient } from '../access/control/client.ts'
 import { controlServer } from '../access/control/server.ts'
 import { exitCode } from '../outcome/exit-code.ts'
+import type { HttpPort, OpenHttpPort } from '../start/http-port.ts'
 import { checkPort, defaultPorts, hostAddress, listenAddresses } from '../start/listen.ts'
 import { clusterFlags, commonFlags, dataFolderDefault } from '../invocation/shared-flags.ts'
 import { checkMetricsPort, operate } from '../start/operate.ts'
@@ -42,6 +43,18 @@ const configFlags: Flags = {
   proxy: { kind: 'list', value: 'IP', help: 'Address or network of a reverse proxy whose X-Forwarded-For is believed; may be repeated.' },
   'metrics-port': { ...portFlag, help: 'HTTP port for /metrics (Prometheus), /health and /ready; 0 for any free one. Default: none.' },
   'metrics-host': { kind: 'text', value: 'IP', help: 'Address of that port, which has no login. Default: 127.0.0.1, whatever --host is.' },
+  'http-port': { ...portFlag, help: 'Port for keys, collections and feeds over HTTP; 0 for any free one. Default: none.' },
+  'http-token-file': {
+    kind: 'text',
+    value: 'FILE',
+    help: 'File with the token for that port, which `dynamesh secret` makes. The token may read and write every key.'
+  },
+  'http-host': { kind: 'text', value: 'IP', help: 'Address of that port, which has no TLS. Default: 127.0.0.1, whatever --host is.' },
+  'http-collections': {
+    kind: 'text',
+    value: 'FILE',
+    help: 'JavaScript module that exports `collections`, the options of each by its name. Without it, HTTP can only read collections.'
+  },
   weight: { kind: 'integer', value: 'WEIGHT', min: 0, max: weightMax, help: 'Share of the ring relative to other peers. Default: 4.' },
   zone: {
     kind: 'text',
@@ -84,6 +97,7 @@ export const startCommand: Command = {
       'another one on the same machine'
     ],
     ['dynamesh start --cluster shop --host 0.0.0.0 --secret-file shop.secret', 'one that other machines can reach'],
+    ['dynamesh start --cluster shop --http-port 4304 --http-token-file http.token', 'one that curl and Python can use'],
     ['dynamesh start --config /etc/dynamesh.json', 'with a file like {"cluster": "shop", "join": ["…"], "wsPort": 443}']
   ],
   run: async (given, terminal) => {
@@ -93,12 +107,13 @@ export const startCommand: Command = {
     await refuseSecond(data)
     await checkMetricsPort(invocation)
     const options = await peerOptions(invocation, terminal, data)
+    const http = await checkedHttpPort(invocation, terminal, options)
     if (invocation.list('join').length > 0 && tellsNews(invocation)) terminal.note('joining…')
     // The data folder holds the peer's private key: nobody else may read what is made in it.
     if (process.platform !== 'win32') process.umask(0o077)
     // Imported late: reading the flags and printing help need not wait for libp2p.
     const { createPeer } = await import('../../entry/nodejs.ts')
-    await serve(await createPeer(options), data, invocation, terminal)
+    await serve(await createPeer(options), data, http, invocation, terminal)
     return exitCode.ok
   }
 }
@@ -114,7 +129,22 @@ async function refuseSecond(data: string): Promise<void> {
   if (isRunning) throw new StoreError('ERR_STORE_LOCKED', `A peer runs on ${data} already.`, { details: { location: data } })
 }
 
-async function serve(peer: Peer, data: string, invocation: Invocation, terminal: Terminal): Promise<void> {
+async function checkedHttpPort(invocation: Invocation, terminal: Terminal, options: PeerOptions): Promise<HttpPort | undefined> {
+  const port = invocation.number('http-port')
+  if (port === undefined) {
+    const stray = ['http-token-file', 'http-host', 'http-collections'].find(flag => invocation.has(flag))
+    if (stray !== undefined) throw usageError(`--${stray} needs --http-port PORT.`)
+    return undefined
+  }
+  if (!invocation.has('http-token-file'))
+    throw usageError('--http-port needs --http-token-file FILE. "dynamesh secret > http.token" makes such a file.')
+  const others = { port: defaultPorts.tcp, 'ws-port': defaultPorts.webSocket, 'metrics-port': 0 }
+  const [same] = Object.entries(others).find(([flag, usual]) => port !== 0 && port === (invocation.number(flag) ?? usual)) ?? []
+  if (same !== undefined) throw usageError(`--${same} and --http-port are both ${port}; each needs a port of its own.`)
+  return (await import('../start/http-port.ts')).httpPort(invocation, terminal, options)
+}
+
+async function serve(peer: Peer, data: string, http: HttpPort | undefined, invocation: Invocation, terminal: Terminal): Promise<void> {
   const isJson = invocation.switch('json')
   const over = new AbortController()
   let hasLeft = false
@@ -141,16 +171,16 @@ async function serve(peer: Peer, data: string, invocation: Invocation, terminal:
       return controlServer(await operated, data)
     })
   })
+  let openHttp: OpenHttpPort | undefined
+  const stop = (): Promise<void> => openHttp?.close(() => peer.stop()) ?? peer.stop()
   try {
+    openHttp = await http?.open(peer)
     await reportReady(peer, data, terminal, isJson)
     if (invocation.list('join').length > 0 && tellsNews(invocation)) reportJoined(peer, terminal, over.signal)
     await Promise.race([untilInterrupted(terminal), left])
   } finally {
     over.abort()
-    await control.then(
-      server => server.close(() => peer.stop()),
-      () => peer.stop()
-    )
+    await control.then(server => server.close(stop), stop)
   }
   if (tellsNews(invocation)) terminal.note(hasLeft ? 'left the cluster for good' : 'stopped; the data and the place in the ring are kept')
 }

@@ -88,3 +88,6 @@ export const writeFlags: Flags = {
 
 /** How keys are typed, for `--help`. */
 export const keyHelp = `KEY is typed as "dynamesh keys" prints it: text as it is, an item of a list as '["list","item"]', binary keys as hex:00ff.`
+
+/** How lists are typed, for `--help`. */
+export const listHelp = `LIST is the first part of the keys ["list","item"]. The collection todos is the list todos, and its group home is todos:home.`

@@ -1,6 +1,7 @@
 /** Siblings for people and programs: who wrote each, when, and how large it is; never the raw value unless it was asked for. */
 import { toBase64Url } from '../../core/bytes.ts'
 import type { GetResult, SiblingInfo } from '../../store/api/requests.ts'
+import { readableIn } from './item-lines.ts'
 import { keyText, printable } from '../terminal/escape.ts'
 import { table } from '../terminal/table.ts'
 import { shortPeer } from './short-peer.ts'
@@ -8,8 +9,8 @@ import { shortPeer } from './short-peer.ts'
 /** Characters of a value shown in a list. */
 const previewLength = 24
 
-/** A table of siblings, numbered as `get --sibling` counts them. */
-export function siblingTable(siblings: readonly SiblingInfo[]): string {
+/** A table of siblings, numbered as `get --sibling` counts them. With `isReadable`, a collection's entry begins with its value. */
+export function siblingTable(siblings: readonly SiblingInfo[], isReadable = false): string {
   const columns = [
     { title: '#', align: 'right' },
     { title: 'WRITTEN BY' },
@@ -22,7 +23,7 @@ export function siblingTable(siblings: readonly SiblingInfo[]): string {
     shortPeer(sibling.writer),
     wallTime(sibling),
     sibling.value === undefined ? 'deleted' : String(sibling.value.length),
-    preview(sibling)
+    preview(isReadable ? asEntry(sibling) : sibling)
   ])
   return table(columns, rows)
 }
@@ -52,6 +53,11 @@ function siblingJson({ value, text, writer, writerReplica, dot, ...rest }: Sibli
 function wallTime({ wallTimeMs }: Pick<SiblingInfo, 'wallTimeMs'>): string {
   const isDate = Number.isFinite(wallTimeMs) && Math.abs(wallTimeMs) < 8.64e15
   return isDate ? new Date(wallTimeMs).toISOString().replace(/\.\d+Z$/, 'Z') : 'unknown'
+}
+
+function asEntry(sibling: SiblingInfo): SiblingInfo {
+  const [readable] = readableIn([sibling])
+  return readable?.kind === 'entry' ? { ...sibling, text: JSON.stringify(readable.value) } : sibling
 }
 
 function preview({ value, text }: SiblingInfo): string {

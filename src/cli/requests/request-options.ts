@@ -1,10 +1,10 @@
 /** Flags of reads and writes as options of a peer, and the key argument as bytes. */
-import { fromBase64Url, fromHex } from '../../core/bytes.ts'
+import { concatBytes, fromBase64Url, fromHex } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { contextTokenBytesMax } from '../../core/limits.ts'
 import { bareToken } from '../../core/pasted-text.ts'
 import type { GetOptions, PutOptions } from '../../store/api/requests.ts'
-import { itemKey } from '../../core/ring/two-part-key.ts'
+import { itemKey, partsOf } from '../../core/ring/two-part-key.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Flags, Invocation } from '../invocation/command.ts'
 import { readTextFile } from '../terminal/text-file.ts'
@@ -23,6 +23,14 @@ export const keyFlags: Flags = {
 /** The bytes of the argument KEY. */
 export function keyArgument(invocation: Invocation): Uint8Array {
   return givenKey(invocation, invocation.argument('KEY') ?? '', 'KEY')
+}
+
+/** The bytes of the argument LIST. It may also be typed as `dynamesh top` prints it, `["list",""]`. */
+export function listArgument(invocation: Invocation): Uint8Array {
+  const typed = typedKey(invocation.argument('LIST') ?? '', 'LIST', true)
+  const [list = typed, item] = partsOf(concatBytes(typed, Uint8Array.of(0))) ?? []
+  if (item !== undefined && item.length > 1) throw usageError('LIST is the name of a list, without an item. `dynamesh get` reads one item.')
+  return list
 }
 
 /** The bytes of a key in an argument or a flag: see {@link typedKey}, unless --key-hex is given. */

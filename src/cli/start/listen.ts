@@ -67,7 +67,7 @@ async function listenOnce(host: string, port: number): Promise<void> {
 export function listenError(host: string, port: number, flag: string, error: unknown): StoreError {
   const code = error instanceof Error && 'code' in error ? error.code : undefined
   const details = { host, port }
-  const hostFlag = flag === '--metrics-port' ? '--metrics-host' : '--host'
+  const hostFlag = /^--(metrics|http)-port$/.test(flag) ? flag.replace('port', 'host') : '--host'
   if (code === 'EADDRINUSE') {
     const message = `Port ${port} on ${host} is in use by another program. Choose another with ${flag} PORT, or ${flag} 0 for any free one.`
     return new StoreError('ERR_LISTEN', message, { details, cause: error })

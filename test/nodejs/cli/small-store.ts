@@ -47,6 +47,8 @@ export class SmallStore {
 
   readonly peer: ControlledPeer = {
     top: () => assert.fail('top needs a real peer'),
+    range: () => assert.fail('range needs a real peer'),
+    changes: () => assert.fail('changes needs a real peer'),
     repair: () => assert.fail('repair needs a real peer'),
     get: async (key, options) => this.#get(key, options ?? {}),
     put: async (key, before, value, options) => {

@@ -24,8 +24,8 @@ const answerBytesMax: number = 4 + headBytesMax + readBytesMax
 export const silenceMsDefault: number = 60_000
 /** Operations that may have taken effect even if no answer came. */
 const CHANGES: ReadonlySet<string> = new Set(['put', 'delete', 'evict', 'revoke', 'expireTickets'])
-/** Longest line of a list: more than the longest key takes. */
-const lineCharactersMax: number = 64 * 1024
+/** Longest line of a list: more than the largest item takes in base64. */
+const lineCharactersMax: number = 2 * answerBytesMax
 
 /** Where a peer is reached, and the data folder that a person knows it by. */
 export interface ControlSocket {
@@ -57,18 +57,21 @@ export async function call(
 
 /** Sends one request and returns the lines of its body as they come. */
 export async function* callLines(socket: ControlSocket, operation: string, head: Plain, signal?: AbortSignal): AsyncIterable<string> {
-  const response = await send(socket, operation, encodeFrame(head), socket.silenceMs, signal)
+  const response = await send(socket, operation, encodeFrame(head), silenceMsOf(socket, head), signal)
   // No timeout from here on: the peer may have nothing to send, or the reader may be slow.
   response.socket.setTimeout(0)
   let pending = ''
   response.setEncoding('utf8')
   try {
     for await (const part of response as AsyncIterable<string>) {
-      const lines = (pending + part).split('\n')
+      // Only the new part is searched, because a long line comes in many.
+      const [rest = '', ...later] = part.split('\n')
+      const lines = [pending + rest, ...later]
       pending = lines.pop() ?? ''
       if (pending.length > lineCharactersMax) throw new StoreError('ERR_WIRE_MALFORMED', 'The running peer sent a line that is too long.')
       for (const line of lines) {
         if (line === '{"end":true}') return
+        if (line.startsWith('{"code":')) throw parseError(Buffer.from(line))
         yield line
       }
     }
@@ -106,12 +109,15 @@ function endedEarly(cause: unknown): StoreError {
 
 /** Sends a frame and reads the whole answer, within the timeout in the frame's head. */
 async function ask(socket: ControlSocket, operation: string, frame: Uint8Array, head: Plain, signal?: AbortSignal): Promise<Uint8Array> {
-  const requestMs = typeof head['timeoutMs'] === 'number' ? head['timeoutMs'] : 0
   try {
-    return await readAll(await send(socket, operation, frame, requestMs + socket.silenceMs, signal))
+    return await readAll(await send(socket, operation, frame, silenceMsOf(socket, head), signal))
   } catch (error) {
     throw signal?.aborted === true ? interrupted(operation) : error
   }
+}
+
+function silenceMsOf({ silenceMs }: ControlSocket, head: Plain): number {
+  return silenceMs + (typeof head['timeoutMs'] === 'number' ? head['timeoutMs'] : 0)
 }
 
 function interrupted(operation: string): StoreError {

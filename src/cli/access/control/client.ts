@@ -12,6 +12,7 @@ import type { RepairProgress } from '../../../store/operations/range-repair.ts'
 import type { TopReport } from '../ring-tools.ts'
 import { call, callLines, download, upload, silenceMsDefault, type ControlSocket } from './call.ts'
 import { findEndpoint } from './endpoint.ts'
+import { pagesIn } from './list-lines.ts'
 import { decodeGetResult, parseKeyed, parseResult, type Plain } from './plain.ts'
 
 const noBytes = new Uint8Array()
@@ -34,6 +35,11 @@ export async function controlClient(folder: string, { signal: over, silenceMs }:
     delete: async (key, context, options) =>
       parseResult<DeleteResult>(parse(await call(socket, 'delete', requestHead(key, context, options), noBytes, options.signal))),
     keys: range => listKeys(socket, range, over),
+    range: (list, { from, to, ...options }) => {
+      const bounds = { from: from && toBase64Url(from), to: to && toBase64Url(to) }
+      return pagesIn(callLines(socket, 'range', { ...requestHead(list, undefined, options), ...bounds }, options.signal))
+    },
+    changes: (list, { cursor, signal }) => pagesIn(callLines(socket, 'changes', { key: toBase64Url(list), cursor }, signal)),
     top: async options => (await ask('top', { ...options })) as TopReport,
     async *repair(range, signal) {
       for await (const line of callLines(socket, 'repair', { ...range }, signal)) yield JSON.parse(line) as RepairProgress

@@ -49,20 +49,32 @@ export function optionsOf(head: Plain, signal: AbortSignal): DeleteOptions & { r
 
 /** A `get`'s result as a frame: the siblings' values follow the head, in order. */
 export function encodeGetResult(result: GetResult): Uint8Array {
-  const siblings = result.siblings.map(plainSibling)
+  const [siblings, values] = encodeSiblings(result.siblings)
   const head = { siblings, context: toBase64Url(result.context), from: result.from, replied: result.replied, r: result.r, n: result.n }
-  return encodeFrame(head, ...result.siblings.flatMap(sibling => (sibling.value === undefined ? [] : [sibling.value])))
+  return encodeFrame(head, ...values)
+}
+
+export function decodeGetResult(frame: Uint8Array): GetResult {
+  const { head, bytes } = decodeFrame(frame)
+  const siblings = decodeSiblings(head, bytes)
+  const values = siblings.flatMap(sibling => (sibling.value === undefined ? [] : [sibling.value]))
+  const { from, replied, r, n } = head as unknown as GetResult
+  return { values, texts: values.map(decodeUtf8), siblings, context: contextOf(head), from, replied, r, n }
+}
+
+/** Siblings as plain data, and their values apart. */
+export function encodeSiblings(siblings: readonly SiblingInfo[]): readonly [plain: readonly PlainSibling[], values: readonly Uint8Array[]] {
+  return [siblings.map(plainSibling), siblings.flatMap(sibling => (sibling.value === undefined ? [] : [sibling.value]))]
 }
 
 function plainSibling({ value, writer, writerReplica, wallTimeMs, hybridTime, expiresAt, requestId, dot }: SiblingInfo): PlainSibling {
   return { bytes: value?.length ?? null, writer, writerReplica, wallTimeMs, hybridTime, expiresAt, requestId, dot }
 }
 
-export function decodeGetResult(frame: Uint8Array): GetResult {
-  const { head, bytes } = decodeFrame(frame)
-  const plain = head as unknown as Omit<GetResult, 'context' | 'siblings'> & { readonly siblings: readonly PlainSibling[] }
+/** The field `siblings` of `head`, with their values from `bytes`. */
+export function decodeSiblings(head: Plain, bytes: Uint8Array): readonly SiblingInfo[] {
   let offset = 0
-  const siblings = plain.siblings.map(({ bytes: length, ...rest }): SiblingInfo => {
+  return (head['siblings'] as readonly PlainSibling[]).map(({ bytes: length, ...rest }): SiblingInfo => {
     const value = length === null ? undefined : bytes.subarray(offset, (offset += length))
     return {
       ...rest,
@@ -72,9 +84,6 @@ export function decodeGetResult(frame: Uint8Array): GetResult {
       text: value === undefined ? undefined : decodeUtf8(value)
     }
   })
-  const values = siblings.flatMap(sibling => (sibling.value === undefined ? [] : [sibling.value]))
-  const { from, replied, r, n } = plain
-  return { values, texts: values.map(decodeUtf8), siblings, context: contextOf(head), from, replied, r, n }
 }
 
 type PlainSibling = Omit<SiblingInfo, 'value' | 'text'> & { readonly bytes: number | null }

@@ -12,9 +12,12 @@ import { valueBytesMax } from '../../../core/limits.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import type { MembershipChange } from '../../../store/api/members.ts'
 import { plainDetails, toStoreError } from '../../outcome/failure.ts'
+import type { ListPage } from '../access.ts'
+import { changesPages, rangePages } from '../list-pages.ts'
 import type { RingTools } from '../ring-tools.ts'
 import { claimEndpoint } from './endpoint.ts'
 import { decodeFrame, headBytesMax, type ControlFrame } from './frame.ts'
+import { pageLines } from './list-lines.ts'
 import { bytesField, encodeGetResult, numberField, optionsOf, plainKeyed, plainResult, textField, type Plain } from './plain.ts'
 
 /** Commands that may be connected at a time; further ones are turned away by the operating system's queue. */
@@ -39,6 +42,8 @@ export type ControlledPeer = Pick<
   | 'put'
   | 'delete'
   | 'keys'
+  | 'range'
+  | 'changes'
   | 'members'
   | 'ring'
   | 'place'
@@ -69,6 +74,8 @@ const OPERATIONS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
   delete: async ({ peer, head, signal, response }) =>
     sendJson(response, plainResult(await peer.delete(keyOf(head), bytesField(head, 'context'), optionsOf(head, signal)))),
   keys: streamKeys,
+  range: streamRange,
+  changes: streamChanges,
   top: async ({ peer, head, signal, response }) =>
     sendJson(response, await peer.top({ limit: numberField(head, 'limit') ?? 0, timeoutMs: numberField(head, 'timeoutMs') ?? 0 }, signal)),
   repair: streamRepair,
@@ -200,6 +207,33 @@ async function streamKeys({ peer, head, signal, response }: Call): Promise<void>
   response.end(lastLine)
 }
 
+function streamRange(call: Call): Promise<void> {
+  const { peer, head, signal } = call
+  const bounds = { from: bytesField(head, 'from'), to: bytesField(head, 'to'), limit: numberField(head, 'limit') }
+  return streamPages(call, rangePages(peer, keyOf(head), { ...optionsOf(head, signal), ...bounds, reverse: head['reverse'] === true }))
+}
+
+function streamChanges(call: Call): Promise<void> {
+  const { peer, head, signal, response } = call
+  const pages = changesPages(peer, keyOf(head), { cursor: textField(head, 'cursor'), signal })
+  // The first page waits for an owner, and the command would take that silence for a peer that hangs.
+  response.flushHeaders()
+  return streamPages(call, pages)
+}
+
+/** An error is the last line, because a later page may fail when the status has long been sent. */
+async function streamPages({ signal, response }: Call, pages: AsyncIterable<ListPage<object>>): Promise<void> {
+  try {
+    for await (const { items, ...rest } of pages) {
+      for (const line of pageLines(items, rest)) if (!response.write(line)) await drained(response, signal)
+      if (signal.aborted) return
+    }
+    response.end(lastLine)
+  } catch (error) {
+    response.end(`${errorJson(toStoreError(error))}\n`)
+  }
+}
+
 async function streamRepair({ peer, head, signal, response }: Call): Promise<void> {
   for await (const progress of peer.repair({ first: numberField(head, 'first') ?? 0, last: numberField(head, 'last') ?? 0 }, signal))
     if (!response.write(JSON.stringify(progress) + '\n')) await drained(response, signal)
@@ -273,7 +307,11 @@ function sendError(response: ServerResponse, error: StoreError): void {
     response.destroy()
     return
   }
-  const { code, message, outcome } = error
   response.writeHead(400, { 'content-type': 'application/json', connection: 'close' })
-  response.end(JSON.stringify({ code, message, outcome, details: plainDetails(error) }))
+  response.end(errorJson(error))
+}
+
+function errorJson(error: StoreError): string {
+  const { code, message, outcome } = error
+  return JSON.stringify({ code, message, outcome, details: plainDetails(error) })
 }

@@ -1,0 +1,39 @@
+/** Pages of a list on the control socket: a line of JSON for each item, and then one with the rest of the page. */
+import { toBase64Url } from '../../../core/bytes.ts'
+import type { ListItem, ListPage } from '../access.ts'
+import { bytesField, decodeSiblings, encodeSiblings, type Plain } from './plain.ts'
+
+export function* pageLines(items: readonly ListItem[], rest: object): Iterable<string> {
+  for (const { item, siblings, context } of items) {
+    const [plain, values] = encodeSiblings(siblings)
+    const line = {
+      item: toBase64Url(item),
+      siblings: plain,
+      values: Buffer.concat(values).toString('base64'),
+      context: toBase64Url(context)
+    }
+    yield `${JSON.stringify(line)}\n`
+  }
+  yield `${JSON.stringify({ page: rest })}\n`
+}
+
+export async function* pagesIn<Rest>(lines: AsyncIterable<string>): AsyncIterable<ListPage<Rest>> {
+  let items: ListItem[] = []
+  for await (const line of lines) {
+    const plain = JSON.parse(line) as Plain
+    if (plain['page'] === undefined) items.push(itemOf(plain))
+    else {
+      yield { ...(plain['page'] as Rest), items }
+      items = []
+    }
+  }
+}
+
+function itemOf(plain: Plain): ListItem {
+  const bytes = (name: string): Uint8Array => bytesField(plain, name) ?? new Uint8Array()
+  return {
+    item: bytes('item'),
+    siblings: decodeSiblings(plain, Buffer.from(plain['values'] as string, 'base64')),
+    context: bytes('context')
+  }
+}

@@ -1,0 +1,56 @@
+/** `dynamesh list`: the items of a list with their values, from whichever peers own it. */
+import { withAccess } from '../access/open-access.ts'
+import type { Command } from '../invocation/command.ts'
+import { accessFlags, commonFlags, listHelp, readFlags } from '../invocation/shared-flags.ts'
+import { exitCode } from '../outcome/exit-code.ts'
+import { itemJson, itemLines } from '../report/item-lines.ts'
+import { getOptions, listArgument, typedKey } from '../requests/request-options.ts'
+import { printableJson } from '../terminal/escape.ts'
+
+export const listCommand: Command = {
+  name: 'list',
+  summary: 'Print the items of a list or a collection, with their values.',
+  description: [
+    "One line for each item, in byte order: its name, and its value. A collection's entry is shown as JSON, with its siblings merged. Other concurrent values get a line each. Characters that could act on a terminal are escaped.",
+    listHelp
+  ],
+  arguments: [{ name: 'LIST', required: true }],
+  flags: {
+    from: { kind: 'text', value: 'ITEM', help: 'Only ITEM and those after it.' },
+    to: { kind: 'text', value: 'ITEM', help: 'Only those before ITEM.' },
+    limit: { kind: 'integer', value: 'COUNT', min: 1, help: 'At most so many items. Default: all.' },
+    reverse: { kind: 'switch', help: 'Begin with the last item.' },
+    ...readFlags,
+    ...accessFlags,
+    ...commonFlags
+  },
+  examples: [
+    ['dynamesh list todos', 'the entries of a collection'],
+    ['dynamesh list chat:7 --reverse --limit 20', 'the last twenty items of a list'],
+    ['dynamesh list todos --json', 'one JSON object per item']
+  ],
+  run: async (invocation, terminal) => {
+    const list = listArgument(invocation)
+    const [from, to] = ['from', 'to'].map(flag => (invocation.has(flag) ? typedKey(invocation.text(flag) ?? '', `--${flag}`) : undefined))
+    const options = {
+      ...getOptions(invocation, terminal),
+      from,
+      to,
+      limit: invocation.number('limit'),
+      reverse: invocation.switch('reverse')
+    }
+    let [isEmpty, isKept, isWhole] = [true, false, true]
+    await withAccess(invocation, terminal, async access => {
+      for await (const page of access.range(list, options)) {
+        for (const item of page.items) await terminal.print(invocation.switch('json') ? printableJson(itemJson(item)) : itemLines(item))
+        isEmpty &&= page.items.length === 0
+        isKept ||= page.from === 'kept'
+        isWhole &&= page.isWhole
+      }
+    })
+    if (isKept)
+      terminal.note(`(the owners cannot be reached: this is what the peer keeps${isWhole ? '' : ', and only a part of the list'})`)
+    else if (isEmpty && terminal.stdoutIsTerminal) terminal.note('(no items)')
+    return exitCode.ok
+  }
+}

@@ -1,0 +1,74 @@
+/** `dynamesh watch`: follows the feed of a list, and prints each change. */
+import { StoreError } from '../../core/errors.ts'
+import type { ChangesPage, ListItem } from '../access/access.ts'
+import { withAccess } from '../access/open-access.ts'
+import type { Command } from '../invocation/command.ts'
+import { accessFlags, commonFlags, listHelp } from '../invocation/shared-flags.ts'
+import { exitCode, interruptedCode } from '../outcome/exit-code.ts'
+import { itemJson, itemLines } from '../report/item-lines.ts'
+import { listArgument } from '../requests/request-options.ts'
+import { keyText, printableJson } from '../terminal/escape.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+
+export const watchCommand: Command = {
+  name: 'watch',
+  summary: 'Print a list or a collection, and then its changes.',
+  description: [
+    'Runs until Ctrl-C. A line that begins with + has the new value of an item, as `dynamesh list` prints it. One that begins with - names an item that was deleted. An item that changes often may skip values, and a value may come twice.',
+    'With --json, each line is a page of the feed, with `changes`, `reset`, `isCurrent` and a `cursor` to go on from.',
+    listHelp
+  ],
+  arguments: [{ name: 'LIST', required: true }],
+  flags: {
+    cursor: { kind: 'text', value: 'CURSOR', help: 'Only the changes after the page that had this cursor; `now` for those from now on.' },
+    once: { kind: 'switch', help: 'End when all changes so far are printed.' },
+    ...accessFlags,
+    ...commonFlags
+  },
+  examples: [
+    ['dynamesh watch todos', 'the entries of a collection, and each change'],
+    ['dynamesh watch chat:7 --cursor now', 'only what changes from now on'],
+    ['dynamesh watch todos --json --once --cursor c1.AbC…', 'what has changed since an earlier run']
+  ],
+  run: async (invocation, terminal) => {
+    const list = listArgument(invocation)
+    const print = invocation.switch('json') ? jsonPrinter(terminal) : linePrinter(terminal, invocation.has('cursor'))
+    return withAccess(invocation, terminal, async access => {
+      try {
+        for await (const page of access.changes(list, { cursor: invocation.text('cursor'), signal: terminal.interrupted })) {
+          await print(page)
+          if (page.isCurrent && invocation.switch('once')) return exitCode.ok
+        }
+      } catch (error) {
+        // Ctrl-C is how this command ends, and no failure.
+        if (!terminal.interrupted.aborted) throw error
+      }
+      if (terminal.interrupted.aborted) return interruptedCode(terminal.interrupted)
+      throw new StoreError('ERR_CLOSED', 'The peer has stopped, so there are no more changes. Start it, and watch again.')
+    })
+  }
+}
+
+type Printer = (page: ChangesPage) => Promise<void>
+
+function jsonPrinter(terminal: Terminal): Printer {
+  return ({ items, ...rest }) => terminal.print(printableJson({ changes: items.map(itemJson), ...rest }))
+}
+
+/** `goesOn` is true if the reader has seen the list before, so that a reset is news even at the start. */
+function linePrinter(terminal: Terminal, goesOn: boolean): Printer {
+  let [hasBegun, wasCurrent] = [goesOn, false]
+  return async ({ items, reset, isCurrent }) => {
+    if (reset && hasBegun) terminal.note('(the whole list follows; an item that is not in it was deleted)')
+    for (const item of items) await terminal.print(changeLines(item))
+    if (isCurrent && !wasCurrent) terminal.note('(up to date)')
+    if (wasCurrent && !isCurrent && items.length === 0 && !reset) terminal.note('(waiting for an owner of the list)')
+    hasBegun ||= reset
+    // A burst of changes is no reason to say either again.
+    if (isCurrent || items.length === 0) wasCurrent = isCurrent
+  }
+}
+
+function changeLines(item: ListItem): string {
+  return item.siblings.some(({ value }) => value !== undefined) ? itemLines(item, '+ ') : `- ${keyText(item.item)}`
+}
