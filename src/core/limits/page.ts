@@ -104,7 +104,7 @@ export const rangeLimitMax = 10_000
 /** Entries for which a page or process remembers its last edit. Its next edit of another entry begins a new actor. */
 export const editedEntriesMax = 10_000
 /** Actors of one device that a counter, set or map keeps apart. Each start of a page or process that edits it is one. Older ones are added up. */
-export const deviceActorsMax = 24
+export const deviceActorsMax = 64
 /** Bytes of a visitor's name and state; more is refused with `ERR_VALUE_TOO_LARGE`. */
 export const presenceBytesMax = 1024
 /** Visitors of one room. A further one sees the others, but is not shown until some leave, and its room has the error `ERR_OVERLOADED`. */

@@ -20,7 +20,7 @@ export function unexplained(value: Value, edits: readonly Edit[], areClocksRight
   expect('count', value.count, [sum(edits, ({ change }) => change.addToCount)])
   expect('tags', value.tags, [tagsOf(edits)])
   const goods = new Set([...Object.keys(value.goods), ...edits.flatMap(({ change }) => change.addToGood?.name ?? [])])
-  for (const name of goods) expect(`goods.${name}`, value.goods[name], quantities(name, edits))
+  for (const name of goods) expect(`goods.${name}`, value.goods[name], [quantityOf(name, edits)])
   if (value.stock !== undefined) expect('stock', value.stock, stocks(edits))
   return found
 }
@@ -38,29 +38,16 @@ function tagsOf(edits: readonly Edit[]): readonly string[] {
   return [...new Set(edits.flatMap(edit => (edit.change.addTag === undefined || isRemoved(edit) ? [] : [edit.change.addTag])))].sort()
 }
 
-/**
- * An edit of a map's key that no removal has seen keeps the key, with all that its writer saw in it. A change that was removed, and that
- * was concurrent with one that stays, may count or not, and so may what its writer saw.
- */
-function quantities(name: string, edits: readonly Edit[]): readonly (number | undefined)[] {
+/** An edit of a map's key that no removal has seen keeps the key, with all that its writer saw in it. Nothing else counts. */
+function quantityOf(name: string, edits: readonly Edit[]): number | undefined {
   const changes = edits.filter(({ change }) => change.addToGood?.name === name)
   const removals = edits.filter(({ change }) => change.removeGood === name)
   const staying = (isKnown: (edit: Edit) => boolean): readonly Edit[] =>
     changes.filter(edit => isKnown(edit) && !removals.some(removal => isKnown(removal) && removal.saw.has(edit)))
   const counted = new Set(staying(() => true))
-  if (counted.size === 0) return [undefined]
-  const addWhatTheySaw = (some: Set<Edit>): void => {
-    // The loop also visits what it adds.
-    for (const { saw } of some) for (const edit of staying(each => saw.has(each))) some.add(edit)
-  }
-  addWhatTheySaw(counted)
-  const isConcurrent = (edit: Edit): boolean => [...counted].some(other => !other.saw.has(edit) && !edit.saw.has(other))
-  const concurrent = new Set(changes.filter(edit => !counted.has(edit) && isConcurrent(edit)))
-  addWhatTheySaw(concurrent)
-  const optional = [...concurrent].filter(edit => !counted.has(edit))
-  const totals = new Set([sum([...counted], ({ change }) => change.addToGood?.by)])
-  for (const { change } of optional) for (const total of [...totals]) totals.add(total + (change.addToGood?.by ?? 0))
-  return [...totals]
+  // The loop also visits what it adds.
+  for (const { saw } of counted) for (const edit of staying(each => saw.has(each))) counted.add(edit)
+  return counted.size === 0 ? undefined : sum([...counted], ({ change }) => change.addToGood?.by)
 }
 
 /** The upgrade of one amount that somebody wrote, and all that was counted since. */

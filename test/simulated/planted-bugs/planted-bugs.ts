@@ -54,16 +54,24 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'remover-counts-inside-entry',
     breaks: 'an edit that wins over the removal of a key loses elements that its writer saw',
     file: 'store/collections/data-types/merge.ts',
-    find: 'removedInside(side.node, upgraders) ?? side.seen',
-    replace: 'side.seen',
+    find: 'removedInside(node, upgraders) ?? seen',
+    replace: 'seen',
     foundBy: 'unit/store/data-types/histories.test.ts'
   },
   {
     name: 'recounted-key-replaces-count',
     breaks: 'a key that is added again replaces the count that a concurrent editor saw',
-    file: 'store/collections/data-types/data-types.ts',
-    find: 'edit.counter - 1',
-    replace: '0',
+    file: 'store/collections/data-types/actors.ts',
+    find: 'traceOf(step.actor) === step.trace',
+    replace: 'traceOf(step.actor) <= step.trace',
+    foundBy: 'unit/store/data-types/histories.test.ts'
+  },
+  {
+    name: 'merged-edits-inseparable',
+    breaks: 'a removed count comes back with an edit whose writer never saw it',
+    file: 'store/collections/data-types/merge.ts',
+    find: 'edits.length < 2 ||',
+    replace: 'edits.length < 999 ||',
     foundBy: 'unit/store/data-types/histories.test.ts'
   },
   {

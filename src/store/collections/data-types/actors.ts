@@ -2,7 +2,8 @@
  * Who makes an edit of a counter, a set or a map. An actor may go on only from its own last edit, or it would overwrite that edit's count.
  *
  * A disk cannot tell what the last edit was, because it may have been restored or copied. So an actor lives in memory, and ends with its
- * page or process. It also ends when the value read lacks its last edit, as after a stale read, a refused write or a delete.
+ * page or process. It also ends when the value read lacks its last edit, as after a stale read, a refused write or a delete. And it ends
+ * when something that it wrote has gone with a map's key, because that may come back, and later edits would then pass for its successors.
  *
  * An actor's name says on which device it began, and when. That lets a device retire its old actors (`retirement.ts`).
  */
@@ -26,8 +27,16 @@ export interface Writer {
   readonly wallMs: number
   /** A put states the whole value. An update states only what it changes. */
   readonly isPut: boolean
-  /** The dot for a value that has `seen` these actors. */
-  nextDot(seen: ReadonlyMap<string, number>): EditDot
+  /** The dot for a value that has `seen` these actors, and in whose maps they have left these traces (`removals.ts`). */
+  nextDot(seen: ReadonlyMap<string, number>, traceOf: (actor: string) => number): EditDot
+  /** Says which trace the actor must find, if it is to go on after this edit. */
+  leaves(trace: number): void
+}
+
+/** An actor after one of its edits. */
+interface Step extends EditDot {
+  readonly atMs: number
+  readonly trace: number
 }
 
 export interface Origin {
@@ -36,8 +45,8 @@ export interface Origin {
   readonly beganMs: number
 }
 
-/** An actor ends long before it can be retired, by age and by the number of newer ones. So no edit is under way when that happens. */
-const inUse = { forMs: 3_600_000, newestActors: (deviceActorsMax * 2) / 3 } as const
+/** An actor ends long before it can be retired. It also ends after a pause, because a page that has slept may not know of newer actors. */
+const inUse = { pauseMs: 3_600_000, newestActors: (deviceActorsMax * 2) / 3 } as const
 
 /** The device, a full stop, the time in base 36, and four random characters. */
 const actorName = /^([\w-]{6})\.([\da-z]{1,10})[\w-]{4}$/
@@ -46,7 +55,7 @@ const actorName = /^([\w-]{6})\.([\da-z]{1,10})[\w-]{4}$/
 export class Actors {
   readonly #peer: { readonly peerId: string }
   readonly #random: Random
-  readonly #lastDots = new RecentMap<string, EditDot>(editedEntriesMax)
+  readonly #lastSteps = new RecentMap<string, Step>(editedEntriesMax)
 
   constructor(peer: { readonly peerId: string }, random: Random) {
     this.#peer = peer
@@ -58,26 +67,31 @@ export class Actors {
     const entry = JSON.stringify(key)
     const nowMs = Math.floor(wallMs)
     const device = toBase64Url(sha256(utf8(this.#peer.peerId))).slice(0, 6)
-    let dot: EditDot | undefined
-    const nextDot = (seen: ReadonlyMap<string, number>): EditDot => {
+    /** Where the actor of this edit stood before it. */
+    let from: Step | undefined
+    const nextDot: Writer['nextDot'] = (seen, traceOf) => {
+      const mayGoOn = (step: Step | undefined, known = seen): step is Step =>
+        step !== undefined && isInUse(step, known, nowMs) && traceOf(step.actor) === step.trace
       // An edit that is made again keeps its dot, if that is still its actor's next. So it counts once, should both forms ever meet.
-      if (dot !== undefined && mayGoOn(dot, new Map(seen).set(dot.actor, (seen.get(dot.actor) ?? 0) + 1), nowMs)) return dot
-      const last = this.#lastDots.get(entry)
-      const beganMs = Math.max(nowMs, (beginningsOf(device, seen)[0] ?? 0) + 1, (seen.get(device) ?? 0) + 1)
-      dot =
-        last !== undefined && mayGoOn(last, seen, nowMs)
-          ? { actor: last.actor, counter: last.counter + 1 }
-          : { actor: `${device}.${beganMs.toString(36)}${toBase64Url(this.#random.bytes(3))}`, counter: 1 }
-      this.#lastDots.set(entry, dot)
-      return dot
+      if (from === undefined || !mayGoOn(from, new Map([[from.actor, 0], ...seen]))) {
+        const last = this.#lastSteps.get(entry)
+        const beganMs = Math.max(nowMs, (beginningsOf(device, seen)[0] ?? 0) + 1, (seen.get(device) ?? 0) + 1)
+        from = mayGoOn(last)
+          ? last
+          : { actor: `${device}.${beganMs.toString(36)}${toBase64Url(this.#random.bytes(3))}`, counter: 0, atMs: nowMs, trace: 0 }
+      }
+      return { actor: from.actor, counter: from.counter + 1 }
     }
-    return { device, wallMs: nowMs, isPut, nextDot }
+    const leaves = (trace: number): void => {
+      if (from !== undefined) this.#lastSteps.set(entry, { actor: from.actor, counter: from.counter + 1, atMs: nowMs, trace })
+    }
+    return { device, wallMs: nowMs, isPut, nextDot, leaves }
   }
 }
 
-function mayGoOn({ actor, counter }: EditDot, seen: ReadonlyMap<string, number>, nowMs: number): boolean {
+function isInUse({ actor, counter, atMs }: Step, seen: ReadonlyMap<string, number>, nowMs: number): boolean {
   const origin = originOf(actor)
-  if (origin === undefined || seen.get(actor) !== counter || nowMs - origin.beganMs >= inUse.forMs) return false
+  if (origin === undefined || seen.get(actor) !== counter || Math.abs(nowMs - atMs) >= inUse.pauseMs) return false
   const rank = beginningsOf(origin.device, seen).indexOf(origin.beganMs)
   return rank >= 0 && rank < inUse.newestActors
 }

@@ -12,6 +12,7 @@ import { childOf, compare, emptyNode, latest, leafOf, parsed, sortedJson, withCh
 import { editOfEntry } from './removals.ts'
 import type { DotNode, Edit, DataType, ValueOf } from '../../api/data-types.ts'
 import { issuesOf } from './schema.ts'
+import { withoutSnapshots } from './snapshots.ts'
 
 /**
  * Any JSON value, replaced as a whole. An edit wins over all that it has seen; of concurrent edits, the later by the writers' clocks wins.
@@ -73,7 +74,8 @@ function registerOf<Value>(fallback: Value, expected: string, fits: (value: unkn
 }
 
 /**
- * An integer that counts up and down. Concurrent changes add up.
+ * An integer that counts up and down. Concurrent changes add up, so two devices that both lower 3 to 0 leave -3. For an amount that
+ * people set, see {@link number}.
  *
  * @example await peer.collection('likes', { of: counter() }).update('post', (likes = 0) => likes + 1)
  */
@@ -86,11 +88,8 @@ export function counter(): DataType<number> {
       need(Number.isSafeInteger(value), 'an integer', value, edit)
       const { values } = childOf(node, '#')
       if (value === sum(values)) return node
-      const own = latest(values.filter(([actor]) => actor === edit.actor))
-      const others = values.filter(each => each !== own)
-      // In a map, an earlier count of this actor may have been removed, and may come back. The edit at which each began tells them apart.
-      const since = own?.[2] ?? (edit.registerActor === undefined ? edit.counter - 1 : 0)
-      return withChildren(node, [['#', leafOf(...others, [edit.actor, edit.counter, since, JSON.stringify(value - sum(others))])]])
+      const others = values.filter(([actor]) => actor !== edit.actor)
+      return withChildren(node, [['#', leafOf(...others, [edit.actor, edit.counter, 0, JSON.stringify(value - sum(others))])]])
     }
   }
 }
@@ -153,7 +152,7 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
 
 /**
  * Any keys, with values of one type. An edit wins over a concurrent removal of its key. The key then has the whole value that the writer of
- * the edit saw, with any concurrent changes.
+ * the edit saw, merged with that of any other edit that no removal has seen.
  *
  * @example await peer.collection('polls', { of: map(counter()) }).update('lunch', votes => ({ ...votes, soup: (votes?.soup ?? 0) + 1 }))
  */
@@ -174,7 +173,7 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
         const inner = { ...edit, isNew, registerActor: undefined }
         if (!isNew && edit.kind !== 'put' && sortedJson(type.read(held)) === sortedJson(value)) return [`/${name}`, held]
         if (!isNew && edit.kind === 'upgrade') return [`/${name}`, type.write(held, value, inner)]
-        return [`/${name}`, { ...type.write(renewed(held, edit), value, inner), values: [editOfEntry(held, edit)] }]
+        return [`/${name}`, { ...type.write(renewed(withoutSnapshots(held), edit), value, inner), values: [editOfEntry(held, edit)] }]
       })
       return withChildren(node, [...namesIn(node, '/').map(name => [`/${name}`, emptyNode] as const), ...written])
     }

@@ -12,6 +12,7 @@
  * | `+json` | an element of a set                        | the edits that added it                                |
  * | `/key`  | an entry of a map                          | its last edits                                         |
  * | `-`     | a note in an entry of a map                | what was removed inside the entry (`removals.ts`)      |
+ * | `?`     | a note in an entry of a map                | what each concurrent edit left (`snapshots.ts`)        |
  * | `!name` | a note beside an element or entry          | that it was removed after an upgrade (`removals.ts`)   |
  * | `^`     | a note at the root                         | the upgrades that were made (`upgrades.ts`)            |
  *
@@ -87,20 +88,20 @@ export function compare<Value extends string | number>(a: Value, b: Value): numb
 
 /** JSON: `[version, [[actor, counter]…], node]`, where a node is `[values, [[name, node]…]]`. Equal stores are equal bytes. */
 export function encodeStore({ version, seen, root }: DotStore): Uint8Array {
-  const plain = ({ values, children }: DotNode): unknown => [
-    values.toSorted(byTime),
-    [...children].map(([name, child]) => [name, plain(child)])
-  ]
-  return utf8(JSON.stringify([version, [...seen].sort(([a], [b]) => compare(a, b)), plain(root)]))
+  return utf8(JSON.stringify([version, [...seen].sort(([a], [b]) => compare(a, b)), plainOf(root)]))
+}
+
+export function plainOf({ values, children }: DotNode): unknown {
+  return [values.toSorted(byTime), [...children].map(([name, child]) => [name, plainOf(child)])]
 }
 
 /** @throws `ERR_VALUE_MALFORMED` */
 export function decodeStore(bytes: Uint8Array): DotStore {
   const [version, seen, root] = list(parsed(textOf(bytes) ?? ''), 3)
-  return { version: count(version), seen: new Map(pairs(seen, count)), root: nodeOf(root, 0) }
+  return { version: count(version), seen: new Map(pairs(seen, count)), root: nodeOf(root) }
 }
 
-function nodeOf(plain: unknown, depth: number): DotNode {
+export function nodeOf(plain: unknown, depth = 0): DotNode {
   if (depth > jsonDepthMax) malformed()
   const [dotted, children] = list(plain, 2)
   const values = list(dotted).map((value): Dotted => {

@@ -2,16 +2,16 @@
 import type { DataType } from '../../api/data-types.ts'
 import type { Writer } from './actors.ts'
 import { emptyNode, type DotStore } from './dot-store.ts'
-import { withRemovalsNoted } from './removals.ts'
+import { traceOf, withRemovalsNoted } from './removals.ts'
 import { upgradersOf } from './upgrades.ts'
 
 /** The store after the write. If none is `held`, the new one has this `version`. */
 export function edited<Value>(type: DataType<Value>, held: DotStore | undefined, version: number, value: Value, writer: Writer): DotStore {
   const before = held ?? { version, seen: new Map<string, number>(), root: emptyNode }
-  const dot = type.needsDots ? writer.nextDot(before.seen) : { actor: '', counter: 0 }
+  const dot = type.needsDots ? writer.nextDot(before.seen, actor => traceOf(actor, before.root)) : { actor: '', counter: 0 }
   const upgraders = upgradersOf(before)
   const kind = writer.isPut ? 'put' : 'update'
-  const root = type.write(before.root, value, {
+  const written = type.write(before.root, value, {
     ...dot,
     kind,
     wallMs: writer.wallMs,
@@ -19,9 +19,12 @@ export function edited<Value>(type: DataType<Value>, held: DotStore | undefined,
     registerActor: '',
     upgraders
   })
+  const root = withRemovalsNoted(before, written, upgraders)
+  // With the keys that this edit has removed, so that the next edit misses them.
+  if (type.needsDots) writer.leaves(traceOf(dot.actor, before.root, root))
   return {
     version: before.version,
     seen: type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen,
-    root: withRemovalsNoted(before, root, upgraders)
+    root
   }
 }

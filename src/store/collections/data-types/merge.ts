@@ -1,18 +1,17 @@
 /**
- * Merges the stores of concurrent writes. The order does not matter, and neither does merging a store twice.
+ * Merges the stores of concurrent writes. Neither their order nor their grouping matters, and neither does merging a store twice.
  *
  * - An element of a set, or an edit of a map's entry, stays unless a side has removed it.
- * - Inside an entry, only those sides count whose edit of it has stayed, and they count with all that they hold. So an edit that wins over
- *   a removal keeps the value that its writer saw.
+ * - An entry of a map is the merge of what the writers of its staying edits left in it (`snapshots.ts`). So an edit that wins over a removal
+ *   keeps the value that its writer saw.
  * - Counts and the values of registers are never removed, only replaced by later ones.
- *
- * Grouping matters in one case. A change that the removal of a key had seen is kept if it was merged with the winning edit first.
  */
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { hasSeen, isRetired } from './actors.ts'
 import { actorsIn, byTime, childOf, emptyNode, holds, isEntry, isMember, withChildren, withEachChild, type DotStore } from './dot-store.ts'
-import { removedAtVersion, removedInside } from './removals.ts'
+import { hasAllNotes, removedAtVersion, removedInside } from './removals.ts'
 import { withoutSummed } from './retirement.ts'
+import { plus, snapshotsOf, withSnapshots } from './snapshots.ts'
 import { upgradersOf, withOneUpgrade, withUpgradesRecognised } from './upgrades.ts'
 
 /** One store at one node. */
@@ -55,7 +54,7 @@ function mergedChildren(sides: readonly Side[], upgraders: Upgraders): DotNode {
     const isUndone = (actor: string): boolean => (upgraders.get(actor) ?? Infinity) < removedAt
     const values = staying(below, (side, value) => hasSeen(side.removed, value)).filter(([actor]) => !isUndone(actor))
     if (values.length === 0 || !isEntry(name)) return { ...emptyNode, values }
-    return { ...mergedChildren(sidesInside(below, values, upgraders, isUndone), upgraders), values }
+    return mergedEntry(below, values, upgraders, isUndone)
   }
   return withChildren(
     emptyNode,
@@ -63,33 +62,53 @@ function mergedChildren(sides: readonly Side[], upgraders: Upgraders): DotNode {
   )
 }
 
-/** The sides that count inside an entry with these `edits`. An upgrade is no edit, so of the other sides only their upgrades count. */
-function sidesInside(sides: readonly Side[], edits: readonly Dotted[], upgraders: Upgraders, isUndone: (actor: string) => boolean): Side[] {
-  const editors = sides.filter(({ node }) => edits.some(edit => holds(node, edit)))
+/** The entry that has these `edits`. An upgrade is no edit, so of the sides without one of them only the upgrades count. */
+function mergedEntry(
+  sides: readonly Side[],
+  edits: readonly Dotted[],
+  upgraders: Upgraders,
+  isUndone: (actor: string) => boolean
+): DotNode {
+  const isEditor = ({ node }: Side): boolean => edits.some(edit => holds(node, edit))
+  const editors = sides.filter(isEditor)
   const isNewUpgrade = (actor: string): boolean => upgraders.has(actor) && !isUndone(actor) && !editors.some(({ seen }) => seen.has(actor))
-  const upgrades = (node: DotNode): DotNode => ({
-    ...withEachChild(node, upgrades),
-    values: node.values.filter(([actor]) => isNewUpgrade(actor))
-  })
-  const others = sides.filter(side => upgraders.size > 0 && !editors.includes(side) && [...actorsIn(side.node)].some(isNewUpgrade))
-  return [
-    ...editors.map(side => ({ ...side, removed: removedInside(side.node, upgraders) ?? side.seen })),
-    ...others.map(({ node }) => ({ node: upgrades(node), seen: nothing, removed: nothing }))
-  ]
+  const upgrades = sides
+    .filter(side => upgraders.size > 0 && !isEditor(side) && [...actorsIn(side.node)].some(isNewUpgrade))
+    .map(({ node }) => ({ node: onlyBy(isNewUpgrade, node), seen: nothing, removed: nothing }))
+  // Where all have just these edits, they also have the same snapshots, and their note on them stays as it is.
+  const isSame = editors.every(({ node }) => node.values.length === edits.length && edits.every(edit => holds(node, edit)))
+  const snapshots = editors
+    .flatMap(({ node: entry, seen }) =>
+      (isSame ? [entry] : snapshotsOf(entry)).map(node => ({ node, seen, removed: removedInside(node, upgraders) ?? seen }))
+    )
+    .filter(isEditor)
+  const merged = { ...mergedChildren([...snapshots, ...upgrades], upgraders), values: edits }
+  if (isSame || edits.length < 2 || !hasAllNotes(merged, upgraders)) return merged
+  // The upgrade that wins belongs to every snapshot, because it takes the place of the one that the writer had.
+  const upgraded = { ...onlyBy(actor => upgraders.has(actor), merged), values: [] }
+  const snapshotOf = (edit: Dotted): DotNode => {
+    const own = snapshots.filter(({ node }) => holds(node, edit))
+    return plus({ ...mergedChildren(own, upgraders), values: [edit] }, upgraded)
+  }
+  return withSnapshots(merged, edits.map(snapshotOf))
+}
+
+function onlyBy(isAuthor: (actor: string) => boolean, node: DotNode): DotNode {
+  return { ...withEachChild(node, child => onlyBy(isAuthor, child)), values: node.values.filter(([actor]) => isAuthor(actor)) }
 }
 
 function mergedValues(name: string, sides: readonly Side[], upgraders: Upgraders): readonly Dotted[] {
   if (name === '#') return lastCounts(sides.flatMap(({ node }) => node.values))
   // What an upgrade has replaced stays, since that upgrade may yet lose to another.
-  const hasReplaced = ({ node, seen }: Side, value: Dotted): boolean =>
-    name === '=' && value[0] !== '' && hasSeen(seen, value) && node.values.some(own => own[2] >= value[2] && !upgraders.has(own[0]))
+  const hasReplaced = ({ node, removed }: Side, value: Dotted): boolean =>
+    name === '=' && value[0] !== '' && hasSeen(removed, value) && node.values.some(own => own[2] >= value[2] && !upgraders.has(own[0]))
   return staying(sides, hasReplaced)
 }
 
 /** The latest value of each actor, of those that no side has dropped. */
 function staying(sides: readonly Side[], drops: (side: Side, value: Dotted) => boolean): readonly Dotted[] {
-  const all = sides.flatMap(({ node }) => node.values)
-  const kept = all.filter(value => !sides.some(side => !holds(side.node, value) && drops(side, value)))
+  const all = new Set(sides.flatMap(({ node }) => node.values))
+  const kept = [...all].filter(value => !sides.some(side => !holds(side.node, value) && drops(side, value)))
   return [...new Map(kept.sort(byTime).map(value => [value[0], value])).values()]
 }
 

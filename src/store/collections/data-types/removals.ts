@@ -17,7 +17,7 @@ export function editOfEntry(entry: DotNode, { actor, counter, upgraders }: Edit)
   return [actor, counter, hasAllNotes(entry, upgraders) ? 0 : 1, '0']
 }
 
-function hasAllNotes({ values }: DotNode, upgraders: Upgraders): boolean {
+export function hasAllNotes({ values }: DotNode, upgraders: Upgraders): boolean {
   return values.every(([actor, , time]) => time === 0 && (originOf(actor) !== undefined || upgraders.has(actor)))
 }
 
@@ -33,6 +33,27 @@ export function removalsOf({ values }: DotNode): Map<string, number> {
 /** Every merge keeps the value with the highest time for each actor, so the counter stands in that place. */
 export function noteOfRemovals(removals: ReadonlyMap<string, number>): DotNode {
   return leafOf(...[...removals].map(([actor, counter]): Dotted => [`-${actor}`, 1, counter, '0']))
+}
+
+/**
+ * How much of an actor's work the entries of maps hold: the sum, over all entries in these trees, of its last edit that is counted, held or
+ * noted as removed inside. Nothing but the removal of a key makes it smaller.
+ */
+export function traceOf(actor: string, ...roots: readonly DotNode[]): number {
+  const lastEdits = new Map<string, number>()
+  const visit = (node: DotNode, path: string, entry: string): void => {
+    for (const [name, child] of node.children) {
+      if (entry !== '' && name !== '=') {
+        const counter = name === '-' ? removalsOf(child).get(actor) : child.values.find(([each]) => each === actor)?.[1]
+        if (counter !== undefined) lastEdits.set(entry, Math.max(counter, lastEdits.get(entry) ?? 0))
+      }
+      if (child.children.size === 0) continue
+      const below = path + JSON.stringify(name)
+      visit(child, below, isEntry(name) ? below : entry)
+    }
+  }
+  for (const root of roots) visit(root, '', '')
+  return [...lastEdits.values()].reduce((sum, counter) => sum + counter, 0)
 }
 
 /** The version of the entry at the time when an upgrade's work was removed from this child of `node`; otherwise 0. */

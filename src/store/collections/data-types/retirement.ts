@@ -5,16 +5,13 @@
  * stands for all actors of the device that began until then.
  *
  * That is true only if the device has seen them all, which a restored device has not. So it retires actors only in a value that owners
- * have, and only well behind its newest ones. By then the edits of its other life have arrived.
+ * have, and only behind its {@link deviceActorsMax} newest ones. By then the edits of its other life have arrived.
  */
 import { deviceActorsMax } from '../../../core/limits.ts'
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { beginningsOf, isRetired, originOf } from './actors.ts'
 import { actorsIn, compare, leafOf, withEachChild, type DotStore } from './dot-store.ts'
 import { noteOfRemovals, removalsOf } from './removals.ts'
-
-/** A device keeps its newest actors, and the young ones up to `deviceActorsMax`. */
-const kept = { newestActors: 8, forMs: 86_400_000 } as const
 
 /** How many names of a device stay when nothing else is left of them. `sinceMin` is a time in seconds that is above every real counter. */
 const idle = { namesMax: 8, namesBesideEarlierMax: 64, sinceMin: 1_000_000_000 } as const
@@ -30,9 +27,7 @@ interface Span {
 
 /** The store with the old actors of this device retired. */
 export function retired(store: DotStore, device: string, nowMs: number): DotStore {
-  const untilMs = beginningsOf(device, store.seen).find(
-    (beganMs, rank) => rank >= kept.newestActors && nowMs - beganMs >= (rank < deviceActorsMax ? kept.forMs : 0)
-  )
+  const untilMs = beginningsOf(device, store.seen)[deviceActorsMax]
   return withFewIdleNames(untilMs === undefined ? store : retiredUntil(store, device, untilMs), device, nowMs)
 }
 

@@ -65,7 +65,8 @@ function holds<Value>(
       device: 'none',
       wallMs,
       isPut: false,
-      nextDot: seen => ({ actor, counter: (seen.get(actor) ?? 0) + 1 })
+      nextDot: seen => ({ actor, counter: (seen.get(actor) ?? 0) + 1 }),
+      leaves: () => undefined
     })
   const run = (all: readonly Step[]): void => {
     const start = { bytes: write([], first, 'first', 0), edits: [] as readonly Edit[] }

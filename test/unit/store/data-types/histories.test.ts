@@ -5,7 +5,7 @@ import { prng } from '../../../../src/core/prng.ts'
 import { counter, map, record, set, text } from '../../../../src/store/collections/data-types/data-types.ts'
 import { decodeStore } from '../../../../src/store/collections/data-types/dot-store.ts'
 import { dataTypeFormat, type Format } from '../../../../src/store/collections/formats.ts'
-import { sample } from '../../../setup/sample.ts'
+import { long, sample } from '../../../setup/sample.ts'
 import { dayMs, seeds, shown, siblingsOf, World } from './pages.ts'
 import { changed, emptyValue, joined, nothingSaid, stated, typeOf, valueOf, type Meaning, type Shape } from './reference.ts'
 
@@ -29,7 +29,7 @@ interface Copy {
 interface Story {
   readonly steps: number
   readonly removesKeys: boolean
-  /** Where days pass, a device is reloaded at most steps, and no backup is restored. */
+  /** Where days pass, each edit has a new actor, and no backup is restored. There are two devices, so that they soon retire actors. */
   readonly daysPass?: boolean
 }
 
@@ -39,18 +39,15 @@ function play(shape: Shape, format: Format<unknown>, seed: number, { steps, remo
   const { random } = world
   const empty = emptyValue(shape)
   const first: Copy = { bytes: world.open('first').put(format, [], empty), meaning: stated(shape, nothingSaid, empty, true) }
-  const devices = ['a', 'b', 'c', 'd'].map(name => ({ name, page: world.open(name), copy: first, backup: first, removals: 0 }))
+  const devices = (daysPass ? ['a', 'b'] : ['a', 'b', 'c', 'd']).map(name => ({ name, page: world.open(name), copy: first, backup: first }))
   const copies = [first]
-  let removals = 0
   for (let step = 0; step < steps; step++) {
     const device = world.pick(devices)
     const kind = world.pick(['update', 'update', 'update', 'update', 'put', 'merge', 'reload', 'backup', 'restore'])
     if (daysPass) world.wallMs += dayMs / 4
     if (kind === 'backup') device.backup = device.copy
     if (kind === 'restore' && !daysPass) device.copy = device.backup
-    // An actor that goes on after a removal is a little less exact: see the test of a key that is added again.
-    if (kind === 'reload' || kind === 'restore' || device.removals < removals) device.page = world.open(device.name)
-    device.removals = removals
+    if (kind === 'reload' || kind === 'restore') device.page = world.open(device.name)
     // Whatever was written may turn up late, also from before a restore.
     const met = [
       device.copy,
@@ -68,14 +65,9 @@ function play(shape: Shape, format: Format<unknown>, seed: number, { steps, remo
     else if (kind === 'update')
       device.copy = { bytes: device.page.update(format, siblings, () => next), meaning: stated(shape, meaning, next, false) }
     else device.copy = { bytes: format.merge(siblings) as Uint8Array, meaning }
-    if (keysIn(next) < keysIn(value)) removals++
     copies.push(device.copy)
   }
   return copies
-}
-
-function keysIn(value: unknown): number {
-  return JSON.stringify(value).split(':').length
 }
 
 describe.each(Object.entries(shapes))('%s', (_name, shape) => {
@@ -87,20 +79,18 @@ describe.each(Object.entries(shapes))('%s', (_name, shape) => {
     for (const seed of seeds(sample(48))) play(shape, format, seed, { steps: 40, removesKeys: true })
   })
 
-  test('shows what its users meant while old actors are retired', () => {
-    for (const seed of seeds(sample(4))) play(shape, format, seed, { steps: 160, removesKeys: false, daysPass: true })
+  test('shows what its users meant while old actors are retired', long, () => {
+    for (const seed of seeds(sample(4))) play(shape, format, seed, { steps: 300, removesKeys: false, daysPass: true })
   })
 
-  test.each([false, true])('merges in any order, and twice, to the same bytes (keys are removed: %s)', removesKeys => {
+  test.each([false, true])('merges in any order and grouping, and twice, to the same bytes (keys are removed: %s)', removesKeys => {
     for (const seed of seeds(sample(16))) {
       const copies = play(shape, format, seed, { steps: 20, removesKeys })
       const world = new World(prng(seed))
       for (let round = 0; round < 5; round++) {
         const [a, b, c] = [0, 1, 2].map(() => world.pick(copies).bytes) as [Uint8Array, Uint8Array, Uint8Array]
         const all = merge(a, b, c)
-        const others = [merge(c, a, b), merge(b, a, c, a), merge(all, all), merge(all, b)]
-        // A change that a removal has seen is kept if it was merged with the winning edit first. So only then does grouping matter.
-        if (!removesKeys) others.push(merge(merge(a, b), c), merge(a, merge(b, c)))
+        const others = [merge(c, a, b), merge(b, a, c, a), merge(all, all), merge(all, b), merge(merge(a, b), c), merge(a, merge(b, c))]
         for (const other of others) expect(textOf(other), `seed ${seed}`).toBe(textOf(all))
       }
     }
@@ -136,6 +126,51 @@ test('a key that is removed and added again adds up with the count that a concur
   expect(shown(format, siblingsOf(three, two, more))).toEqual({ eggs: 6 })
 })
 
+test('a removed count does not come back because somebody had merged it with an edit that stays', () => {
+  const format = dataTypeFormat({ of: map(counter()) })
+  const world = new World(prng(1))
+  const [ada, ben, cyd] = [world.open('ada'), world.open('ben'), world.open('cyd')]
+  const [three, many] = [ada.put(format, [], { eggs: 3 }), ben.put(format, [], { eggs: 26 })]
+  const none = ben.update<Cart>(format, siblingsOf(many), () => ({}))
+  const milk = cyd.update(format, siblingsOf(three, many), cart => ({ ...cart, milk: 1 }))
+  expect(shown(format, siblingsOf(milk))).toEqual({ eggs: 29, milk: 1 })
+  expect(shown(format, siblingsOf(milk, none))).toEqual({ eggs: 3, milk: 1 })
+})
+
+test('a set that an edit saves from removal has all its elements, though the remover has used its key again', () => {
+  const format = dataTypeFormat({ of: map(set()) })
+  const world = new World(prng(1))
+  const laptop = world.open('laptop')
+  const first = laptop.put(format, [], { tags: ['old'] })
+  const edited = world.open('phone').update(format, siblingsOf(first), () => ({ tags: ['old', 'phone'] }))
+  const again = [{}, { tags: ['new', 'typo'] }, { tags: ['new'] }].reduce(
+    (bytes, next) => laptop.put(format, siblingsOf(bytes), next),
+    first
+  )
+  expect(shown(format, siblingsOf(edited, again))).toEqual({ tags: ['new', 'old', 'phone'] })
+})
+
+test('two devices that lower a count both count, and two that remove its key take it away once', () => {
+  const format = dataTypeFormat({ of: map(counter()) })
+  const world = new World(prng(1))
+  const three = world.open('first').put(format, [], { eggs: 3 })
+  const byBoth = (cart: Cart) => siblingsOf(...['ada', 'ben'].map(name => world.open(name).update(format, siblingsOf(three), () => cart)))
+  expect(shown(format, byBoth({ eggs: 0 }))).toEqual({ eggs: -3 })
+  expect(shown(format, byBoth({}))).toEqual({})
+})
+
+test('a key with many concurrent edits takes room in proportion to them, and only until its next edit', () => {
+  const format = dataTypeFormat({ of: map(counter()) })
+  const world = new World(prng(1))
+  const vote = (voter: string, siblings: ReturnType<typeof siblingsOf>): Uint8Array =>
+    world.open(voter).update<Cart>(format, siblings, poll => ({ soup: (poll?.['soup'] ?? 0) + 1 }))
+  const earlier = seeds(99).reduce((bytes, voter) => vote(`${voter}`, siblingsOf(bytes)), vote('first', []))
+  const merged = format.merge(siblingsOf(...seeds(100).map(voter => vote(`${voter}`, siblingsOf(earlier))))) as Uint8Array
+  expect(shown(format, siblingsOf(merged, earlier))).toEqual({ soup: 200 })
+  expect(merged.length).toBeLessThan(8 * earlier.length)
+  expect(vote('last', siblingsOf(merged)).length).toBeLessThan(2.1 * earlier.length)
+})
+
 test("an edit of a value that lacks the page's last edit counts beside that one", () => {
   const format = dataTypeFormat({ of: counter() })
   const page = new World(prng(1)).open('phone')
@@ -159,32 +194,50 @@ describe('a device that is started again and again', () => {
       .open('phone')
       .update(format, siblings, birds => ({ heron: { seen: ((birds as Birds | undefined)?.['heron']?.seen ?? 0) + 1, places: [place] } }))
 
-  test.each([
-    ['every day', dayMs, 1 + 8 + 8],
-    ['every second', 0, 1 + deviceActorsMax + 8]
-  ])('%s leaves a value that stops growing', (_when, pauseMs, actors) => {
+  test('leaves a value that stops growing', () => {
     const world = new World(prng(1))
     const values = [visit(world, [], 'place 1000')]
-    for (let start = 1; start < 200; start++) {
-      world.wallMs += pauseMs
-      values.push(visit(world, siblingsOf(values.at(-1)), `place ${1000 + start}`))
-    }
-    const [early, last] = [values[50], values[199]] as [Uint8Array, Uint8Array]
-    expect(decodeStore(last).seen.size).toBe(actors)
+    for (let start = 1; start < 200; start++) values.push(visit(world, siblingsOf(values.at(-1)), `place ${1000 + start}`))
+    const [early, last] = [values[110], values[199]] as [Uint8Array, Uint8Array]
+    expect(decodeStore(last).seen.size).toBe(1 + deviceActorsMax + 8)
     expect(last.length).toBeLessThan(early.length + 10)
     expect(shown(format, siblingsOf(...values))).toEqual({ heron: { seen: 200, places: ['place 1199'] } })
   })
 
-  test.each([3, 12, 30])('keeps the count that a stale editor saw, though its key was removed and added again after %i days', days => {
+  test('keeps an edit that arrives after months, and after as many later starts as a device keeps apart', () => {
+    const world = new World(prng(1))
+    const before = visit(world, [], 'pond')
+    const late = visit(world, siblingsOf(before), 'marsh')
+    const later = seeds(deviceActorsMax).reduce(bytes => {
+      world.wallMs += 7 * dayMs
+      return visit(world, siblingsOf(bytes), 'lake')
+    }, before)
+    expect(shown(format, siblingsOf(late, later))).toEqual({ heron: { seen: deviceActorsMax + 2, places: ['lake', 'marsh'] } })
+  })
+
+  test('a server that edits for weeks without a restart is one actor', () => {
+    const world = new World(prng(1))
+    const [server, likes] = [world.open('server'), dataTypeFormat({ of: counter() })]
+    const last = seeds(700).reduce(
+      bytes => {
+        world.wallMs += dayMs / 48
+        return server.update(likes, siblingsOf(bytes), count => count + 1)
+      },
+      server.put(likes, [], 0)
+    )
+    expect(decodeStore(last).seen.size).toBe(1)
+  })
+
+  test.each([3, 12, 80])('keeps the count that a stale editor saw, though its key was removed and added again after %i days', days => {
     const world = new World(prng(1))
     const values = [visit(world, [], 'pond')]
-    for (let day = 1; day < 60; day++) {
+    for (let day = 1; day < 160; day++) {
       world.wallMs += dayMs
       const siblings = siblingsOf(values.at(-1))
       values.push(day === days ? world.open('phone').update(format, siblings, (): Birds => ({})) : visit(world, siblings, 'pond'))
     }
     const stale = world.open('laptop').update(format, siblingsOf(values[days - 1]), () => ({ heron: { seen: 1, places: [] } }))
-    expect(shown(format, siblingsOf(stale, values[59]))['heron']?.seen).toBe(1 + 59 - days)
+    expect(shown(format, siblingsOf(stale, values[159]))['heron']?.seen).toBe(1 + 159 - days)
   })
 
   test('loses no count when it is restored from a backup of long ago, however often it then starts offline', () => {
@@ -198,8 +251,8 @@ describe('a device that is started again and again', () => {
       }
       return bytes as Uint8Array
     }
-    const backup = days(30, undefined, false)
+    const backup = days(70, undefined, false)
     const atServer = days(40, backup, false)
-    expect(shown(format, siblingsOf(atServer, days(50, backup, true)))['heron']?.seen).toBe(120)
+    expect(shown(format, siblingsOf(atServer, days(90, backup, true)))['heron']?.seen).toBe(200)
   })
 })

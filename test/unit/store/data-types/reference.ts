@@ -16,6 +16,7 @@ export interface Meaning {
   /** Texts, changes of a count, added elements or edits of map keys, by their ids. A later statement has a higher id. */
   readonly said: ReadonlyMap<number, string | number>
   readonly takenBack: ReadonlySet<number>
+  /** The fields of a record by their names. For a map, the value that each edit of a key left, by the edit's id. */
   readonly parts: ReadonlyMap<string, Meaning>
 }
 
@@ -39,7 +40,13 @@ export function valueOf(shape: Shape, meaning: Meaning): unknown {
   if (shape === 'counter') return [...meaning.said.values()].reduce((sum: number, change) => sum + Number(change), 0)
   if (shape === 'set') return namesIn(meaning)
   if ('record' in shape) return fieldsOf(shape.record, (field, name) => valueOf(field, partOf(meaning, name)))
-  return Object.fromEntries(namesIn(meaning).map(name => [name, valueOf(shape.map, partOf(meaning, name))]))
+  return Object.fromEntries(namesIn(meaning).map(name => [name, valueOf(shape.map, keyOf(shape.map, meaning, name))]))
+}
+
+/** A key of a map is what its standing edits have left, joined. */
+function keyOf(inner: Shape, map: Meaning, name: string): Meaning {
+  const left = standing(map).flatMap(([id, key]) => (key === name ? [partOf(map, String(id))] : []))
+  return joined(inner, left)
 }
 
 /** A put says everything again. An update says only what differs. */
@@ -62,28 +69,21 @@ export function stated(shape: Shape, meaning: Meaning, value: unknown, isPut: bo
     for (const name of Object.keys(next).filter(each => isSaid(old[each], next[each]))) {
       takeBack(name)
       said.set(++lastId, name)
-      if (shape !== 'set') parts.set(name, stated(shape.map, name in old ? partOf(meaning, name) : nothingSaid, next[name], isPut))
+      if (shape !== 'set') parts.set(String(lastId), stated(shape.map, keyOf(shape.map, meaning, name), next[name], isPut))
     }
   }
   return { said, takenBack, parts }
 }
 
-/** Everything that either side has said. Of a map's key, a side counts with all that it knows, or not at all if its edits were taken back. */
+/** Everything that any side has said. These are unions, so neither order nor grouping can matter. */
 export function joined(shape: Shape, sides: readonly Meaning[]): Meaning {
   const said = new Map(sides.flatMap(side => [...side.said]))
   const takenBack = new Set(sides.flatMap(side => [...side.takenBack]))
-  const parts = new Map<string, Meaning>()
-  if (typeof shape !== 'string')
-    for (const name of new Set(sides.flatMap(side => [...side.parts.keys()]))) {
-      const counted = sides.filter(side => 'record' in shape || standing(side).some(([id, key]) => key === name && !takenBack.has(id)))
-      const inner = 'map' in shape ? shape.map : (shape.record[name] as Shape)
-      parts.set(
-        name,
-        joined(
-          inner,
-          counted.map(side => partOf(side, name))
-        )
-      )
+  const parts = new Map(sides.flatMap(side => [...side.parts]))
+  if (typeof shape !== 'string' && 'record' in shape)
+    for (const [name, field] of Object.entries(shape.record)) {
+      const fields = sides.map(side => partOf(side, name))
+      parts.set(name, joined(field, fields))
     }
   return { said, takenBack, parts }
 }

@@ -9,7 +9,7 @@ import { prng } from '../../../../src/core/prng.ts'
 import type { DataTypeCollectionOptions } from '../../../../src/store/api/collections.ts'
 import type { ValueOf } from '../../../../src/store/api/data-types.ts'
 import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
-import type { Writer } from '../../../../src/store/collections/data-types/actors.ts'
+import type { EditDot, Writer } from '../../../../src/store/collections/data-types/actors.ts'
 import * as today from '../../../../src/store/collections/data-types/data-types.ts'
 import { dataTypeFormat, type Format } from '../../../../src/store/collections/formats.ts'
 import { projectFolder } from '../../../setup/project.ts'
@@ -28,7 +28,7 @@ let released: Types & { dataTypeFormat<Value>(options: DataTypeCollectionOptions
 /** An old page keeps its actor for as long as the value has its last edit. */
 function oldPage(world: World) {
   let last = { actor: '', counter: -1 }
-  const nextDot: Writer['nextDot'] = seen => {
+  const nextDot = (seen: ReadonlyMap<string, number>): EditDot => {
     const actor = Array.from({ length: 16 }, () => world.random.below(16).toString(16)).join('')
     return (last = seen.get(last.actor) === last.counter ? { ...last, counter: last.counter + 1 } : { actor, counter: 1 })
   }
@@ -112,13 +112,13 @@ describe('beside pages of commit 817c4ac', long, () => {
     const world = new World(prng(1))
     const [before, now] = [released.dataTypeFormat({ of: released.counter() }), dataTypeFormat({ of: today.counter() })]
     const values = [world.open('phone').put(now, [], 1)]
-    for (let day = 1; day < 40; day++) {
+    for (let day = 1; day < 100; day++) {
       world.wallMs += dayMs
       values.push(world.open('phone').update(now, siblingsOf(values.at(-1)), count => count + 1))
     }
     const add = (...met: (Uint8Array | undefined)[]) => oldPage(world)(before, siblingsOf(...met), count => count + 100)
-    expect(shown(before, siblingsOf(await add(values[32]), values[39]))).toBe(140)
-    expect(shown(now, siblingsOf(await add(await add(values[15]), values[39])))).toBe(240)
+    expect(shown(before, siblingsOf(await add(values[92]), values[99]))).toBe(200)
+    expect(shown(now, siblingsOf(await add(await add(values[15]), values[99])))).toBe(300)
   })
 
   test("an old page's merge brings back no element that a retired actor had added", async () => {
@@ -129,7 +129,7 @@ describe('beside pages of commit 817c4ac', long, () => {
         world.wallMs += dayMs
         return world.open('phone').update(now, siblingsOf(bytes), () => [...tags, `day ${day}`])
       }, from)
-    const stale = days(30, world.open('phone').put(now, [], ['first']), ['first'])
+    const stale = days(90, world.open('phone').put(now, [], ['first']), ['first'])
     const edited = await oldPage(world)(before, siblingsOf(stale), tags => [...tags, 'late'])
     expect(shown(before, siblingsOf(edited, days(5, stale, [])))).toEqual(['day 5', 'late'])
   })
