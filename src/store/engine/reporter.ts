@@ -30,7 +30,7 @@ interface Audience {
   readonly reclaimer: SpaceReclaimer
   readonly expiry: Expiry
   /** Whoever keeps copies beside the replica. */
-  readonly copies: { stored(key: Uint8Array): void; dropped(key: Uint8Array, record: StoredRecord): void }
+  readonly copies: { stored(key: Uint8Array): void; dropped(key: Uint8Array, record: StoredRecord): void; lacks(key: Uint8Array): void }
   readonly describe: Describer
 }
 
@@ -73,8 +73,8 @@ export function reporter(
     if (watchers.size > 0) watchNamesOf(key).forEach(tellWatchers)
     if (events.hears('key:changed')) events.emit('key:changed', { key: key.slice() })
   }
-  /** Records that a grave has taken from the replica. They must not live on as kept copies. */
-  const buried = new WeakSet<StoredRecord>()
+  /** Records that the replica drops because they were deleted, or may have been. They must not live on as kept copies. */
+  const discarded = new WeakSet<StoredRecord>()
   return event => {
     switch (event.type) {
       case 'key-changed':
@@ -83,7 +83,7 @@ export function reporter(
         return keyChanged(event.key)
       case 'key-dropped':
         reclaimer.dropped()
-        if (!buried.delete(event.record)) copies.dropped(event.key, event.record)
+        if (!discarded.delete(event.record)) copies.dropped(event.key, event.record)
         return keyChanged(event.key)
       case 'watched-changed':
         return tellWatchers(event.name)
@@ -125,7 +125,8 @@ export function reporter(
       case 'key-kept':
         return metrics.count('absence.kept-keys')
       case 'key-discarded':
-        if (event.isBuried === true) buried.add(event.record)
+        discarded.add(event.record)
+        if (event.isBuried !== true) copies.lacks(event.key)
         return metrics.count('absence.discarded-keys')
       case 'tombstone-reaped':
         return metrics.count('tombstone.reaped')

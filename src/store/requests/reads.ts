@@ -107,6 +107,11 @@ export class Reads {
     if (this.#toReadAgain.size === 1) void this.#readAgain()
   }
 
+  /** Called when the replica discards a copy that may still be alive. Its list is then no longer known whole. */
+  lacks(key: Uint8Array): void {
+    this.#view.kept.distrust(key)
+  }
+
   async #readAgain(): Promise<void> {
     const request = checkRequestOptions(this.#parts.options, 'get', undefined)
     for (const [mapKey, key] of this.#toReadAgain) {

@@ -69,23 +69,29 @@ async function deleteRows(cluster: Cluster, device: PeerId, ...rows: readonly Ui
 }
 
 describe('a live list', () => {
-  test('does not show again what its own replica has dropped, because it was deleted while the device was away', async () => {
-    const cluster = await clusterOf(2, { tombstoneGraceMs: 60_000 })
-    const device = await addTab(cluster, 1)
-    await cluster.run(70_000)
-    await add(cluster, 0, 2)
-    await cluster.run(2000)
-    expect(cluster.peer(device).storage.rows(prefixes.row)).toHaveLength(2)
-    await cluster.stop(device)
-    cluster.peer(ada).evict(device)
-    await cluster.run(8000)
-    await notesAt(cluster, ada, notes => notes.delete(idOf(0)))
-    await cluster.run(90_000)
-    cluster.start(device)
-    await cluster.run(20_000)
-    await cutOff(cluster, device)
-    expect((await show(cluster, device)).ids()).toEqual([idOf(1)])
-  })
+  test.each([
+    ['with', {}],
+    ['without', { gravesBytesMax: 0 }]
+  ])(
+    'does not show again what its own replica has dropped, because it was deleted while the device was away (%s graves)',
+    async (_, graves) => {
+      const cluster = await clusterOf(2, { tombstoneGraceMs: 60_000, profile: () => graves })
+      const device = await addTab(cluster, 1)
+      await cluster.run(70_000)
+      await add(cluster, 0, 2)
+      await cluster.run(2000)
+      expect(cluster.peer(device).storage.rows(prefixes.row)).toHaveLength(2)
+      await cluster.stop(device)
+      cluster.peer(ada).evict(device)
+      await cluster.run(8000)
+      await notesAt(cluster, ada, notes => notes.delete(idOf(0)))
+      await cluster.run(90_000)
+      cluster.start(device)
+      await cluster.run(20_000)
+      await cutOff(cluster, device)
+      expect((await show(cluster, device)).ids()).toEqual([idOf(1)])
+    }
+  )
 
   test('receives one edit at the same small cost, however long it is', async () => {
     const costs: number[] = []
