@@ -41,7 +41,7 @@ import type { BackupSource, ForgetOptions, ForgetResult, ImportOptions, ImportRe
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from './api/members.ts'
 import { planChange } from './cluster/change-plan.ts'
 import { placement, ringInfo } from './cluster/ring-view.ts'
-import { deleteList } from './collections/clearing.ts'
+import { Clearings } from './collections/clearing.ts'
 import { Collections } from './collections/collection.ts'
 import { Editor } from './collections/editor.ts'
 import { presenceOf } from './collections/presence.ts'
@@ -72,6 +72,7 @@ import type { Link } from './service/link.ts'
 export class PublicPeer extends EventTarget implements Peer {
   readonly #link: Link
   readonly #mirrors: Mirrors
+  readonly #clearings: Clearings
   readonly #collections: Collections
   #refused: Live<readonly RefusedWrite[]> | undefined
 
@@ -79,11 +80,13 @@ export class PublicPeer extends EventTarget implements Peer {
     super()
     this.#link = link
     this.#mirrors = new Mirrors(link)
+    this.#clearings = new Clearings(this, link)
     this.#collections = new Collections({
       peer: this,
       random: link.random,
       mirrors: this.#mirrors,
-      editor: new Editor(link, this.#mirrors.edits),
+      editor: new Editor(link, this.#mirrors.edits, this.#clearings),
+      clearings: this.#clearings,
       mustRun: () => link.mustRun()
     })
     link.attach(this)
@@ -122,7 +125,8 @@ export class PublicPeer extends EventTarget implements Peer {
       const bytes = keyBytes(key)
       const stored = preparing(this.#link, bytes, () => valueBytes(value))
       const request = this.#request('put', options)
-      return this.#link.call('put', request, bytes, contextInput(context), stored, request)
+      const seen = contextInput(context)
+      return this.#clearings.inTurn(bytes, () => this.#link.call('put', request, bytes, seen, stored, request))
     })
   }
 
@@ -130,12 +134,13 @@ export class PublicPeer extends EventTarget implements Peer {
     return rejecting(() => {
       const bytes = keyBytes(key)
       const request = this.#request('delete', options)
-      return this.#link.call('delete', request, bytes, contextInput(context), request)
+      const seen = contextInput(context)
+      return this.#clearings.inTurn(bytes, () => this.#link.call('delete', request, bytes, seen, request))
     })
   }
 
   deleteList(list: KeyPart, options?: ClearOptions): Promise<ClearResult> {
-    return deleteList(this, list, options)
+    return this.#clearings.deleteList(list, options)
   }
 
   update(key: KeyInput, change: UpdateChange, options?: UpdateOptions): Promise<PutResult> {
@@ -149,7 +154,7 @@ export class PublicPeer extends EventTarget implements Peer {
         const value = change(values, siblings)
         return { ...plan, value: value === undefined ? undefined : valueBytes(value) }
       }
-      return this.#link.call('update', { signal: request.signal, back }, bytes, 'always', request)
+      return this.#clearings.inTurn(bytes, () => this.#link.call('update', { signal: request.signal, back }, bytes, 'always', request))
     })
   }
 

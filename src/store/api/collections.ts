@@ -183,6 +183,7 @@ export interface Collection<Value> extends CollectionReads<Value> {
    * Calls `change` once and writes its result. If a live value of this tab shows the entry, and is current or the device is offline,
    * `change` gets that value within the call. Otherwise, and with the option `r` or `requestId`, it is called when the entry has been read.
    * Fails with `ERR_NOT_KNOWN_YET` offline if the entry was never read, and with `ERR_VALUE_MALFORMED` if it cannot be read.
+   * If the result is the value that the owners have of a data type, nothing is written, and the call answers with `w: 0`.
    *
    * @example await likes.update('post', (count = 0) => count + 1)
    */

@@ -1,45 +1,96 @@
-/** Deletes all items of a list, by a peer's public calls. Each delete has the context of its read, so a write that the read did not see stays. */
+/**
+ * Deletes all items of lists. Each delete has the context of its read, so a write that the read did not see stays.
+ *
+ * That takes many calls, and a write that is called meanwhile must not be deleted by them. So it waits until its list is cleared.
+ */
+import { toMapKey } from '../../core/bytes.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { ClearCollectionOptions, ClearOptions, ClearResult } from '../api/clearing.ts'
 import type { KeyPart } from '../api/keys.ts'
 import type { Peer } from '../api/peer.ts'
+import { partBytes } from '../input/key-input.ts'
 import { OptionReader } from '../input/option-reader.ts'
+import { checkRequestOptions } from '../input/options.ts'
+import type { Link } from '../service/link.ts'
 
 /** Items that are read, and then deleted together. */
 const pageItems = 256
 
-export async function deleteList(peer: Peer, list: KeyPart, options: ClearOptions | undefined): Promise<ClearResult> {
-  new OptionReader('deleteList options', options, ['w', 'timeoutMs', 'signal']).finish()
-  const { timeoutMs, signal } = options ?? {}
-  const pages: ClearResult[] = []
-  let next: Uint8Array | undefined
-  do {
-    const page = await peer.range(list, { from: next, limit: pageItems, timeoutMs, signal })
-    const deletes = page.entries.map(({ item, context }) => peer.delete([list, item], context, options))
-    // All deletes of the page end before an error is thrown, so that nothing goes on behind the caller's back.
-    await Promise.allSettled(deletes)
-    pages.push({ deleted: (await Promise.all(deletes)).filter(({ existed }) => existed).length, from: page.from })
-    next = page.next
-  } while (next !== undefined)
-  return sumOf(pages)
+export class Clearings {
+  readonly #peer: Pick<Peer, 'range'>
+  readonly #link: Link
+  /** For each list that is being cleared, the end of that, and of all that waits behind it. */
+  readonly #queues = new Map<string, Promise<unknown>>()
+
+  constructor(peer: Pick<Peer, 'range'>, link: Link) {
+    this.#peer = peer
+    this.#link = link
+  }
+
+  async deleteList(list: KeyPart, options: ClearOptions | undefined): Promise<ClearResult> {
+    new OptionReader('deleteList options', options, ['w', 'timeoutMs', 'signal']).finish()
+    return this.#clear([list], { ...options })
+  }
+
+  /** Deletes a collection's own entries, and those of the groups that `options` names. `listOf` gives the list of a group. */
+  async clearCollection(
+    list: string,
+    listOf: (group: string) => string,
+    options: ClearCollectionOptions | undefined
+  ): Promise<ClearResult> {
+    const reader = new OptionReader('clear options', options, ['groups', 'w', 'timeoutMs', 'signal'])
+    if (!Array.isArray(reader.get('groups') ?? [])) reader.problem('ERR_OPTIONS', 'groups must be an array of names')
+    reader.finish()
+    const { groups, ...request } = options ?? {}
+    return this.#clear([list, ...(groups ?? []).map(listOf)], request)
+  }
+
+  /** True while a write of this key has to wait. */
+  holdsBack(key: Uint8Array): boolean {
+    return this.#queues.size > 0 && this.#queues.has(listOfKey(key))
+  }
+
+  /** Begins a write of this key: at once, or after its list is cleared. */
+  inTurn<Result>(key: Uint8Array, write: () => Promise<Result>): Promise<Result> {
+    if (!this.holdsBack(key)) return write()
+    // In an array, so that the next write waits only until this one has begun.
+    return this.#after([listOfKey(key)], () => [write()] as const).then(([writing]) => writing)
+  }
+
+  #clear(given: readonly KeyPart[], options: ClearOptions): Promise<ClearResult> {
+    const lists = given.map(partBytes)
+    return this.#after(lists.map(toMapKey), async () => {
+      let [deleted, isKept] = [0, false]
+      for (const list of lists) {
+        let next: Uint8Array | undefined
+        do {
+          const page = await this.#peer.range(list, { from: next, limit: pageItems, timeoutMs: options.timeoutMs, signal: options.signal })
+          const request = checkRequestOptions(this.#link.options, 'delete', options)
+          const deletes = page.entries.map(async ({ key, context }) => this.#link.call('delete', request, key, context, request))
+          // All deletes of the page end before an error is thrown, so that nothing goes on behind the caller's back.
+          await Promise.allSettled(deletes)
+          deleted += (await Promise.all(deletes)).filter(({ existed }) => existed).length
+          isKept ||= page.from === 'kept'
+          next = page.next
+        } while (next !== undefined)
+      }
+      return { deleted, from: isKept ? 'kept' : 'owners' }
+    })
+  }
+
+  /** Takes a step after all that is queued for these lists. */
+  #after<Result>(lists: readonly string[], step: () => Result | Promise<Result>): Promise<Result> {
+    const ended: Promise<Result> = Promise.allSettled(lists.flatMap(list => this.#queues.get(list) ?? []))
+      .then(step)
+      .finally(() => {
+        for (const list of lists) if (this.#queues.get(list) === ended) this.#queues.delete(list)
+      })
+    for (const list of lists) this.#queues.set(list, ended)
+    return ended
+  }
 }
 
-/** Deletes a collection's own entries, and those of the groups that `options` names. `listOf` gives the list of a group. */
-export async function clearCollection(
-  peer: Peer,
-  list: string,
-  listOf: (group: string) => string,
-  options: ClearCollectionOptions | undefined
-): Promise<ClearResult> {
-  const reader = new OptionReader('clear options', options, ['groups', 'w', 'timeoutMs', 'signal'])
-  if (!Array.isArray(reader.get('groups') ?? [])) reader.problem('ERR_OPTIONS', 'groups must be an array of names')
-  reader.finish()
-  const { groups, ...request } = options ?? {}
-  const lists: ClearResult[] = []
-  for (const each of [list, ...(groups ?? []).map(listOf)]) lists.push(await deleteList(peer, each, request))
-  return sumOf(lists)
-}
-
-function sumOf(parts: readonly ClearResult[]): ClearResult {
-  const deleted = parts.reduce((sum, part) => sum + part.deleted, 0)
-  return { deleted, from: parts.some(({ from }) => from === 'kept') ? 'kept' : 'owners' }
+/** Empty for a key that is no item of a list. */
+function listOfKey(key: Uint8Array): string {
+  return toMapKey(partsOf(key)?.[0] ?? new Uint8Array(0))
 }

@@ -14,10 +14,11 @@ import type {
 import type { DeleteResult, PutResult, SiblingInfo, UpdateChange, UpdateOptions, WriteOptions } from '../api/requests.ts'
 import { validated } from './data-types/schema.ts'
 import { OptionReader } from '../input/option-reader.ts'
+import { noContext } from '../mirror/edits.ts'
 import { kindOf, utf8 } from '../runtime/text.ts'
-import { clearCollection } from './clearing.ts'
+import type { Clearings } from './clearing.ts'
 import { checkedId, collectionReads, entryKey, usableContext, withheldContext, type ReadParts } from './collection-reads.ts'
-import type { Editor, Expected } from './editor.ts'
+import { AlreadyStored, type Editor, type Expected } from './editor.ts'
 import { codecFormat, dataTypeFormat, isEncrypted, jsonCopy, plain, type Format, type Formats } from './formats.ts'
 import type { ContextInput } from '../api/keys.ts'
 import type { Random } from '../../ports/random.ts'
@@ -28,6 +29,7 @@ type Change<Value> = (value: Value | undefined) => Value | undefined
 interface CollectionParts extends ReadParts {
   readonly random: Random
   readonly editor: Editor
+  readonly clearings: Clearings
 }
 
 /** Ends an update whose change leaves the entry as it is. */
@@ -51,13 +53,13 @@ export class Collections {
   }
 
   #ofDataType<Value>(list: string, given: DataTypeCollectionOptions<Value>): DataTypeCollection<Value> {
-    const { peer, editor } = this.#parts
+    const { editor, clearings } = this.#parts
     const formats = this.#formats(list, given.of, dataTypeFormat(given))
     return {
       ...collectionReads(this.#parts, list, formats),
       type: plain(given.of),
       in: group => this.#ofDataType(groupOf(list, group), given),
-      clear: options => clearCollection(peer, list, group => groupOf(list, group), options),
+      clear: options => clearings.clearCollection(list, group => groupOf(list, group), options),
       put: async (id, value, options) => {
         const copy = editor.preparing(entryKey(list, id), () => jsonCopy(value))
         const change = { isPut: true, valueAfter: () => copy }
@@ -74,12 +76,12 @@ export class Collections {
   }
 
   #ofCodec<Value>(list: string, given: CodecCollectionOptions<Value>): CodecCollection<Value> {
-    const { peer, random, editor } = this.#parts
+    const { peer, random, editor, clearings } = this.#parts
     const formats = this.#formats(list, given.codec, codecFormat(given))
     return {
       ...collectionReads(this.#parts, list, formats),
       in: group => this.#ofCodec(groupOf(list, group), given),
-      clear: options => clearCollection(peer, list, group => groupOf(list, group), options),
+      clear: options => clearings.clearCollection(list, group => groupOf(list, group), options),
       put: async (id, context, value, options) => {
         const bytes = editor.preparing(entryKey(list, id), () =>
           plain(given.codec).encode(validated(given.schema, value, 'ERR_VALUE_TYPE'))
@@ -148,8 +150,16 @@ export class Collections {
       return await this.#parts.editor.write(key, format, { isPut: false, valueAfter }, options)
     } catch (error) {
       if (error instanceof Unchanged) return undefined
+      if (error instanceof AlreadyStored) return this.#resultOf(key, error.sibling, options)
       throw error
     }
+  }
+
+  /** The result of an update that had nothing to write. It names the write whose value the update has left as it was. */
+  async #resultOf(key: Key, { dot, requestId, writer }: SiblingInfo, options: UpdateOptions | undefined): Promise<PutResult> {
+    const read = await this.#parts.peer.get(key, { signal: options?.signal, timeoutMs: options?.timeoutMs })
+    const context = read.siblings.every(sibling => sibling.dot === dot || sibling.value === undefined) ? read.context : noContext
+    return { context, acknowledged: [], hinted: [], durable: true, coordinator: writer ?? '', requestId, dot, siblings: 1, w: 0, n: read.n }
   }
 }
 

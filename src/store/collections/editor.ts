@@ -18,7 +18,8 @@ import { pause } from '../runtime/wait.ts'
 import { preparing } from '../service/failing-early.ts'
 import type { Link } from '../service/link.ts'
 import { Actors, type Writer } from './data-types/actors.ts'
-import type { Format } from './formats.ts'
+import type { Clearings } from './clearing.ts'
+import { isAtOwners, type Format } from './formats.ts'
 
 type Siblings = readonly SiblingInfo[]
 type Key = string | readonly [list: string, id: string]
@@ -37,6 +38,16 @@ export interface Expected {
   readonly value?: Uint8Array
 }
 
+/** Ends an update whose value the owners have already. Written again, it would win over a concurrent delete. */
+export class AlreadyStored extends Error {
+  readonly sibling: SiblingInfo
+
+  constructor(sibling: SiblingInfo) {
+    super()
+    this.sibling = sibling
+  }
+}
+
 /** Edits of an entry that follow each other within this time are one run, as when somebody types. */
 const runPauseMs = 5000
 /** Entries whose runs are remembered. */
@@ -45,13 +56,15 @@ const runsMax = 64
 export class Editor {
   readonly #link: Link
   readonly #edits: Edits
+  readonly #clearings: Clearings
   readonly #actors: Actors
   /** When an edit was last made to what is shown of an entry, by the wall clock, which also runs while a device sleeps. */
   readonly #runs = new RecentMap<string, number>(runsMax)
 
-  constructor(link: Link, edits: Edits) {
+  constructor(link: Link, edits: Edits, clearings: Clearings) {
     this.#link = link
     this.#edits = edits
+    this.#clearings = clearings
     this.#actors = new Actors(link, link.random)
   }
 
@@ -64,7 +77,11 @@ export class Editor {
     const bytesAfter = (siblings: Siblings): Uint8Array =>
       format.write(siblings, change.valueAfter(siblings), (writer ??= this.#actors.writer(key, this.#link.clock.wallMs(), change.isPut)))
     const make = (base: Siblings): Made => {
-      const own = { ...this.#sibling(bytesAfter(base), base), expiresAt: (request.expiresAtMs ?? keptExpiryMs(base)) || undefined }
+      const bytes = bytesAfter(base)
+      const same = format.statesChanges && base.find(({ value }) => value === bytes)
+      // A new expiry, or a `w` of its own, is a reason to write.
+      if (same && base.every(isAtOwners) && request.expiresAtMs === undefined && !request.named.includes('w')) throw new AlreadyStored(same)
+      const own = { ...this.#sibling(bytes, base), expiresAt: (request.expiresAtMs ?? keptExpiryMs(base)) || undefined }
       edit.leadsTo([own], true)
       return { base, own }
     }
@@ -99,7 +116,8 @@ export class Editor {
     }
     // An edit that is made already gains nothing by waiting for a connection, and a reload meanwhile would lose it.
     const patience = made !== undefined ? 'never' : change.isPut ? 'if-known' : 'always'
-    return this.#edits.during(edit, () => this.#link.call('update', { signal: request.signal, back }, edit.key, patience, request))
+    const call = (): Promise<PutResult> => this.#link.call('update', { signal: request.signal, back }, edit.key, patience, request)
+    return this.#edits.during(edit, () => this.#clearings.inTurn(edit.key, call))
   }
 
   /** Checks or encodes the value of a write. If that fails, the sync state tells. */
@@ -114,7 +132,7 @@ export class Editor {
     const shown = this.#shown(edit, request)
     const isMade = shown !== undefined && hasValue(shown) && this.#isFit(edit, shown)
     return this.showing(key, { staying: () => [] }, options, () =>
-      this.#link.call('delete', request, edit.key, undefined, { ...request, isMade })
+      this.#clearings.inTurn(edit.key, () => this.#link.call('delete', request, edit.key, undefined, { ...request, isMade }))
     )
   }
 
@@ -134,9 +152,12 @@ export class Editor {
     return checkRequestOptions(this.#link.options, kind, options)
   }
 
-  /** A retry is not shown ahead of the running peer, which alone knows whether its first attempt has counted. */
+  /**
+   * A retry is not shown ahead of the running peer, which alone knows whether its first attempt has counted. Nor is an edit of a list that is
+   * being cleared, because what is shown of it is about to go.
+   */
   #shown({ key }: Edit, { requestId, signal }: CheckedRequestOptions): Shown | undefined {
-    return requestId === undefined && signal?.aborted !== true ? this.#edits.shown(key) : undefined
+    return requestId === undefined && signal?.aborted !== true && !this.#clearings.holdsBack(key) ? this.#edits.shown(key) : undefined
   }
 
   /**

@@ -77,6 +77,7 @@ function encryptedFormat<Value>(format: Format<Value>, keyring: Keyring, { peer,
     return { ...sibling, value, text: value && textOf(value) }
   }
   return {
+    ...format,
     sealed,
     read: siblings => {
       const readable: SiblingInfo[] = []
@@ -90,7 +91,13 @@ function encryptedFormat<Value>(format: Format<Value>, keyring: Keyring, { peer,
       }
       return { ...format.read(readable), ...(error && { error }) }
     },
-    write: (siblings, value, writer) => sealed(format.write(siblings.map(opened), value, writer)),
+    write: (siblings, value, writer) => {
+      const readable = siblings.map(opened)
+      const bytes = format.write(readable, value, writer)
+      // A value that stays as it is must still move to the newest key.
+      const same = format.statesChanges && siblings[readable.findIndex(sibling => sibling.value === bytes)]?.value
+      return same !== undefined && keyIdOf(same) === keyring[0].id ? same : sealed(bytes)
+    },
     merge: siblings => {
       const merged = format.merge(siblings.map(opened))
       return merged && sealed(merged)
@@ -107,7 +114,7 @@ export function seal({ id, forValues, forNonces }: DerivedKey, place: readonly s
 
 export function open(keyring: Keyring, place: readonly string[], bytes: Uint8Array): Uint8Array {
   const nonceAt = 2 + (bytes[1] ?? 0)
-  const keyId = String.fromCharCode(...bytes.subarray(2, nonceAt))
+  const keyId = keyIdOf(bytes)
   if (bytes[0] !== formatVersion || !KEY_ID.test(keyId)) throw unopened('is not encrypted: something else wrote it')
   const key = keyring.find(({ id }) => id === keyId)
   if (key === undefined) throw unopened(`needs the key "${keyId}". Add it to the keys of encrypted()`, keyId)
@@ -117,6 +124,10 @@ export function open(keyring: Keyring, place: readonly string[], bytes: Uint8Arr
   } catch {
     throw unopened(`does not open with the key "${keyId}": the key is wrong, or the value was changed or moved`, keyId)
   }
+}
+
+function keyIdOf(bytes: Uint8Array): string {
+  return String.fromCharCode(...bytes.subarray(2, 2 + (bytes[1] ?? 0)))
 }
 
 function associatedData(keyId: string, place: readonly string[]): Uint8Array {

@@ -24,10 +24,12 @@ export type Decoded<Value> = Pick<Item<Value>, 'value' | 'values' | 'error'>
 export interface Format<Value> {
   /** Merges the siblings that can be read. Never throws. */
   read(siblings: readonly SiblingInfo[]): Decoded<Value>
-  /** The bytes that replace the siblings with `value`. */
+  /** The bytes that replace the siblings with `value`. For an update of a data type that has nothing to store, they are a sibling's own. */
   write(siblings: readonly SiblingInfo[], value: Value, writer: Writer): Uint8Array
   /** The bytes that replace the siblings with their merge. Throws if one cannot be read. */
   merge(siblings: readonly SiblingInfo[]): Uint8Array | undefined
+  /** True for a data type. A codec may give a sibling's own bytes too, after the application has changed them in place. */
+  readonly statesChanges?: true
   /** Only in an encrypted format. The same salt and bytes give the same result. */
   readonly sealed?: (bytes: Uint8Array, salt: Uint8Array) => Uint8Array
 }
@@ -64,6 +66,7 @@ export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }
   const valueOf = (store: DotStore): Value =>
     store.version < version && upgrade !== undefined ? upgrade(of.read(store.root), store.version) : of.read(store.root)
   return {
+    statesChanges: true,
     read: siblings =>
       readEach(siblings, decodeStore, (stores, writes) => {
         const value = validated(schema, valueOf(mergeStores(withoutRepeats(stores, writes))), 'ERR_VALUE_MALFORMED')
@@ -73,6 +76,9 @@ export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }
       const value = jsonCopy(validated(schema, given, 'ERR_VALUE_TYPE'))
       let held = merged(siblings)
       if (held !== undefined && held.version > version) validated(schema, valueOf(held), 'ERR_VALUE_MALFORMED')
+      const [only, second] = siblings.flatMap(sibling => sibling.value ?? [])
+      const mayStay = only !== undefined && second === undefined && !writer.isPut
+      if (mayStay && held !== undefined && held.version >= version && sortedJson(valueOf(held)) === sortedJson(value)) return only
       if (held !== undefined && held.version < version)
         held = upgrade === undefined ? { ...held, version } : upgraded(of, held, valueOf(held), version)
       const store = edited(of, held, version, value, writer)
@@ -86,7 +92,7 @@ export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }
 }
 
 /** False for a write that is still in the outbox, or only in this tab. The text of a dot begins with its actor. */
-function isAtOwners({ dot, requestId }: SiblingInfo): boolean {
+export function isAtOwners({ dot, requestId }: SiblingInfo): boolean {
   return requestId !== '' && !isProvisional({ actor: dot as Actor })
 }
 

@@ -1,6 +1,6 @@
 /** Deleting a whole list or collection, and the room that it makes. */
 import { expect, test } from 'vitest'
-import { text, type Peer } from '../../../src/entry/public.ts'
+import { counter, text, type Peer } from '../../../src/entry/public.ts'
 import { ada, addTab, ben, clusterOf } from '../../setup/cast.ts'
 
 const fill = (peer: Peer, list: string, items: number) =>
@@ -25,6 +25,37 @@ test('a collection is cleared with the groups that are named, and bad options de
       await expect(notes.clear(bad as never)).rejects.toMatchObject({ outcome: 'none' })
     expect(await notes.clear({ groups: ['a:b', 'c'] })).toEqual({ deleted: 3, from: 'owners' })
     expect(await Promise.all(lists.map(list => list.keys()))).toEqual([[], [], [], ['one']])
+  })
+})
+
+test.each(['a server', 'a device'])('at %s, writes that are called after a clear follow it, even if nobody awaits it', async where => {
+  const cluster = await clusterOf(3)
+  await cluster.ask(where === 'a server' ? ada : await addTab(cluster, 1), async peer => {
+    const counts = peer.collection('counts', { of: counter() })
+    const group = counts.in('group')
+    for (const list of [counts, group]) for (const id of ['a', 'b', 'c']) await list.put(id, 5)
+    const watch = counts.watch()[Symbol.asyncIterator]()
+    await watch.next()
+    const clearing = counts.clear({ groups: ['group'] })
+    await Promise.all([counts, group].flatMap(list => [list.put('a', 7), list.update('b', (count = 0) => count + 1), list.put('new', 9)]))
+    expect((await clearing).deleted).toBe(6)
+    for (const list of [counts, group])
+      expect((await list.entries()).entries.map(({ id, value }) => `${id} ${value}`)).toEqual(['a 7', 'b 1', 'new 9'])
+    await counts.clear()
+    await counts.update('a', (count = 0) => count + 1)
+    expect((await counts.get('a')).value).toBe(1)
+    await watch.return?.()
+  })
+})
+
+test('a put follows the deletion of its list, and a deletion that fails holds no put back', async () => {
+  const cluster = await clusterOf(3)
+  await cluster.ask(ada, async peer => {
+    await fill(peer, 'chat', 3)
+    await Promise.all([peer.deleteList('chat'), peer.put(['chat', 'item 2'], null, 'again')])
+    expect((await peer.range('chat')).entries.map(({ texts }) => texts)).toEqual([['again']])
+    const calls = [peer.deleteList('chat', { signal: AbortSignal.abort() }), peer.put(['chat', 'last'], null, 'x')]
+    expect((await Promise.allSettled(calls)).map(({ status }) => status)).toEqual(['rejected', 'fulfilled'])
   })
 })
 

@@ -1,6 +1,6 @@
 /** Stories of a phone and a server in which a merge could give a value that nobody meant. `test/unit/store/data-types/` has random ones. */
 import { expect, test } from 'vitest'
-import { counter, map, number, record, set, text, type Peer } from '../../../src/entry/public.ts'
+import { counter, encrypted, map, number, record, set, text, type Peer } from '../../../src/entry/public.ts'
 import { formatKey, prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
 
@@ -59,6 +59,31 @@ test.each([
   )
   await heal()
   expect((await cluster.ask(ada, peer => doors(peer).get('front'))).value).toEqual({ code })
+})
+
+test.each([
+  { what: 'changes nothing', wins: false },
+  { what: 'changes nothing that is on the screen', isShown: true, wins: false },
+  { what: 'changes nothing under its key', keys: [['first'], ['first']], wins: false },
+  { what: 'moves the entry to a new key', keys: [['first'], ['second', 'first']], wins: true },
+  { what: 'adds an element again', more: ['tea'], wins: true },
+  { what: 'changes only the expiry', options: { expiresAt: 9e12 }, wins: true }
+])('an update that $what wins over a concurrent delete: $wins', async ({ isShown, keys, more = [], options, wins }) => {
+  const { cluster, phone, heal } = await start()
+  const of = record({ title: text(), tags: set() })
+  const keyOf = (id: string) => ({ id, key: new Uint8Array(32).fill(id.length) })
+  const notes = (peer: Peer, ids = keys?.[1]) => peer.collection('notes', { of: ids === undefined ? of : encrypted(of, ids.map(keyOf)) })
+  const note = { title: 'Tea', tags: ['tea'] }
+  const { dot } = await cluster.ask(ada, peer => notes(peer, keys?.[0]).put('one', note))
+  await cluster.ask(phone, async peer => (isShown === true ? notes(peer).watch()[Symbol.asyncIterator]().next() : notes(peer).get('one')))
+  await cutOff(cluster, phone)
+  await cluster.ask(ada, peer => notes(peer).delete('one'))
+  const result = await cluster.ask(phone, peer =>
+    notes(peer).update('one', (old = note) => ({ tags: [...old.tags, ...more], title: old.title }), options)
+  )
+  expect(result.dot === dot).toBe(!wins)
+  await heal()
+  expect((await cluster.ask(ada, peer => notes(peer).get('one'))).value).toEqual(wins ? note : undefined)
 })
 
 test.each(['phone', 'server'])('every count and element survives a %s that is restored from a backup, and edits alone', async which => {
