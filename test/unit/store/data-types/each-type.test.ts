@@ -8,6 +8,7 @@ import { decodeStore, encodeStore } from '../../../../src/store/collections/data
 import { mergeStores } from '../../../../src/store/collections/data-types/merge.ts'
 import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
 import { sample } from '../../../setup/sample.ts'
+import { siblingsOf } from './pages.ts'
 
 interface Step {
   readonly at: number
@@ -43,7 +44,6 @@ const earliestClocks = [2, 0].map((wallMs, at): Step => ({ at, from: at, name: '
 
 const orders = <Each>(all: readonly Each[]): Each[][] =>
   all.length === 0 ? [[]] : all.flatMap((first, index) => orders(all.toSpliced(index, 1)).map(rest => [first, ...rest]))
-const siblingsOf = (...values: (Uint8Array | undefined)[]) => values.map(value => ({ value, dot: 'ab' }) as SiblingInfo)
 const sum = (edits: readonly Edit[]): number => edits.reduce((total, { amount }) => total + amount, 0)
 /** Edits of a name that no removal of it has seen. */
 const standing = (edits: readonly Edit[], name: string) =>

@@ -8,7 +8,7 @@ export const dayMs = 86_400_000
 
 /** Siblings that owners have. */
 export function siblingsOf(...values: readonly (Uint8Array | undefined)[]): SiblingInfo[] {
-  return values.flatMap(value => (value === undefined ? [] : [{ value, dot: 'ab' } as SiblingInfo]))
+  return values.flatMap((value, index) => (value === undefined ? [] : [{ value, dot: 'ab', requestId: `${index}` } as SiblingInfo]))
 }
 
 /** The chance and the clock of one history. The clock moves on with every edit. */
