@@ -24,8 +24,15 @@ export function logOf(key: Uint8Array): Uint8Array {
 /** The key of the document whose log has this item. It is `undefined` for any other key, and if the path was cut. */
 export function documentOf(key: Uint8Array): Uint8Array | undefined {
   const list = partsOf(key)?.[0]
-  const found = list === undefined ? null : /:@yjs(?:\.(\d+))?$/.exec(toMapKey(list))
+  // Every write of a device asks, and few lists have this character.
+  const found = list?.includes(0x40) !== true ? null : /:@yjs(?:\.(\d+))?$/.exec(toMapKey(list))
   if (list === undefined || found === null) return undefined
   const [path, length] = [list.subarray(0, found.index), Number(found[1])]
   return found[1] === undefined ? path : itemKey(path.subarray(0, length), path.subarray(length + 1))
+}
+
+/** The same for a key that is given by {@link toMapKey}. */
+export function documentNamed(name: string): string | undefined {
+  const document = name.includes(mark) ? documentOf(Uint8Array.from(name, character => character.charCodeAt(0))) : undefined
+  return document && toMapKey(document)
 }

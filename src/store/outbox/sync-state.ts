@@ -1,5 +1,6 @@
 /** The live values of `peer.sync()`. They only look: a write travels the same way whether or not anybody asks. */
 import { toMapKey } from '../../core/bytes.ts'
+import { documentNamed, documentOf } from '../../core/document-log.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
 import { failedKeysMax } from '../../core/limits.ts'
@@ -41,6 +42,8 @@ export class SyncStates {
   readonly #failed = new RecentMap<string, true>(failedKeysMax)
   readonly #states = new Map<(state: SyncState) => void, Scope>()
   readonly #listeners = new Set<() => void>()
+  /** The Yjs documents whose edits may be in this outbox. Only for their keys must all entries be looked through. */
+  readonly #documents = new WeakMap<Outbox, Set<string>>()
   #calls = 0
   #cancel: (() => void) | undefined
   #hasNews = false
@@ -94,6 +97,8 @@ export class SyncStates {
     if (isRoomKey(key)) return 0
     this.#saving.set(++this.#calls, key)
     if (this.#failed.size > 0) for (const scope of scopesOf(key)) this.#failed.take(scope)
+    const document = this.#peer.run.options.durable ? undefined : documentOf(key)
+    if (document !== undefined) this.#documentsInOutbox().add(toMapKey(document))
     if (this.#states.size === 0) return this.#calls
     const name = toMapKey(key)
     for (const [set, scope] of [...this.#states]) if (isIn(scope, name)) set('saving')
@@ -153,14 +158,24 @@ export class SyncStates {
 
   #first(scope: Scope, stage: Stage): Entry | undefined {
     const { entries } = this.#peer.outbox
-    for (const entry of scope.isKey ? entries.of(scope.name) : entries.at[stage].entries.values())
+    const isOneKey = scope.isKey && !this.#documentsInOutbox().has(scope.name)
+    for (const entry of isOneKey ? entries.of(scope.name) : entries.at[stage].entries.values())
       if (entry.stage === stage && isIn(scope, entry.name)) return entry
     return undefined
   }
+
+  #documentsInOutbox(): Set<string> {
+    const { outbox } = this.#peer
+    const documents = this.#documents.get(outbox) ?? new Set(outbox.entries.undelivered().flatMap(({ name }) => documentNamed(name) ?? []))
+    this.#documents.set(outbox, documents)
+    return documents
+  }
 }
 
+/** An edit of a Yjs document is an item of its log, and also counts as a write of the document's key. */
 function isIn({ name, isKey }: Scope, key: string): boolean {
-  return isKey ? key === name : key.startsWith(name)
+  const matches = (each: string | undefined): boolean => (isKey ? each === name : each?.startsWith(name) === true)
+  return matches(key) || matches(documentNamed(key))
 }
 
 function nameOf({ name, isKey }: Scope): string {
@@ -170,5 +185,7 @@ function nameOf({ name, isKey }: Scope): string {
 /** The names of all scopes that have this key. */
 function scopesOf(key: Uint8Array): readonly string[] {
   const prefixes = ['', ...(partsOf(key)?.slice(0, 1) ?? []).map(list => toMapKey(listPrefix(list)))]
-  return [nameOf({ name: toMapKey(key), isKey: true }), ...prefixes.map(name => nameOf({ name, isKey: false }))]
+  const own = [nameOf({ name: toMapKey(key), isKey: true }), ...prefixes.map(name => nameOf({ name, isKey: false }))]
+  const document = documentOf(key)
+  return document === undefined ? own : [...own, ...scopesOf(document)]
 }

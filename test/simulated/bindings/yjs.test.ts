@@ -196,6 +196,29 @@ describe('a document of 817c4ac', () => {
     expect(await cluster.code(device, peer => peer.range(log))).toBe('ERR_FORBIDDEN')
   })
 
+  test('has the sync state of its key and of its list, also after a reload and after a failure', async () => {
+    const { cluster, device, setTerms } = await withDevice(own('notes'))
+    const key = ['notes', 'today'] as const
+    const scopes = [{ key }, { list: 'notes' }, { key: ['notes', 'other'] as const }]
+    const states = () => cluster.ask(device, async peer => scopes.map(scope => peer.sync(scope).snapshot()))
+    const before = await openNote(cluster, device, { key })
+    await typeSlowly(cluster, before, 'online')
+    await cutOff(cluster, device)
+    await typeSlowly(cluster, before, 'offline')
+    const waiting = ['waiting for the network', 'waiting for the network', 'on the server']
+    expect(await states()).toEqual(waiting)
+    before.freeze()
+    await cluster.restart(device)
+    await cluster.run(30_000)
+    expect(await states()).toEqual(waiting)
+    await heal(cluster)
+    expect(await states()).toEqual(Array(3).fill('on the server'))
+    const note = await openNote(cluster, device, { key })
+    await setTerms({ grants: [{ prefix: 'notes', read: true }] })
+    await typeSlowly(cluster, note, 'x')
+    expect(await states()).toEqual(['refused', 'refused', 'on the server'])
+  })
+
   test('opens offline on a device that has read only its key', async () => {
     const { cluster, device } = await withDevice()
     await cluster.ask(ada, peer => peer.put('note', null, encodeStateAsUpdate(docWith('old'))))
