@@ -1,0 +1,166 @@
+/** dynamesh and y-websocket behind one interface. Each device reaches its server through a proxy of its own, which counts the bytes. */
+import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
+import * as ownYjs from 'yjs'
+import { freePorts } from '../../../src/cli/start/listen.ts'
+import { logOf } from '../../../src/core/document-log.ts'
+import { authorityOf, createKey, createPeer, issueTicket, type TicketOptions } from '../../../src/entry/nodejs.ts'
+import { syncDoc } from '../../../src/entry/yjs.ts'
+
+export interface Device {
+  readonly doc: ownYjs.Doc
+  has(stateVector: ReadonlyMap<number, number>): boolean
+  edit(update: Uint8Array): void
+  saved(): Promise<void>
+  /** Sent and received since it connected. */
+  bytes(): number
+  close(): Promise<void>
+}
+
+export interface Contender {
+  /** A device with nothing stored connects, and opens the document. */
+  open(): Promise<Device>
+  /** Returns the bytes of the updates that the server has for the document. */
+  stop(): Promise<number>
+}
+
+const name = 'note'
+
+export async function startDynamesh(folder: string): Promise<Contender> {
+  const key = createKey()
+  const access = (terms: Partial<TicketOptions>) => ({
+    cluster: 'bench',
+    authority: authorityOf(key),
+    ticket: ({ peerId }: { readonly peerId: string }) => issueTicket(key, { cluster: 'bench', peerId, ...terms })
+  })
+  const [port = 0, closedPort = 0] = await freePorts('127.0.0.1', 2)
+  const address = (at: number): string => `/ip4/127.0.0.1/tcp/${at}/ws`
+  // It announces an address where nobody listens, so that no device finds a way around its proxy.
+  const server = await createPeer({
+    ...access({ role: 'operator' }),
+    storage: folder,
+    listen: [address(port)],
+    announce: [address(closedPort)]
+  })
+  return {
+    open: async () => {
+      const proxy = await countingProxy(port)
+      const grants = [{ prefix: name, read: true, write: true }]
+      const peer = await createPeer({ ...access({ grants }), storage: 'memory', join: `${address(proxy.port)}/p2p/${server.peerId}` })
+      const doc = new ownYjs.Doc()
+      const note = syncDoc(peer, name, doc, { onError: error => console.error(error) })
+      await note.loaded
+      const close = async (): Promise<void> => {
+        await note.stop()
+        await peer.stop()
+        proxy.close()
+      }
+      return { ...editing(ownYjs, doc), saved: () => note.saved(), bytes: proxy.bytes, close }
+    },
+    stop: async () => {
+      const { entries } = await server.range(logOf(new TextEncoder().encode(name)), { limit: 10_000 })
+      await server.stop()
+      return bytesOf(entries.flatMap(({ values }) => values))
+    }
+  }
+}
+
+interface Rival {
+  readonly Y: typeof ownYjs
+  readonly WebSocket: unknown
+  readonly WebSocketServer: new (options: object) => import('node:net').Server
+  readonly WebsocketProvider: new (...parts: [url: string, room: string, doc: ownYjs.Doc, options: object]) => {
+    once(event: 'sync', listener: () => void): void
+    destroy(): void
+  }
+}
+
+interface RivalServer {
+  readonly setupWSConnection: (...parts: unknown[]) => void
+  readonly getPersistence: () => { readonly provider: { getYDoc(name: string): Promise<ownYjs.Doc>; destroy(): Promise<void> } }
+}
+
+export async function startYWebsocket(folder: string): Promise<Contender> {
+  const installed = pathToFileURL(installRival())
+  const { Y, WebSocket, WebSocketServer, WebsocketProvider } = (await import(`${installed.href}/index.mjs`)) as Rival
+  // The server takes its folder when its module is loaded, so each folder gets a module of its own.
+  process.env['YPERSISTENCE'] = folder
+  const utils = `${installed.href}/node_modules/@y/websocket-server/src/utils.js?${encodeURIComponent(folder)}`
+  const { setupWSConnection, getPersistence } = (await import(utils)) as RivalServer
+  const server = new WebSocketServer({ host: '127.0.0.1', port: 0 }).on('connection', setupWSConnection)
+  await once(server, 'listening')
+  return {
+    open: async () => {
+      const [proxy, doc] = [await countingProxy((server.address() as AddressInfo).port), new Y.Doc()]
+      const provider = new WebsocketProvider(`ws://127.0.0.1:${proxy.port}`, name, doc, { WebSocketPolyfill: WebSocket, disableBc: true })
+      await new Promise<void>(resolve => provider.once('sync', resolve))
+      const close = async (): Promise<void> => {
+        provider.destroy()
+        doc.destroy()
+        proxy.close()
+      }
+      // It has no acknowledgements.
+      return { ...editing(Y, doc), saved: () => setImmediate(), bytes: proxy.bytes, close }
+    },
+    stop: async () => {
+      const { provider } = getPersistence()
+      // This waits for its writes, and compacts them.
+      const stored = await provider.getYDoc(name)
+      await provider.destroy()
+      server.close()
+      return Y.encodeStateAsUpdate(stored).length
+    }
+  }
+}
+
+function editing(Y: typeof ownYjs, doc: ownYjs.Doc): Pick<Device, 'doc' | 'has' | 'edit'> {
+  return {
+    doc,
+    has: stateVector => [...stateVector].every(([client, clock]) => Y.getState(doc.store, client) >= clock),
+    edit: update => Y.applyUpdate(doc, update)
+  }
+}
+
+function bytesOf(values: readonly Uint8Array[]): number {
+  return values.reduce((sum, { length }) => sum + length, 0)
+}
+
+/** The folder is kept for the next run. */
+function installRival(): string {
+  const dependencies = { yjs: '13.6.33', 'y-websocket': '3.1.0', '@y/websocket-server': '0.1.1', ws: '8.23.4' }
+  const folder = join(tmpdir(), `dynamesh-y-websocket-${Object.values(dependencies).join('-')}`)
+  if (existsSync(folder)) return folder
+  const draft = `${folder}.${process.pid}`
+  const index = ["* as Y from 'yjs'", "{ WebSocket, WebSocketServer } from 'ws'", "{ WebsocketProvider } from 'y-websocket'"]
+  mkdirSync(draft)
+  writeFileSync(join(draft, 'package.json'), JSON.stringify({ private: true, dependencies }))
+  writeFileSync(join(draft, 'index.mjs'), index.map(line => `export ${line}\n`).join(''))
+  execFileSync('npm', ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'], {
+    cwd: draft,
+    stdio: ['ignore', 2, 2]
+  })
+  renameSync(draft, folder)
+  return folder
+}
+
+async function countingProxy(to: number): Promise<{ readonly port: number; readonly bytes: () => number; readonly close: () => void }> {
+  const sockets: Socket[] = []
+  const server = createServer({ noDelay: true }, near => {
+    const far = connect({ port: to, host: '127.0.0.1', noDelay: true })
+    sockets.push(near)
+    near.pipe(far).pipe(near)
+    for (const socket of [near, far]) socket.on('error', () => undefined).on('close', () => [near, far].map(each => each.destroy()))
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  return {
+    port: (server.address() as AddressInfo).port,
+    bytes: () => sockets.reduce((sum, socket) => sum + socket.bytesRead + socket.bytesWritten, 0),
+    close: () => void server.close()
+  }
+}
