@@ -1,10 +1,10 @@
 /** A React app with one CodeMirror editor, as `docs/guides/shared-text.md` builds it. */
 import { EditorView } from '@codemirror/view'
-import { createElement, StrictMode, useEffect, useRef, useState } from 'react'
+import { createElement, useEffect, useRef, useState } from 'react'
 import { createRoot } from 'react-dom/client'
 import { yCollab } from 'y-codemirror.next'
 import { createPeer, type PeerOptions } from '../../../src/entry/browser-split.ts'
-import { useDoc } from '../../../src/entry/yjs-react.ts'
+import { useDoc } from '../../../src/bindings/yjs/use-doc.ts'
 
 const query = new URLSearchParams(location.search)
 const peer = await createPeer(JSON.parse(query.get('options') ?? '') as PeerOptions)
@@ -29,4 +29,4 @@ function Note() {
   )
 }
 
-createRoot(document.body.appendChild(document.createElement('div'))).render(createElement(StrictMode, null, createElement(Note)))
+createRoot(document.body.appendChild(document.createElement('div'))).render(createElement(Note))
