@@ -16,7 +16,8 @@ const app = await measure('a real app', sizedApp)
 await measure('every export', 'src/entry/browser-split.ts')
 await measure('dynamesh/unsplit', 'src/entry/browser.ts')
 const core = await measure('dynamesh/core', 'test/setup/sized-core.ts')
-for (const entry of ['react', 'yjs', 'level', 'simulation', 'conformance']) await measure(`dynamesh/${entry}`, `src/entry/${entry}.ts`)
+for (const entry of ['react', 'yjs', 'order', 'tanstack', 'http', 'level', 'simulation', 'conformance'])
+  await measure(`dynamesh/${entry}`, `src/entry/${entry}.ts`)
 console.log(
   '\nA real app imports createPeer, json and the data types. What it loads on demand is the engine, libp2p and its cryptography.\n'
 )

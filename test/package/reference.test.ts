@@ -7,7 +7,7 @@ import { errorCodes } from '../../src/core/errors.ts'
 import * as limits from '../../src/core/limits.ts'
 import { projectFolder, readText } from '../setup/project.ts'
 import { compile } from './reference/compile.ts'
-import { allMembersOf, exportsOf, meaningOf, type Module, nameOf, requiredTagOf } from './reference/declarations.ts'
+import { entries, allMembersOf, exportsOf, meaningOf, type Module, nameOf, requiredTagOf } from './reference/declarations.ts'
 import { referencePages, regenerated } from './reference/generated-parts.ts'
 
 test.each(referencePages)('%s says what the sources say', page => {
@@ -53,6 +53,9 @@ const surroundings = `
   declare const join: string, secret: string, typing: boolean, key: Uint8Array, error: unknown, form: { context: string; value: string }
   declare const options: CollectionOptions<number>, doc: never, z: { enum(values: string[]): undefined }
   declare const render: (value: unknown) => void, listener: () => void
+  import type { Place } from './entry/order.ts'
+  import { createCollection } from '@tanstack/db'
+  declare const cards: DataTypeCollection<{ place: Place }>, entries: { id: string; value: { place: Place } }[]
   declare function retry(): void
   declare function writeFile(path: string, text: string, options?: object): Promise<void>
   declare global { namespace JSX { interface IntrinsicElements { output: object } } }
@@ -62,7 +65,7 @@ test('the examples of the calls and data types compile', () => {
   const examples = referencePages.flatMap(page => [...readText(page).matchAll(/^```tsx\n([\s\S]*?)^```$/gm)].map(([, text = '']) => text))
   expect(examples.length).toBeGreaterThan(50)
   const imported = new Map<string, Module>()
-  for (const module of ['entry/browser-split', 'entry/nodejs', 'entry/react', 'entry/yjs'] as const)
+  for (const module of entries)
     for (const [name, { flags }] of exportsOf(module)) if ((flags & ts.SymbolFlags.Function) !== 0) imported.set(name, module)
   const text = [
     ...[...imported].map(([name, module]) => `import { ${name} } from './${module}.ts'`),

@@ -25,7 +25,8 @@ export function methodSections(type: string, receiver: string, which: 'own' | 'a
 
 /** The functions that these modules export, without the data types. A name that several modules export is described by the first. */
 export function functionSections(...modules: readonly Module[]): string {
-  return sections(functionsOf(modules).filter(call => !makesDataType(call)))
+  // The data types of the main entry have a page of their own.
+  return sections(functionsOf(modules).filter(call => !(modules.includes('entry/nodejs') && makesDataType(call))))
 }
 
 export function dataTypeSections(): string {

@@ -5,17 +5,20 @@ import { projectFolder } from '../../setup/project.ts'
 import { compile } from './compile.ts'
 import { oneLine, paragraphs } from './markdown.ts'
 
-/** The modules below `src/` whose exports the reference describes. */
-const modules = [
-  'entry/nodejs',
+export const entries = [
   'entry/browser-split',
+  'entry/nodejs',
   'entry/react',
   'entry/yjs',
-  'core/error-table',
-  'core/limits',
-  'core/members/ticket',
-  'store/input/secret'
+  'entry/yjs-react',
+  'entry/order',
+  'entry/tanstack',
+  'entry/http',
+  'entry/testing'
 ] as const
+
+/** The modules below `src/` whose exports the reference describes. */
+const modules = [...entries, 'core/error-table', 'core/limits', 'core/members/ticket', 'store/input/secret'] as const
 export type Module = (typeof modules)[number]
 
 const pathOf = (module: Module): string => join(projectFolder, 'src', `${module}.ts`)

@@ -15,7 +15,11 @@ export const referencePages: readonly string[] = projectFiles('docs/reference/*.
 const parts: Readonly<Record<string, (type: string, receiver: string) => string>> = {
   functions: () => functionSections('entry/nodejs', 'entry/browser-split'),
   hooks: () => functionSections('entry/react'),
-  yjs: () => functionSections('entry/yjs'),
+  yjs: () => functionSections('entry/yjs', 'entry/yjs-react'),
+  order: () => functionSections('entry/order'),
+  tanstack: () => functionSections('entry/tanstack'),
+  http: () => functionSections('entry/http'),
+  testing: () => functionSections('entry/testing'),
   'data-types': dataTypeSections,
   methods: (type, receiver) => methodSections(type, receiver, 'all'),
   'own-methods': (type, receiver) => methodSections(type, receiver, 'own'),
