@@ -213,10 +213,10 @@ export function expiring(expiresAtMs: number): Pick<Sibling, 'expiresAtMs'> | un
   return expiresAtMs > 0 ? { expiresAtMs } : undefined
 }
 
-/** When all values of a record have expired, if ever. Siblings expire together: readers merge them, and would see an edit undone. */
+/** When all shown values have expired, if ever. Siblings expire together: readers merge them, and would see an edit undone. */
 export function recordExpiryMs(record: StoredRecord | undefined): number | undefined {
   let lastMs: number | undefined
-  for (const { value, expiresAtMs } of record?.siblings ?? []) {
+  for (const { value, expiresAtMs } of maximalSiblings(record ?? emptyRecord)) {
     if (value === undefined) continue
     if (expiresAtMs === undefined) return undefined
     lastMs = Math.max(lastMs ?? 0, expiresAtMs)

@@ -53,9 +53,9 @@ export function keyOf({ list, id }: Place): string {
   return `${list}/${id}`
 }
 
-/** True for an edit that takes away all that it was made to. */
+/** True for an edit that takes away all that it was made to. A `create` does too, if another user's write of its id has overtaken it. */
 export function replaces({ kind }: Edit): boolean {
-  return kind === 'put' || kind === 'delete'
+  return kind !== 'update'
 }
 
 /** When a server first had the edit; `Infinity` if none ever had. */

@@ -74,7 +74,7 @@ export class ValueChecks {
   #incomplete(place: Place, value: Value, edits: readonly Edit[]): readonly string[] {
     if (edits.length === 0 || edits.length < value.marks.length || edits.some(edit => keyOf(edit) !== keyOf(place)))
       return [`nobody wrote ${JSON.stringify(value)}`]
-    const isReplaced = (edit: Edit): boolean => this.#scene.edits.replacersOf(edit).some(({ kind }) => kind === 'put')
+    const isReplaced = (edit: Edit): boolean => this.#scene.edits.replacersOf(edit).some(({ kind }) => kind !== 'delete')
     return edits
       .filter(({ kind }) => kind === 'update')
       .flatMap(edit => {

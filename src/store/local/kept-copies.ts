@@ -219,6 +219,13 @@ export class KeptCopies {
     this.#write(mapKey, { key, value: undefined })
   }
 
+  /** Removes a copy that `isSpare`, unless it changes meanwhile. */
+  async forgetIf(key: Uint8Array, isSpare: (copy: WholeRecord) => Promise<boolean>): Promise<void> {
+    const entry = this.#entries.get(toMapKey(key))
+    const copy = await this.find(key)
+    if (copy !== undefined && (await isSpare(copy)) && this.#entries.get(toMapKey(key)) === entry) this.forget(key)
+  }
+
   /** Wraps the storage for all other writers: when it is full, kept copies are evicted to make room. */
   makingRoom(): Storage {
     const storage = this.#storage

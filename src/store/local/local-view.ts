@@ -151,9 +151,8 @@ export class LocalView {
   confirm(key: Uint8Array, record: WholeRecord): Promise<void> | undefined {
     this.#overtake(key)
     for (const holder of this.holdersOf(key)) holder.acknowledged(key, record)
-    if (!this.#parts.protocol.holds(key)) return this.kept.add(key, record)
-    this.kept.forget(key)
-    return undefined
+    // The replica here gets the write from its coordinator.
+    return this.#parts.protocol.holds(key) ? undefined : this.kept.add(key, record)
   }
 
   /** Adds what too few owners have said. It is shown, so it must not be missing after a reload. */
@@ -171,7 +170,9 @@ export class LocalView {
 
   /** The replica has stored a change of the key. */
   replicaStored(key: Uint8Array): void {
-    if (this.kept.mayHave(key) && this.#parts.protocol.holds(key)) this.kept.forget(key)
+    // A replica that lags may get one write and still lack others, which only the kept copy has.
+    if (this.kept.mayHave(key) && this.#parts.protocol.holds(key))
+      void this.kept.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
     for (const holder of this.holdersOf(key)) holder.stored(key)
   }
 

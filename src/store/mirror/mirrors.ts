@@ -140,10 +140,7 @@ export class Mirrors {
     return mirror
   }
 
-  /**
-   * The mirrors in whose range a key lies, each with the name that it has there. Those of its list come first: a list gets all that the
-   * key's own watch reads, and may hear of a change before it.
-   */
+  /** The mirrors in whose range a key lies, each with the name that it has there. Those of its list come first: they hear of a change first. */
   #of(key: Uint8Array): readonly (readonly [Mirror, name: string])[] {
     if (this.#mirrors.size === 0) return []
     const [whole, list] = [toMapKey(key), partsOf(key)?.[0]]

@@ -13,9 +13,10 @@ import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import { isDeleted, nothingSeen, type WholeRecord } from '../../core/versions/record.ts'
 import { isRoomKey } from '../../core/room-key.ts'
 import type { Storage } from '../../ports/storage.ts'
-import type { PutOutcome } from '../../protocol/machine/effect.ts'
+import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
 import { hasServers } from '../engine/servers.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
+import type { Answer } from '../local/local-view.ts'
 import type { Overlay } from '../local/overlay.ts'
 import { Callers, type Caller } from './callers.ts'
 import { Entries } from './entries.ts'
@@ -34,6 +35,8 @@ export interface OutboxView {
   changed(key: Uint8Array): void
   /** The owners have acknowledged the write in this record. */
   confirm(key: Uint8Array, record: WholeRecord): unknown
+  /** The owners have answered a read of the outbox. */
+  told(key: Uint8Array, answer: Answer): unknown
 }
 
 /** How a write was made. */
@@ -416,6 +419,10 @@ export class Outbox implements Overlay, Dispatch {
     this.entries.move(entry, 'delivered')
     this.#changed(entry)
     trim(this.entries, this.isDevice, this.#forget)
+  }
+
+  read(key: Uint8Array, { record, isHere }: GetOutcome): void {
+    this.view?.told(key, { record, isHere, owed: undefined })
   }
 
   found(entry: Entry, record: WholeRecord): void {

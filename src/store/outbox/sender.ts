@@ -40,6 +40,8 @@ export interface Dispatch {
   postponed(entry: Entry, outcome: PutOutcome | undefined): void
   /** A durable peer has the entry. */
   delivered(entry: Entry): void
+  /** The owners have answered a read. The view must have that before an entry leaves it, or it would show what the entry had replaced. */
+  read(key: Uint8Array, outcome: GetOutcome): void
   /** A fresh read of the owners has the acknowledged entry. */
   found(entry: Entry, record: WholeRecord): void
   /** A fresh read of the owners lacks the acknowledged entry. */
@@ -243,6 +245,7 @@ export class Sender {
       if (isSafe || !this.#failures.has(name)) return isSafe
     }
     const read = mayRead ? await this.#read(key) : undefined
+    if (read?.status === 'ok' && !this.#isStopped) this.#outbox.read(key, read)
     if (!isUnchanged()) return true
     if (read !== undefined && read.status !== 'ok') return false
     this.#doubted.delete(entry)

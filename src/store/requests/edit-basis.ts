@@ -116,13 +116,18 @@ export class EditBasis {
       await connectivity.when(isDecided, signal)
     if (signal?.aborted === true) throw aborted(undefined, signal)
     // An edit that the calling tab has made already is on the screen, so it must reach the disk whatever the link does.
-    const isFresh = patience === 'never' || this.#view.isCurrent(key) || this.#outbox.isBeingEdited(key)
-    const answer = connectivity.isReaching && !isFresh ? await this.#ask(key, request) : undefined
+    const isSettled = patience === 'never' || this.#isFresh(key, request)
+    const answer = connectivity.isReaching && !isSettled ? await this.#ask(key, request) : undefined
     // A put needs no earlier value, so owners that are too busy for a read must not make it fail.
     if (answer !== undefined && (answer.status !== 'overloaded' || patience === 'always')) return answer
     const reading = await this.#local(key, request)
     // An owner whose own word is enough can tell that a key is absent, also offline.
     return reading.status === 'ok' || patience !== 'always' || connectivity.isOnline ? reading : this.#reads.read(key, request)
+  }
+
+  /** A feed leaves out which requests a value has superseded, and only those tell whether a retry has counted already. */
+  #isFresh(key: Uint8Array, { named }: CheckedRequestOptions): boolean {
+    return !named.includes('requestId') && (this.#view.isCurrent(key) || this.#outbox.isBeingEdited(key))
   }
 
   async #wasWritten(key: Uint8Array): Promise<boolean> {
@@ -134,7 +139,7 @@ export class EditBasis {
     const { connectivity } = this.#run
     const needless = Promise.withResolvers<undefined>()
     const unsubscribe = connectivity.onChange(() => (connectivity.isOffline ? needless.resolve(undefined) : undefined))
-    const endIfCurrent = (): void => (this.#view.isCurrent(key) ? needless.resolve(undefined) : undefined)
+    const endIfCurrent = (): void => (this.#isFresh(key, request) ? needless.resolve(undefined) : undefined)
     this.#view.onCurrent.add(endIfCurrent)
     try {
       return await Promise.race([this.#reads.read(key, request), needless.promise])

@@ -146,9 +146,11 @@ export class Updates {
    * Handles a retried update that was already applied, perhaps as part of a later value. That value is rewritten unchanged to reach the
    * quorum.
    */
-  #repeated(key: Uint8Array, { record }: Reading, request: CheckedRequestOptions, turn: Turn): Promise<PutResult> | undefined {
+  #repeated(key: Uint8Array, { record, confirmed }: Reading, request: CheckedRequestOptions, turn: Turn): Promise<PutResult> | undefined {
     if (request.requestId === undefined) return undefined
-    const earlier = earlierUpdate(record, request.requestId, this.#run.protocol.members)
+    const { members } = this.#run.protocol
+    // The view may have its record from a feed, which leaves out the superseded writes.
+    const earlier = earlierUpdate(record, request.requestId, members) ?? earlierUpdate(confirmed, request.requestId, members)
     if (earlier?.current === undefined) {
       const inDoubt = this.#inDoubt.get(nameOf(key, request.requestId))
       return inDoubt && this.#write(key, inDoubt, request, request.requestId, turn)

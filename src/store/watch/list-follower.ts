@@ -11,7 +11,7 @@ import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rangeRowsMax } from '../../core/limits.ts'
 import { itemKey } from '../../core/ring/two-part-key.ts'
-import { emptyRecord } from '../../core/versions/record.ts'
+import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import type { FeedPage, ListFeed } from '../feed/feed-page.ts'
 import { followList } from '../feed/list-feed.ts'
@@ -47,6 +47,8 @@ export interface FollowerParts {
   /** What some window lacks beyond the followed stretches. */
   readonly lack: () => Lack | undefined
   readonly isHeld: (name: string) => boolean
+  /** A page has brought this record. */
+  readonly paged: (key: Uint8Array, record: WholeRecord) => void
   /** What is current has changed. */
   readonly changed: () => void
 }
@@ -231,6 +233,7 @@ export class ListFollower implements Source {
       const confirmed = held.items.told(key, record, true)
       if (confirmed.siblings.length > 0 || view.kept.has(key))
         view.keep(key, confirmed, areInReplica[index] === true && hasAll(record, confirmed))
+      this.#parts.paged(key, record)
       if (page.isCurrent) view.overlay.confirmed(key, record)
     }
     if (endsReset) {

@@ -43,6 +43,10 @@ export class ListWatch implements Holder {
       wantsAll: () => this.#wantsAll(),
       lack: () => this.#lack('followed'),
       isHeld: name => this.#isHeld(name),
+      // The item's own watch may not ride on this feed yet. It must not lag behind, or an edit would show and take back what it lacks.
+      paged: (key, record) => {
+        for (const holder of peer.view.holdersOf(key)) if (holder !== this) holder.told(key, record)
+      },
       changed: () => {
         this.#review()
         for (const tell of peer.view.onCurrent) tell()

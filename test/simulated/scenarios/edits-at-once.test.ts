@@ -1,7 +1,7 @@
 /** What an edit is made to, and what a live value shows of it, on a device that is 300 ms of round trip away from its server. */
 import { expect, test, vi } from 'vitest'
 import { json, text, type Peer, type UpdateOptions } from '../../../src/entry/public.ts'
-import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
+import { ada, addTab, aRequest, clusterOf, cutOff } from '../../setup/cast.ts'
 import { guardedCluster } from './authority.ts'
 
 const notes = (peer: Peer) => peer.collection('notes', { of: text() })
@@ -144,7 +144,7 @@ test('an offline edit that is refused later leaves the screen, and is back when 
   expect(shown).toEqual(['one', 'one two', 'one', 'one two'])
 })
 
-test('an edit is made to the list, where the live value of its entry has yet to hear of a change', async () => {
+test('the live value of an entry does not lag behind its list, so an edit is made to what both show', async () => {
   const { cluster, tab, screen } = await farDevice()
   const peer = await cluster.ask(tab, async each => each)
   const entry = notes(peer).liveEntry('a')
@@ -156,8 +156,20 @@ test('an edit is made to the list, where the live value of its entry has yet to 
   await cluster.run(200)
   const shown = await screen()
   expect(await cluster.runUntil(() => shown.includes('one two'))).toBe(true)
-  expect(entry.snapshot()).toMatchObject({ value: 'one', from: 'owners' })
+  expect(entry.snapshot()).toMatchObject({ value: 'one two', from: 'owners' })
   const updated = notes(peer).update('a', note => `${note} three`)
   expect(shown.at(-1)).toBe('one two three')
   await cluster.ask(tab, () => updated)
+})
+
+test('a retried update counts once on a device whose list is current, after another edit has followed its first attempt', async () => {
+  const { cluster, tab, screen } = await farDevice()
+  const retried = (peer: Peer) => notes(peer).update('a', note => `${note} two`, { requestId: aRequest(1) })
+  await cluster.ask(ada, retried)
+  await cluster.ask(ada, peer => notes(peer).update('a', note => `${note} three`))
+  const shown = await screen()
+  await cluster.run(3000)
+  await cluster.ask(tab, retried)
+  await cluster.run(3000)
+  expect(shown.filter(note => note !== 'one')).toEqual(['one two three'])
 })

@@ -417,3 +417,23 @@ test.each(['get', 'entries'])('what too few owners have told a %s is still known
   await cluster.restart(device)
   expect(await read()).toEqual(['newer', 'kept'])
 })
+
+test('a device keeps what it has read of a key that it owns, until its own replica has all of it', async () => {
+  const cluster = await clusterOf(1)
+  const device = await addTab(cluster, 1)
+  const texts = async (): Promise<unknown> => (await cluster.ask(device, peer => peer.get('note'))).texts.toSorted()
+  const isRepair = (type: string): boolean => /^(handoff|compare)/.test(type)
+  cluster.withholds = ({ to, message: { type } }) => isRepair(type) || (to === device && type === 'replicate')
+  await cluster.ask(ada, peer => peer.put('note', null, 'missed', { w: 1 }))
+  expect(await texts()).toEqual(['missed'])
+  cluster.withholds = ({ message }) => isRepair(message.type)
+  await cluster.ask(ada, peer => peer.put('note', null, 'received'))
+  expect(cluster.copyValues(device, 'note')).toEqual(['received'])
+  await cutOff(cluster, device)
+  expect(await texts()).toEqual(['missed', 'received'])
+  cluster.withholds = () => false
+  cluster.heal()
+  await cluster.settle()
+  await cluster.run(1000)
+  expect(cluster.peer(device).storage.rows(prefixes.kept)).toEqual([])
+})

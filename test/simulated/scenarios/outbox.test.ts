@@ -419,3 +419,17 @@ test('a repeated write is sent again if its only server has lost it before the d
   await cluster.run(90_000)
   expect([cluster.copyValues(ada, 'u:k'), await texts(cluster, device, 'u:k')]).toEqual([['mine'], ['mine']])
 })
+
+test('the value that a repeated write had replaced does not come back when that write turns out to be deleted', async () => {
+  const scene = await (kinds['a client'] as () => Promise<Scene>)()
+  const { cluster, device } = scene
+  const { context } = await cluster.ask(device, peer => peer.put('u:k', null, 'old'))
+  cluster.withholds = ({ message }) => message.type === 'put-result'
+  await cluster.ask(device, peer => peer.put('u:k', context, 'new'))
+  await cluster.ask(ada, peer => peer.delete('u:k', null, { force: true }))
+  cluster.withholds = () => false
+  await deliver(scene)
+  await cluster.run(5000)
+  await cutOff(cluster, device)
+  expect(await texts(cluster, device, 'u:k')).toEqual([])
+})

@@ -14,6 +14,7 @@ import {
   maximalSiblings,
   mergeRecords,
   putSibling,
+  recordExpiryMs,
   writeOf
 } from '../../../src/core/versions/record.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
@@ -300,6 +301,22 @@ describe('the record hash', () => {
     expect(recordHash(record)).toMatch(/^[0-9a-f]{16}$/)
     expect(recordHash(other)).toBe(recordHash(record))
   })
+})
+
+test('a record expires with its shown values, whatever the second dot of a superseded write says', () => {
+  const write = (number: number) => ({
+    dot: { actor: `${number}`.repeat(24) as Actor, counter: 1 },
+    wallTime: 1,
+    clusterMs: 0,
+    value: { length: 1 }
+  })
+  const [first, second] = [1, 2].map(number => putSibling(emptyRecord, emptyContext, { ...write(number), request: requestId(1) })) as [
+    StoredRecord,
+    StoredRecord
+  ]
+  const later = putSibling(first, first.context, { ...write(3), request: requestId(2), expiresAtMs: 5000 })
+  const merged = mergeRecords(later, second)
+  expect([merged.siblings.length, recordExpiryMs(merged)]).toEqual([2, 5000])
 })
 
 function recordOf(key: ReplicatedKey, replica: number): StoredRecord {
