@@ -54,11 +54,11 @@ const surroundings = `
   declare const options: CollectionOptions<number>, doc: never, z: { enum(values: string[]): undefined }
   declare const render: (value: unknown) => void, listener: () => void
   import type { Place } from './entry/order.ts'
-  import { createCollection } from '@tanstack/db'
+  declare function createCollection(options: object): unknown
   declare const cards: DataTypeCollection<{ place: Place }>, entries: { id: string; value: { place: Place } }[]
   declare function retry(): void
   declare function writeFile(path: string, text: string, options?: object): Promise<void>
-  declare global { namespace JSX { interface IntrinsicElements { output: object } } }
+  declare global { namespace JSX { interface IntrinsicElements { output: object; main: object } } }
 `
 
 test('the examples of the calls and data types compile', () => {
