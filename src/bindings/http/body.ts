@@ -5,9 +5,6 @@ import { valueBytesMax } from '../../core/limits.ts'
 import { textOf } from '../../store/runtime/text.ts'
 import { Refusal } from './failures.ts'
 
-/** A client that sends a byte at a time must not cost an object for each. */
-const loosePartsMax = 1024
-
 export async function readBody(request: Request, timeoutMs: number): Promise<Uint8Array> {
   if ((request.headers.get('content-encoding') ?? 'identity') !== 'identity')
     throw new Refusal(415, 'ERR_USAGE', 'A body is stored as it is sent. Send it without Content-Encoding.')
@@ -40,12 +37,14 @@ async function readAll(reader: ReadableStreamDefaultReader<Uint8Array>, timeoutM
     isLate = true
     giveUp()
   }, timeoutMs)
-  let [parts, bytes]: [Uint8Array[], number] = [[], 0]
+  // The parts are not kept, because a client that sends a byte at a time would cost an object for each.
+  let [buffer, bytes]: [Uint8Array, number] = [new Uint8Array(), 0]
   try {
     for (let part = await reader.read(); !part.done; part = await reader.read()) {
       bytes += part.value.length
       if (bytes > valueBytesMax) throw tooLarge()
-      if (parts.push(part.value) === loosePartsMax) parts = [concatBytes(...parts)]
+      if (bytes > buffer.length) buffer = concatBytes(buffer, new Uint8Array(bytes))
+      buffer.set(part.value, bytes - part.value.length)
     }
   } catch (error) {
     giveUp()
@@ -54,7 +53,7 @@ async function readAll(reader: ReadableStreamDefaultReader<Uint8Array>, timeoutM
     clearTimeout(timer)
   }
   if (isLate) throw new Refusal(408, 'ERR_ABORTED', `The body did not arrive within ${timeoutMs} ms. Nothing was written.`)
-  return concatBytes(...parts)
+  return buffer.subarray(0, bytes)
 }
 
 function tooLarge(): StoreError {

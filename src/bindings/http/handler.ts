@@ -93,7 +93,7 @@ class Exchange {
         charge(0, body.length + (segments['key'] ?? segments['item'] ?? segments['id'] ?? '').length)
         return body
       },
-      adding: (key, write) => room.adding(login.grants, key, write),
+      adding: (key, write) => room.adding(login.grants, key, () => charge(1, 0), write),
       failure: error => this.#failure(error)
     })
   }

@@ -19,13 +19,13 @@ export class ListRoom {
     this.#peer = peer
   }
 
-  /** Makes a write that may add `key` to its list. Throws `ERR_LIST_FULL`. */
-  async adding<Result>(grants: readonly Grant[], key: Uint8Array, write: () => Promise<Result>): Promise<Result> {
+  /** Makes a write that may add `key` to its list. It calls `onRead` for each step of the count. Throws `ERR_LIST_FULL`. */
+  async adding<Result>(grants: readonly Grant[], key: Uint8Array, onRead: () => void, write: () => Promise<Result>): Promise<Result> {
     const [itemsMax, list] = [itemsMaxOf(grants, key), partsOf(key)?.[0]]
     if (itemsMax === undefined || list === undefined || (await this.#exists(key))) return write()
     return this.#inTurn(toMapKey(list), async () => {
       // A write that had its turn meanwhile may have added this very item.
-      if (!(await this.#hasAtLeast(list, itemsMax)) || (await this.#exists(key))) return write()
+      if (!(await this.#hasAtLeast(list, itemsMax, onRead)) || (await this.#exists(key))) return write()
       throw new StoreError('ERR_LIST_FULL', `The list has as many items as this login allows (${itemsMax}). Delete one first.`)
     })
   }
@@ -34,9 +34,10 @@ export class ListRoom {
     return (await this.#peer.get(key)).values.length > 0
   }
 
-  async #hasAtLeast(list: Uint8Array, items: number): Promise<boolean> {
+  async #hasAtLeast(list: Uint8Array, items: number, onRead: () => void): Promise<boolean> {
     let [missing, from]: [number, Uint8Array | undefined] = [items, undefined]
     do {
+      onRead()
       const { entries, next, isWhole } = await this.#peer.range(list, { from, limit: Math.min(missing, stepItems) })
       if (!isWhole) throw new StoreError('ERR_NOT_KNOWN_YET', 'The items of this list cannot be counted while its owners are away.')
       missing -= entries.length

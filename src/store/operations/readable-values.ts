@@ -62,7 +62,7 @@ function valueIn(node: DotNode): Json {
 
 /** Throws for a value that could not be shown as JSON again: one that is nested too deeply, or has a number that is too large. */
 function checked(value: Json): Json {
-  json<Json>().encode(value)
+  json().encode(value)
   return value
 }
 
