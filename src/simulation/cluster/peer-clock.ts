@@ -42,6 +42,13 @@ export class PeerClock implements Omit<Clock, 'schedule'> {
     this.wallSkewMs += forMs
   }
 
+  /** Ends a sleep before its time. */
+  wake(): void {
+    const leftMs = Math.max(this.#trueMs - this.#time.nowMs, 0)
+    this.#trueMs -= leftMs
+    this.wallSkewMs -= leftMs
+  }
+
   wallMs(): number {
     return Math.floor(EPOCH_MS + this.monotonicMs() + this.wallSkewMs)
   }

@@ -123,6 +123,7 @@ function restore(fault: FaultScene, device: Device, scene: Scene): string {
   const putBack = (): void => {
     if (device.host.isRunning) return
     device.host.storage.restore(backup)
+    device.onRestore?.(savedAtMs)
     scene.note(device.name, () => 'is restored from its backup')
     if (device.outage === undefined && fault.random.below(2) === 0) cut(fault, device, 'offline', drawDuration(fault))
     for (const screen of device.screens) screen.forget(0)

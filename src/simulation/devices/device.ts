@@ -38,6 +38,8 @@ export class Device {
   readonly screens: readonly Screen[]
   /** Called with each page, before it opens its screens. */
   readonly onOpen: ((page: Page) => void)[] = []
+  /** Called when its data is put back, with the time of the backup. */
+  onRestore: ((savedAtMs: number) => void) | undefined
   /** Called once, when the user has begun the next edit. */
   onNextEdit: (() => void) | undefined
   /** Takes effect at the next start. */
@@ -165,6 +167,8 @@ export class Device {
     const { page, name } = this
     if (page === undefined) return
     const scene = this.#scene
+    // The next page must not run on a clock that still sleeps.
+    this.host.clock.wake()
     page.isAlive = false
     this.page = undefined
     for (const screen of this.screens) {

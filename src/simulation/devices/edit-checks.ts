@@ -118,6 +118,6 @@ export class EditChecks {
 }
 
 /** True for an edit that may still be waiting for the owners' state of its entry. */
-function isWaiting({ fate, storedAtMs }: Edit): boolean {
-  return fate === 'under way' && storedAtMs === Infinity
+function isWaiting({ fate, storedAtMs, isBeingRepeated }: Edit): boolean {
+  return isBeingRepeated || (fate === 'under way' && storedAtMs === Infinity)
 }

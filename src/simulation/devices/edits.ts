@@ -28,6 +28,8 @@ export interface Edit extends Place {
   /** In virtual time. */
   expiresAtMs: number
   fate: Fate
+  /** True while a later page repeats its call. */
+  isBeingRepeated: boolean
   /** When its device first had it on the disk. */
   storedAtMs: number
   /** When its device was first told that a server has it. */
@@ -97,6 +99,7 @@ export class Edits {
       madeAtMs: Infinity,
       expiresAtMs: Infinity,
       fate: 'under way',
+      isBeingRepeated: false,
       storedAtMs: Infinity,
       confirmedAtMs: Infinity,
       wasWithdrawn: false,

@@ -32,6 +32,10 @@ export class User {
     this.#random = random
     this.status = new SyncStatus(scene, checks, device, random.fork('refusals'))
     device.onOpen.push(page => this.#repeatNoted(page))
+    // The app's notes are on the same disk.
+    device.onRestore = savedAtMs => {
+      for (const edit of this.#noted.keys()) if (edit.calledAtMs > savedAtMs) this.#forget(edit)
+    }
   }
 
   /** Makes up to `editsMax` edits of one entry without waiting for any of them, as one who types. */
@@ -117,7 +121,7 @@ export class User {
       if (edit.kind !== 'update') edit.madeAtMs = scene.nowMs
       if (!page.isAlive) return
       const isRepeated = edit.fate !== 'under way'
-      this.#noted.delete(edit)
+      this.#forget(edit)
       // The failure of a repeated call says nothing about the first one, and an edit may be listed as refused before its call ends.
       if (!isRepeated || (fate === 'accepted' && edit.fate !== 'refused')) edit.fate = fate
       scene.count(`${edit.kind} ${outcome}`)
@@ -139,8 +143,14 @@ export class User {
 
   #repeatNoted(page: Page): void {
     for (const [edit, call] of this.#noted) {
-      if (this.#scene.nowMs - edit.calledAtMs < repeatsWithinMs && edit.fate !== 'refused') this.#call(page, edit, call, false)
-      else this.#noted.delete(edit)
+      edit.isBeingRepeated = this.#scene.nowMs - edit.calledAtMs < repeatsWithinMs && edit.fate !== 'refused'
+      if (edit.isBeingRepeated) this.#call(page, edit, call, false)
+      else this.#forget(edit)
     }
+  }
+
+  #forget(edit: Edit): void {
+    this.#noted.delete(edit)
+    edit.isBeingRepeated = false
   }
 }

@@ -83,14 +83,8 @@ export class LocalView {
     })
   }
 
-  /** Resolves when the kept copies and the own writes of earlier runs are known. */
-  async load(): Promise<void> {
-    await Promise.all([this.kept.load(), this.overlay.load()])
-  }
-
   /** What is known of a key, without the network. `undefined` if that is nothing. */
   async find(key: Uint8Array): Promise<Found | undefined> {
-    await this.overlay.load()
     const stored = this.#held(key) === undefined ? await this.#fromDisk(key) : undefined
     const confirmed = this.#held(key) ?? stored ?? (this.overlay.has(key) || this.#wasListed(key) ? emptyRecord : undefined)
     return confirmed && { record: this.stored.shown(key, confirmed), confirmed, isCurrent: this.isCurrent(key) }
@@ -109,7 +103,7 @@ export class LocalView {
 
   /** What is known of a range, without the network. `undefined` if that is nothing. */
   async range(range: CheckedRange, more: Omit<RangeParts, 'spans'>): Promise<StoredRange | undefined> {
-    await this.load()
+    await this.kept.load()
     const found = await this.stored.range(range, { ...more, spans: this.kept.spans(range.list) })
     // The spans are looked at again, because the scan may have met a damaged row.
     return found && { ...found, isWhole: this.holdsList(range.list) || (found.isWhole && this.kept.spans(range.list).length > 0) }
@@ -117,7 +111,7 @@ export class LocalView {
 
   /** The items of a range that this device has shown or written, by name. Owners may no longer have them, or not yet. */
   async keysIn(range: CheckedRange): Promise<ReadonlyMap<string, Uint8Array>> {
-    await this.load()
+    await this.kept.load()
     const span = spanOf(range)
     const keys = new Map<string, Uint8Array>()
     for (const [name, key] of this.kept.items(range.list)) if (isIn(span, name)) keys.set(name, key)

@@ -10,8 +10,6 @@ export interface OwnWrites {
 }
 
 export interface Overlay extends OwnWrites {
-  /** Resolves when the writes of earlier runs are known. */
-  load(): Promise<void>
   /** The owners have told this record, or with an empty one that the key is absent. The confirmed state has it already. */
   confirmed(key: Uint8Array, record: WholeRecord): void
 }

@@ -111,10 +111,6 @@ export class Outbox implements Overlay, Dispatch {
 
   // The overlay of the local view.
 
-  async load(): Promise<void> {
-    // A run begins only when `open` has ended.
-  }
-
   onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
     return this.entries.onTop(key, confirmed)
   }

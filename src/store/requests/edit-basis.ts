@@ -41,6 +41,7 @@ export class EditBasis {
   /** By key: the writes that hurry it, and the function that ends the wait of the edit whose turn it is. */
   readonly #hurrying = new Counts<string>()
   readonly #waits = new Map<string, () => void>()
+  #isEnding = false
 
   constructor(run: Run, reads: Reads, view: LocalView, outbox: Outbox) {
     this.#run = run
@@ -68,8 +69,14 @@ export class EditBasis {
     }
   }
 
+  /** The run is about to end, so no edit waits any more. */
+  hurryAll(): void {
+    this.#isEnding = true
+    for (const end of this.#waits.values()) end()
+  }
+
   isHurried(key: Uint8Array): boolean {
-    return this.#hurrying.size > 0 && this.#hurrying.has(toMapKey(key))
+    return this.#isEnding || (this.#hurrying.size > 0 && this.#hurrying.has(toMapKey(key)))
   }
 
   /**

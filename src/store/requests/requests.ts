@@ -126,6 +126,10 @@ export class Requests {
     return this.#hurrying(key, 0, { signal: undefined, timeoutMs: undefined }, async () => undefined)
   }
 
+  hurryAll(): void {
+    this.#basis.hurryAll()
+  }
+
   /** Counts a call that reads and then writes, and tells the sync state of it. */
   async #editing<Result>(
     key: Uint8Array,

@@ -247,7 +247,13 @@ export class Lifecycle {
     this.#departure?.close()
     for (const changed of [...this.#started.watchers.values()].flatMap(set => [...set])) changed()
     this.#endPause()
-    if (await this.#returning) await this.#end(new StoreError('ERR_CLOSED', 'The peer was stopped before the request was answered.'))
+    // Edits that still wait for the owners then are stored as offline edits, while there is time for that.
+    const cancel = this.run.clock.schedule(drainTimeoutMs / 2, () => this.#requests.hurryAll())
+    try {
+      if (await this.#returning) await this.#end(new StoreError('ERR_CLOSED', 'The peer was stopped before the request was answered.'))
+    } finally {
+      cancel()
+    }
     this.#origin.ended()
   }
 

@@ -55,7 +55,7 @@ export class HeldList {
     const { view } = this.#peer
     let read = span
     try {
-      await view.load()
+      await view.kept.load()
       let left = count
       for await (const item of view.stored.items({ ...boundsOf(this.list, span), reverse })) {
         if (signal.aborted) return

@@ -106,7 +106,6 @@ export class KeyWatch implements Holder {
 
   async reopened(): Promise<void> {
     this.#notices.tell()
-    await this.#parts.peer.view.load()
     this.#items.refresh(this.#parts.key)
   }
 
@@ -150,7 +149,6 @@ export class KeyWatch implements Holder {
 
   async #load(): Promise<void> {
     const { peer, key } = this.#parts
-    await peer.view.overlay.load()
     const stored = await peer.view.stored.confirmed(key)
     if (stored === undefined) this.#items.refresh(key)
     else this.#items.load(stored)

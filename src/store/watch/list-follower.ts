@@ -142,7 +142,7 @@ export class ListFollower implements Source {
 
   async #run(): Promise<void> {
     const { peer, held, signal, loaded, wantsAll } = this.#parts
-    await peer.view.load()
+    await peer.view.kept.load()
     if (peer.view.kept.cursor(held.list) !== undefined && peer.view.kept.items(held.list).size <= smallListMax) await this.#takeWhole()
     while (!signal.aborted) {
       this.#news.forget()

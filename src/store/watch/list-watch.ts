@@ -99,7 +99,6 @@ export class ListWatch implements Holder {
   /** The peer runs on a storage that was lost and opened again. */
   async reopened(): Promise<void> {
     this.#follower.beginAgain()
-    await this.#peer.view.load()
     await inSlices(this.#peer.run.clock, this.#refreshAll(), this.#signal)
   }
 

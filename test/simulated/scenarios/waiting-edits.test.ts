@@ -48,6 +48,19 @@ describe.each(['does not answer', 'is still being dialled'])('while the server %
     expect(await crashAfter(calls)).toBe(109)
   })
 
+  test('a peer that is stopped stores the edits that wait', async () => {
+    const { cluster, device } = await begin()
+    const peer = await cluster.ask(device, async each => each)
+    const added = add(peer, 'n', 1)
+    await cluster.stop(device)
+    await added
+    cluster.withholds = () => false
+    cluster.heal()
+    await cluster.restart(device)
+    await cluster.run(20_000)
+    expect((await cluster.ask(ada, each => counts(each).get('n'))).value).toBe(11)
+  })
+
   test('a put that has hurried an update still replaces what the server has', async () => {
     const { cluster, device } = await begin()
     cluster.time.after(300, () => {
