@@ -50,6 +50,8 @@ export class AlreadyStored extends Error {
 
 /** Edits of an entry that follow each other within this time are one run, as when somebody types. */
 const runPauseMs = 5000
+/** An expiry that is further away than this comes after the end of its call. */
+const callMsMax = 3_600_000
 /** Entries whose runs are remembered. */
 const runsMax = 64
 
@@ -82,7 +84,7 @@ export class Editor {
       // A new expiry, or a `w` of its own, is a reason to write.
       if (same && base.every(isAtOwners) && request.expiresAtMs === undefined && !request.named.includes('w')) throw new AlreadyStored(same)
       const own = { ...this.#sibling(bytes, base), expiresAt: (request.expiresAtMs ?? keptExpiryMs(base)) || undefined }
-      edit.leadsTo([own], true)
+      edit.leadsTo(this.#leftMs(request) > 0 ? [own] : [], true)
       return { base, own }
     }
     const shown = this.#shown(edit, request)
@@ -117,7 +119,7 @@ export class Editor {
     // An edit that is made already gains nothing by waiting for a connection, and a reload meanwhile would lose it.
     const patience = made !== undefined ? 'never' : change.isPut ? 'if-known' : 'always'
     const call = (): Promise<PutResult> => this.#link.call('update', { signal: request.signal, back }, edit.key, patience, request)
-    return this.#edits.during(edit, () => this.#clearings.inTurn(edit.key, call))
+    return this.#during(edit, request, () => this.#clearings.inTurn(edit.key, call))
   }
 
   /** Checks or encodes the value of a write. If that fails, the sync state tells. */
@@ -139,12 +141,30 @@ export class Editor {
   /** Makes a call whose value does not depend on what is stored, and shows what it is expected to leave. */
   async showing<Result>(key: Key, { staying, value }: Expected, options: unknown, call: () => Promise<Result>): Promise<Result> {
     const edit = new Edit(keyBytes(key))
-    const shown = this.#shown(edit, this.#request(value === undefined ? 'delete' : 'put', options))
+    const request = this.#request(value === undefined ? 'delete' : 'put', options)
+    const shown = this.#shown(edit, request)
     // The running peer may not know an entry that shows no value. Its delete then fails, so no later edit is made to the result.
     const isSure = value !== undefined || (shown !== undefined && hasValue(shown))
     if (shown !== undefined)
       edit.leadsTo([...staying(shown.siblings), ...(value === undefined ? [] : [this.#sibling(value, shown.siblings)])], isSure)
-    return this.#edits.during(edit, call)
+    return this.#during(edit, request, call)
+  }
+
+  /** Shows an edit during its call, but not beyond the expiry that the call names. */
+  #during<Result>(edit: Edit, request: CheckedRequestOptions, call: () => Promise<Result>): Promise<Result> {
+    const writing = this.#edits.during(edit, call)
+    const leftMs = this.#leftMs(request)
+    if (leftMs > callMsMax) return writing
+    const cancel = this.#link.clock.schedule(Math.max(leftMs, 0), () => {
+      if (edit.item !== undefined) edit.leadsTo([], edit.isMade)
+      this.#edits.show(edit)
+    })
+    writing.then(cancel, cancel)
+    return writing
+  }
+
+  #leftMs({ expiresAtMs }: CheckedRequestOptions): number {
+    return (expiresAtMs || Infinity) - this.#link.clock.wallMs()
   }
 
   #request(kind: keyof typeof requestOptions, options: unknown): CheckedRequestOptions {

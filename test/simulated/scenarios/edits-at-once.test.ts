@@ -69,6 +69,19 @@ test('just after a start an update is made to what the owners have, although a k
   expect(shown.at(-1)).toBe('one two three')
 })
 
+test('a put that still waits for the owners leaves the screen when it expires', async () => {
+  const { cluster, tab, screen } = await farDevice()
+  const shown = await screen()
+  await cluster.run(3000)
+  const peer = await cluster.ask(tab, async each => each)
+  const put = notes(peer).put('a', 'brief', { expiresAt: Math.ceil(cluster.peer(tab).clock.wallMs()) + 50, r: 1 })
+  await cluster.run(60)
+  expect(shown).toEqual(['one', 'brief', ''])
+  await cluster.ask(tab, () => put)
+  await cluster.run(5000)
+  expect(shown).toEqual(['one', 'brief', ''])
+})
+
 test('offline an update is made to the kept copy within its call', async () => {
   const { cluster, tab, screen } = await farDevice(1)
   const shown = await screen()
