@@ -15,7 +15,7 @@ import { validated } from './data-types/schema.ts'
 import type { Writer } from './data-types/actors.ts'
 import { json } from './json-codec.ts'
 import { lastWritten } from './last-write-wins.ts'
-import { textOf } from '../runtime/text.ts'
+import { ownBytes, textOf } from '../runtime/text.ts'
 import type { Peer } from '../api/peer.ts'
 import type { Random } from '../../ports/random.ts'
 
@@ -127,11 +127,11 @@ export function codecFormat<Value>(options: CodecCollectionOptions<Value>): Form
     })
   return {
     read,
-    write: (_siblings, value) => codec.encode(validated(schema, value, 'ERR_VALUE_TYPE')),
+    write: (_siblings, value) => ownBytes(codec.encode(validated(schema, value, 'ERR_VALUE_TYPE'))),
     merge: siblings => {
       const { value, error } = read(siblings)
       if (error !== undefined) throw error
-      return value === undefined ? undefined : codec.encode(value)
+      return value === undefined ? undefined : ownBytes(codec.encode(value))
     }
   }
 }

@@ -6,7 +6,12 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 /** UTF-8 bytes of a well-formed text. */
 export function utf8(text: string): Uint8Array {
   // The platform allocates outside the heap, which costs more than to encode a key.
-  return text.length <= 64 ? encodeUtf8(text) : encoder.encode(text)
+  return text.length <= 64 ? encodeUtf8(text) : ownBytes(encoder.encode(text))
+}
+
+/** jsdom replaces the global `Uint8Array`, but `TextEncoder` goes on making the other kind. A record would not take that for a value. */
+export function ownBytes(bytes: Uint8Array): Uint8Array {
+  return bytes instanceof Uint8Array || !ArrayBuffer.isView(bytes) ? bytes : new Uint8Array(bytes)
 }
 
 /** Text of valid UTF-8, or `undefined`. */
