@@ -1,5 +1,5 @@
 /**
- * A network within one process: for tests, examples and trying things out.
+ * A network within one process, for `dynamesh/testing`.
  *
  * It keeps the port's contract, with real asynchrony: nothing is delivered within the call that sends it, hellos are exchanged and checked,
  * queues are bounded, `cut` stops all traffic. It never loses, duplicates or reorders a message of a connection; the simulation does.

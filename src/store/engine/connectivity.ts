@@ -59,6 +59,7 @@ export class Connectivity {
   /** {@link isReaching}, until the members or the connections change. */
   #isReaching: boolean | undefined
   #cancelLook: (() => void) | undefined
+  #isCut = false
   #isStopped = false
 
   /** `added` has the addresses that `join()` gave to earlier runs of this peer. */
@@ -70,7 +71,7 @@ export class Connectivity {
 
   get state(): ConnectivityState {
     if (this.isOnline) return 'online'
-    if (this.#parts.clock.monotonicMs() < this.#patientUntilMs) return 'connecting'
+    if (!this.#isCut && this.#parts.clock.monotonicMs() < this.#patientUntilMs) return 'connecting'
     return this.#refusal === undefined ? 'offline' : 'refused'
   }
 
@@ -99,7 +100,7 @@ export class Connectivity {
   get isOffline(): boolean {
     if (this.isReaching) return false
     const { clock, network, ringPeer } = this.#parts
-    if (network.obstacle?.(ringPeer.self)?.reason === 'offline') return true
+    if (this.#isCut || network.obstacle?.(ringPeer.self)?.reason === 'offline') return true
     const isDialling = clock.monotonicMs() < this.#diallingUntilMs && this.#refusal === undefined && this.#hasHope()
     return !isDialling && this.state !== 'connecting'
   }
@@ -137,6 +138,13 @@ export class Connectivity {
   /** The network has started. The time for a first connection counts from now. */
   dialling(): void {
     this.#bePatient()
+    this.redialling()
+  }
+
+  /** The app has cut the network, or restored it. While it is cut, no connection is on its way, so nothing waits for one. */
+  cut(isCut: boolean): void {
+    this.#isCut = isCut
+    if (isCut) for (const go of this.#waiting) go()
     this.redialling()
   }
 

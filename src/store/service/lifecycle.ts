@@ -136,9 +136,13 @@ export class Lifecycle {
     this.mustRun()
     if (isCut === this.#isCut) return
     this.#isCut = isCut
-    this.run.network.cut(isCut)
-    this.run.connectivity.redialling()
+    this.#tellCut()
     this.run.events.emit('network:cut', { cut: isCut })
+  }
+
+  #tellCut(): void {
+    this.run.network.cut(this.#isCut)
+    this.run.connectivity.cut(this.#isCut)
   }
 
   async leave(signal: AbortSignal | undefined): Promise<void> {
@@ -228,7 +232,7 @@ export class Lifecycle {
         this.#started = { ...started, startedEmpty: started.startedEmpty ?? this.#started.startedEmpty }
         this.#requests = this.#begin(this.#started)
         this.persistence.reopened()
-        if (this.#isCut) this.run.network.cut(true)
+        if (this.#isCut) this.#tellCut()
         if (this.#phase === 'storage-lost') this.#phase = 'running'
         events.emit('storage:reopened', { replicaId: this.run.protocol.replicaId })
         return true
