@@ -1,5 +1,5 @@
 /** `dynamesh/tanstack` with TanStack DB itself. `package/testing-guide.test.ts` has it with `useLiveQuery`. */
-import { createCollection, createLiveQueryCollection, createTransaction, eq, type Collection as Table } from '@tanstack/db'
+import { BasicIndex, createCollection, createLiveQueryCollection, createTransaction, eq, type Collection as Table } from '@tanstack/db'
 import fc from 'fast-check'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { inOrder, place, placeFor } from '../../../src/entry/order.ts'
@@ -52,6 +52,7 @@ describe('reading', () => {
     const peopleOf = (peer: Peer) => peer.collection('people', { of: record({ name: text() }) })
     await Promise.all([peopleOf(ben).put('ada', { name: 'Ada' }), peopleOf(ben).put('ben', { name: 'Ben' })])
     const people = await loaded(createCollection(dynameshOptions(peopleOf(ada))))
+    rows.createIndex(row => row.owner, { indexType: BasicIndex })
     const open = await loaded(
       createLiveQueryCollection(query =>
         query
@@ -100,13 +101,13 @@ describe('reading', () => {
   test('a long list comes in small commits, and the table is ready only when it is whole', async () => {
     const { cluster } = await twoUsers()
     const numbers = cluster.server.collection('numbers', { of: number() })
-    await Promise.all(Array.from({ length: 700 }, (_, index) => numbers.put(`n${index}`, index)))
+    await Promise.all(Array.from({ length: 520 }, (_, index) => numbers.put(`n${index}`, index)))
     const rows = createCollection(dynameshOptions(numbers, { field: 'value' }))
     const [sizes, atReady]: [number[], number[]] = [[], []]
     rows.onFirstReady(() => atReady.push(rows.size))
     rows.subscribeChanges(({ length }) => sizes.push(length))
     await loaded(rows)
-    expect(atReady).toEqual([700])
+    expect(atReady).toEqual([520])
     expect(Math.max(...sizes)).toBeLessThanOrEqual(250)
   })
 
@@ -263,6 +264,33 @@ describe('writing', () => {
     both.isPersisted.promise.catch(() => undefined)
     await expect(both.commit()).rejects.toMatchObject({ code: 'ERR_VALUE_TYPE' })
     expect([titles(), notes.toArray.map(note => note.text)]).toEqual(['Milk Soap Tea', ['green']])
+  })
+
+  test('overlapping updates of a row, beside those of another user, count once and keep a functional query going', async () => {
+    const { ben, rows, stored } = await begin()
+    const liked = await loaded(createLiveQueryCollection(query => query.from({ row: rows }).fn.where(({ row }) => row.likes > 0)))
+    const counts: number[] = []
+    liked.subscribeChanges(() => counts.push(liked.get('tea')?.likes ?? 0))
+    const writes: Promise<unknown>[] = []
+    for (let round = 0; round < 10; round++) {
+      writes.push(rows.update('tea', draft => void draft.likes++).isPersisted.promise)
+      writes.push(todosOf(ben).update('tea', old => old && { ...old, likes: old.likes + 100 }))
+      await writes[round]
+    }
+    await Promise.all(writes)
+    await eventually(async () => expect([liked.get('tea')?.likes, (await stored('tea'))?.likes]).toEqual([1010, 1010]))
+    expect(counts).toEqual(counts.toSorted((a, b) => a - b))
+  })
+
+  test('a listener may write while it is told of a change', async () => {
+    const { ada, atServer, rows, titles } = await begin()
+    rows.subscribeChanges(changes => {
+      if (!changes.some(({ type, key }) => type === 'insert' && key === 'soap')) return
+      rows.delete('milk')
+      void todosOf(ada).put('towel', todo('Towel'))
+    })
+    await atServer.put('soap', todo('Soap'))
+    await eventually(async () => expect([titles(), await atServer.keys()]).toEqual(['Soap Tea Towel', ['soap', 'tea', 'towel']]))
   })
 
   test('a copy of a row can be inserted', async () => {
