@@ -12,6 +12,6 @@ export function hasForeignBytes(): boolean {
 export function foreignBytesError(): StoreError {
   return new StoreError(
     'ERR_CONFIG',
-    "Peers cannot connect here: this environment has replaced the global Uint8Array, as jsdom does. Leave out `join`, or run this test in the environment 'node' or in a real browser."
+    "Peers cannot connect here: this environment has replaced the global Uint8Array, as jsdom does. Use testCluster() of dynamesh/testing, or run this test in the environment 'node' or in a real browser."
   )
 }

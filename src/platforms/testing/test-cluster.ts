@@ -50,6 +50,8 @@ export interface TestCluster {
 }
 
 const cluster = 'test'
+/** Few partitions make a quick start. A message is never lost here, so a timeout could only come from a busy machine. */
+const peerOptions = { storage: 'memory', partitions: 64, timeoutMs: 60_000 } as const
 const everything: readonly TicketGrant[] = [{ prefix: [], read: true, write: true }]
 
 /**
@@ -65,7 +67,7 @@ export async function testCluster(): Promise<TestCluster> {
   let isStopped = false
   const start = async (options: Partial<PeerOptions>): Promise<Peer> => {
     if (isStopped) throw new StoreError('ERR_CLOSED', 'This test cluster has been stopped. Start one for each test.')
-    const all = { cluster, authority: authority.peerId, storage: 'memory', partitions: 64, ...options }
+    const all = { cluster, authority: authority.peerId, ...peerOptions, ...options }
     const starting = startPeer(platform, all).then(link => new PublicPeer(link))
     starts.push(starting)
     return starting
