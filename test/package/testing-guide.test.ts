@@ -41,7 +41,15 @@ test('every test of the guide passes, and none prints a warning', () => {
     const limits = { testTimeout: ${patienceMs}, hookTimeout: ${patienceMs}, expect: { poll: { timeout: ${patienceMs} } } }
     export default { ...config, test: { ...config.test, ...limits, setupFiles: [...config.test.setupFiles, './patience.js'] } }`
   )
-  const flags = ['--config', 'patient.config.js', '--maxWorkers=1', '--reporter=default', '--reporter=json', '--outputFile=results.json']
+  const flags = [
+    '--config',
+    'patient.config.js',
+    '--maxWorkers=1',
+    '--no-isolate',
+    '--reporter=default',
+    '--reporter=json',
+    '--outputFile=results.json'
+  ]
   const { exitCode, stdout, stderr } = run(folder, tool('vitest'), ['run', ...flags])
   expect({ exitCode, stderr }, stdout).toEqual({ exitCode: 0, stderr: '' })
   const { numPassedTests } = JSON.parse(readFileSync(join(folder, 'results.json'), 'utf8')) as JsonTestResults

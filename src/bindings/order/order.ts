@@ -47,7 +47,7 @@ const placeSchema: StandardSchemaV1<Place> = {
  * The data type of the field `place`. Of concurrent moves, the later one wins with both its column and its position.
  * An entry that has no place, or a damaged one, is in `column`.
  *
- * @example record({ title: text(), place: place('todo') })
+ * @example record({ title: text(), place: place('open') })
  */
 export function place(column = ''): DataType<Place> {
   return register<Place>({ column: checkedText('the column', column), position: '' }, placeSchema)
@@ -56,7 +56,7 @@ export function place(column = ''): DataType<Place> {
 /**
  * The items of one column in their order. Without `column` it gives all items, column by column. Every device finds the same order.
  *
- * @example const todo = inOrder(entries, 'todo')
+ * @example const open = inOrder(entries, 'open')
  */
 export function inOrder<Item extends Placed>(items: readonly Item[], column?: string): Item[] {
   return ranked(items, column).map(({ item }) => item)
@@ -66,7 +66,7 @@ export function inOrder<Item extends Placed>(items: readonly Item[], column?: st
  * The items of each of these columns in their order. Items of other columns are added to the first, so that an item is not lost from sight
  * when somebody removes its column.
  *
- * @example for (const [column, cards] of inColumns(entries, ['todo', 'doing', 'done'])) console.log(column, cards.length)
+ * @example for (const [column, cards] of inColumns(entries, ['open', 'doing', 'done'])) console.log(column, cards.length)
  */
 export function inColumns<Item extends Placed, Column extends string>(
   items: readonly Item[],
@@ -82,7 +82,7 @@ export function inColumns<Item extends Placed, Column extends string>(
  * The place for the item `id`, which may be new or among `items`. If it is there already, this is the place that it has.
  *
  * @throws StoreError `ERR_OPTIONS`
- * @example const atTheTop = placeFor(entries, 'tea', { column: 'todo', index: 0 })
+ * @example const atTheTop = placeFor(entries, 'tea', { column: 'open', index: 0 })
  */
 export function placeFor(items: readonly Placed[], id: string, destination?: Destination): Place {
   return placesFor(items, [id], destination)[0] as Place

@@ -37,12 +37,8 @@ export class FollowedList {
   }
 
   get errors(): readonly RowError[] {
-    const { error, unreadable } = this.#given
-    return [
-      ...(error === undefined ? [] : [{ id: undefined, error }]),
-      ...unreadable,
-      ...Array.from(this.#misfits, ([id, misfit]) => ({ id, error: misfit }))
-    ].map(each => ({ group: this.#group, ...each }))
+    const group = this.#group
+    return [...errorsOf(group, this.#given), ...Array.from(this.#misfits, ([id, error]) => ({ group, id, error }))]
   }
 
   follow(live: Live<Shown>, changed: () => void): void {
@@ -105,4 +101,8 @@ export class FollowedList {
     this.#ids.delete(id)
     return this.#misfits.delete(id) ? [] : [{ type: 'delete', key: this.#shape.key(this.#group, id) }]
   }
+}
+
+export function errorsOf(group: string | undefined, { error, unreadable }: Shown): readonly RowError[] {
+  return [...(error === undefined ? [] : [{ group, id: undefined, error }]), ...unreadable.map(each => ({ group, ...each }))]
 }

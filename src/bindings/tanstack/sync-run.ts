@@ -2,7 +2,7 @@
 import type { SyncConfig } from '@tanstack/db'
 import type { StoreError } from '../../core/errors.ts'
 import type { CollectionReads, LiveEntries } from '../../store/api/collections.ts'
-import { FollowedList, type RowChange } from './followed-list.ts'
+import { errorsOf, FollowedList, type RowChange } from './followed-list.ts'
 import type { AnyRow, RowShape } from './rows.ts'
 import type { RowsState } from './types.ts'
 
@@ -129,10 +129,7 @@ export class SyncRun {
     this.#parts.tell({
       from: all.every(({ from }) => from === 'owners') ? 'owners' : 'kept',
       isWhole: all.every(({ isWhole }) => isWhole),
-      errors: [
-        ...(names?.error === undefined ? [] : [{ group: undefined, id: undefined, error: names.error }]),
-        ...lists.flatMap(({ errors }) => errors)
-      ]
+      errors: [...(names === undefined ? [] : errorsOf(undefined, names)), ...lists.flatMap(({ errors }) => errors)]
     })
     // One group that cannot be read stops no other, so only the list that all rows depend on can fail the collection.
     const failure = failureOf(names ?? this.#lists.get(undefined)?.given)

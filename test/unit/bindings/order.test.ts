@@ -6,7 +6,7 @@ import { record, register, text, type Peer } from '../../../src/entry/public.ts'
 import { eventually, until } from '../../setup/until.ts'
 import { reconnect, twoUsers } from './devices.ts'
 
-const of = record({ title: text(), place: place('todo') })
+const of = record({ title: text(), place: place('open') })
 
 /** A board as one user has it open. */
 async function boardOf(peer: Peer, group: string) {
@@ -18,9 +18,9 @@ async function boardOf(peer: Peer, group: string) {
   return {
     cards,
     entries,
-    add: (id: string, to: Destination = { column: 'todo' }) => cards.put(id, { title: id, place: placeFor(entries(), id, to) }),
+    add: (id: string, to: Destination = { column: 'open' }) => cards.put(id, { title: id, place: placeFor(entries(), id, to) }),
     move: (id: string, to: Destination) => move(cards, entries(), id, to),
-    shown: () => [...inColumns(entries(), ['todo', 'done']).values()].map(column => column.map(({ id }) => id).join('')).join('|')
+    shown: () => [...inColumns(entries(), ['open', 'done']).values()].map(column => column.map(({ id }) => id).join('')).join('|')
   }
 }
 
@@ -45,7 +45,7 @@ test('two inserts at one place both stay there, and a later one goes between the
   const { ada, ben, meet } = await apart()
   await Promise.all([ada.add('x', { after: 'a' }), ben.add('y', { after: 'a' })])
   expect(await meet()).toMatch(/^a(xy|yx)bc\|$/)
-  await ben.add('z', { column: 'todo', index: 2 })
+  await ben.add('z', { column: 'open', index: 2 })
   expect(await meet()).toMatch(/^a(xzy|yzx)bc\|$/)
 })
 
@@ -109,7 +109,7 @@ test('cards of an older app, which wrote no place or another one, show in the de
 
 test('whatever two people add and move, every card shows once, at a place that one of them chose', async () => {
   const users = await twoUsers()
-  const step = fc.record({ id: fc.constantFrom(...'abcde'), column: fc.constantFrom('todo', 'done'), index: fc.nat(3) })
+  const step = fc.record({ id: fc.constantFrom(...'abcde'), column: fc.constantFrom('open', 'done'), index: fc.nat(3) })
   const steps = fc.array(step, { maxLength: 6 })
   let boards = 0
   await fc.assert(

@@ -20,11 +20,11 @@ function listOf(ids: readonly string[], column = ''): readonly Card[] {
   return placesFor([], ids, { column }).map((each, index) => ({ id: ids[index] as string, place: each }))
 }
 
-const board = [...listOf(['a', 'b', 'c'], 'todo'), ...listOf(['x', 'y'], 'done')]
+const board = [...listOf(['a', 'b', 'c'], 'open'), ...listOf(['x', 'y'], 'done')]
 
 test.each<[string, Destination, string, string]>([
-  ['n', { column: 'todo' }, 'a b c n', 'x y'],
-  ['n', { column: 'todo', index: 0 }, 'n a b c', 'x y'],
+  ['n', { column: 'open' }, 'a b c n', 'x y'],
+  ['n', { column: 'open', index: 0 }, 'n a b c', 'x y'],
   ['n', { column: 'done', index: 99 }, 'a b c', 'x y n'],
   ['n', { before: 'b' }, 'a n b c', 'x y'],
   ['n', { after: 'x' }, 'a b c', 'x n y'],
@@ -37,9 +37,9 @@ test.each<[string, Destination, string, string]>([
   ['b', { after: 'b' }, 'a b c', 'x y'],
   ['a', { before: 'deleted' }, 'b c a', 'x y'],
   ['a', { column: 'done', after: 'b' }, 'b c', 'x y a']
-])('%s placed at %j gives "%s" and "%s"', (id, destination, todo, done) => {
+])('%s placed at %j gives "%s" and "%s"', (id, destination, open, done) => {
   const cards = placed(board, id, destination)
-  expect([idsOf(inOrder(cards, 'todo')), idsOf(inOrder(cards, 'done'))]).toEqual([todo, done])
+  expect([idsOf(inOrder(cards, 'open')), idsOf(inOrder(cards, 'done'))]).toEqual([open, done])
 })
 
 test('an item that is where it is to go keeps its place', () => {
@@ -53,13 +53,13 @@ test('several items are placed behind each other, wherever they came from', () =
     ...board.filter(({ id }) => !ids.includes(id)),
     ...places.map((each, index) => ({ id: ids[index] as string, place: each }))
   ]
-  expect(idsOf(inOrder(cards, 'todo'))).toBe('b y new a c')
+  expect(idsOf(inOrder(cards, 'open'))).toBe('b y new a c')
 })
 
 test('the items of a column that was removed show in the first one, and can be moved from there', () => {
-  const columns = (cards: readonly Card[]) => [...inColumns(cards, ['todo', 'doing'])].map(([name, own]) => `${name}: ${idsOf(own)}`)
-  expect(columns(board)).toEqual(['todo: a b c x y', 'doing: '])
-  expect(columns(placed(board, 'y', { column: 'todo', before: 'b' }))).toEqual(['todo: a y b c x', 'doing: '])
+  const columns = (cards: readonly Card[]) => [...inColumns(cards, ['open', 'doing'])].map(([name, own]) => `${name}: ${idsOf(own)}`)
+  expect(columns(board)).toEqual(['open: a b c x y', 'doing: '])
+  expect(columns(placed(board, 'y', { column: 'open', before: 'b' }))).toEqual(['open: a y b c x', 'doing: '])
 })
 
 test('items without a place come first, by their ids, and take others between them', () => {

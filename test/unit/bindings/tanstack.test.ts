@@ -10,9 +10,9 @@ import { eventually, until } from '../../setup/until.ts'
 import { reconnect, twoUsers } from './devices.ts'
 
 const of = record({ title: text(), done: flag(), owner: text(), likes: counter(), tags: set() })
-const todo = (title: string, owner = 'ada') => ({ title, done: false, owner, likes: 0, tags: [] as readonly string[] })
-const todosOf = (peer: Peer) => peer.collection('todos', { of })
-const readOnly = [{ prefix: 'todos', read: true }]
+const task = (title: string, owner = 'ada') => ({ title, done: false, owner, likes: 0, tags: [] as readonly string[] })
+const tasksOf = (peer: Peer) => peer.collection('tasks', { of })
+const readOnly = [{ prefix: 'tasks', read: true }]
 
 /** Loads a table, and cleans it up after the test. */
 async function loaded<Rows extends Pick<Table, 'preload' | 'cleanup'>>(table: Rows): Promise<Rows> {
@@ -21,12 +21,12 @@ async function loaded<Rows extends Pick<Table, 'preload' | 'cleanup'>>(table: Ro
   return table
 }
 
-/** The server has the todos milk and tea, and Ada has them in a table. */
+/** The server has the tasks milk and tea, and Ada has them in a table. */
 async function begin() {
   const users = await twoUsers()
-  const atServer = todosOf(users.cluster.server)
-  await Promise.all([atServer.put('milk', todo('Milk', 'ben')), atServer.put('tea', todo('Tea'))])
-  const rows = await loaded(createCollection(dynameshOptions(todosOf(users.ada))))
+  const atServer = tasksOf(users.cluster.server)
+  await Promise.all([atServer.put('milk', task('Milk', 'ben')), atServer.put('tea', task('Tea'))])
+  const rows = await loaded(createCollection(dynameshOptions(tasksOf(users.ada))))
   /** The titles after each change that the table has told of, without repetitions. */
   const seen: string[] = []
   const changed: string[] = []
@@ -65,8 +65,8 @@ describe('reading', () => {
     )
     const shown = () => open.toArray.map(({ title, name }) => `${title}: ${name}`)
     expect(shown()).toEqual(['Tea: Ada', 'Milk: Ben'])
-    await todosOf(ben).put('soap', todo('Soap'))
-    await todosOf(ben).update('milk', old => old && { ...old, done: true })
+    await tasksOf(ben).put('soap', task('Soap'))
+    await tasksOf(ben).update('milk', old => old && { ...old, done: true })
     await peopleOf(ben).put('ada', { name: 'Lady Ada' })
     await eventually(() => expect(shown()).toEqual(['Tea: Lady Ada', 'Soap: Lady Ada']))
   })
@@ -76,7 +76,7 @@ describe('reading', () => {
     const milk = rows.get('milk')
     ada.cutNetwork(true)
     await until(() => rows.utils.state.snapshot().from === 'kept')
-    await Promise.all([atServer.delete('tea'), atServer.put('soap', todo('Soap'))])
+    await Promise.all([atServer.delete('tea'), atServer.put('soap', task('Soap'))])
     ada.cutNetwork(false)
     await until(() => titles() === 'Milk Soap' && rows.utils.state.snapshot().from === 'owners')
     expect(changed.toSorted()).toEqual(['delete tea', 'insert soap'])
@@ -116,7 +116,7 @@ describe('reading', () => {
     const anyOf = (peer: Peer) => peer.collection('any', { of: register<number | { id: number } | { n: number } | null>(null) })
     const atServer = anyOf(cluster.server)
     await Promise.all([atServer.put('fine', { n: 1 }), atServer.put('own-id', { id: 1 }), cluster.server.put(['any', 'bytes'], null, 'x')])
-    const rows = await loaded(createCollection(dynameshOptions(anyOf(ada) as never as ReturnType<typeof todosOf>)))
+    const rows = await loaded(createCollection(dynameshOptions(anyOf(ada) as never as ReturnType<typeof tasksOf>)))
     const told = () => [[...rows.keys()], rows.utils.state.snapshot().errors.map(({ id, error }) => `${id} ${error.code}`)]
     expect(told()).toEqual([['fine'], ['bytes ERR_VALUE_MALFORMED', 'own-id ERR_VALUE_TYPE']])
     await Promise.all([atServer.put('fine', 5), atServer.put('own-id', { n: 2 }), atServer.delete('bytes')])
@@ -129,7 +129,7 @@ describe('reading', () => {
     vi.spyOn(console, 'error').mockImplementation(() => undefined)
     await cluster.setGrants(ada, [])
     await until(() => all.status === 'error')
-    await expect(loaded(createCollection(dynameshOptions(todosOf(ada))))).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
+    await expect(loaded(createCollection(dynameshOptions(tasksOf(ada))))).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
     expect([rows.size, all.size, rows.utils.state.snapshot().errors[0]?.error.code]).toEqual([0, 0, 'ERR_FORBIDDEN'])
     await cluster.setGrants(ada, readOnly)
     await eventually(() => expect([all.status, all.size, rows.utils.state.snapshot().errors]).toEqual(['ready', 2, []]))
@@ -138,21 +138,21 @@ describe('reading', () => {
   test('a device that is offline and has never read the list says so, and takes inserts', async () => {
     const { ben, stored } = await begin()
     ben.cutNetwork(true)
-    const rows = await loaded(createCollection(dynameshOptions(todosOf(ben))))
+    const rows = await loaded(createCollection(dynameshOptions(tasksOf(ben))))
     expect(rows.utils.state.snapshot()).toMatchObject({ isWhole: false, errors: [{ error: { code: 'ERR_NOT_KNOWN_YET' } }] })
-    await rows.insert({ id: 'soap', ...todo('Soap') }).isPersisted.promise
+    await rows.insert({ id: 'soap', ...task('Soap') }).when('settled')
     expect([...rows.keys()]).toEqual(['soap'])
     await reconnect(ben)
     await eventually(() => expect([rows.size, rows.utils.state.snapshot()]).toEqual([3, { from: 'owners', isWhole: true, errors: [] }]))
-    expect(await stored('soap')).toEqual(todo('Soap'))
+    expect(await stored('soap')).toEqual(task('Soap'))
   })
 
   test('nothing is watched before the start or after the clean-up, and the table can start again', async () => {
     const { ben, atServer } = await begin()
-    const todos = todosOf(ben)
+    const tasks = tasksOf(ben)
     let watches = 0
-    const live: typeof todos.live = () => {
-      const list = todos.live()
+    const live: typeof tasks.live = () => {
+      const list = tasks.live()
       const subscribe: typeof list.subscribe = listener => {
         const stop = list.subscribe(listener)
         watches++
@@ -160,7 +160,7 @@ describe('reading', () => {
       }
       return { ...list, subscribe }
     }
-    const rows = createCollection(dynameshOptions({ ...todos, live }))
+    const rows = createCollection(dynameshOptions({ ...tasks, live }))
     const isWhole: boolean[] = []
     rows.utils.state.subscribe(state => isWhole.push(state.isWhole))
     expect(watches).toBe(0)
@@ -176,7 +176,7 @@ describe('reading', () => {
   test('when the peer stops, the rows stay, and a write is rolled back', async () => {
     const { ada, rows, titles } = await begin()
     await ada.stop()
-    await expect(rows.delete('tea').isPersisted.promise).rejects.toMatchObject({ code: 'ERR_CLOSED' })
+    await expect(rows.delete('tea').when('settled')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
     expect(titles()).toBe('Milk Tea')
   })
 })
@@ -186,15 +186,15 @@ describe('writing', () => {
     const { ada, atServer, rows, seen, stored, titles } = await begin()
     ada.cutNetwork(mode === 'offline')
     const rename = (title: string) => rows.update('soap', draft => void (draft.title = title))
-    const made = [rows.insert({ id: 'soap', ...todo('S') }), rename('So'), rename('Soap'), rows.delete('milk'), rows.delete('tea')]
-    made.push(rows.insert({ id: 'tea', ...todo('Chai') }))
+    const made = [rows.insert({ id: 'soap', ...task('S') }), rename('So'), rename('Soap'), rows.delete('milk'), rows.delete('tea')]
+    made.push(rows.insert({ id: 'tea', ...task('Chai') }))
     expect(titles()).toBe('Chai Soap')
-    await Promise.all(made.map(({ isPersisted }) => isPersisted.promise))
+    await Promise.all(made.map(each => each.when('settled')))
     await reconnect(ada)
-    await atServer.put('last', todo('Z'))
+    await atServer.put('last', task('Z'))
     await until(() => rows.has('last'))
     expect(seen).toEqual(['Milk Tea', 'Milk S Tea', 'Milk So Tea', 'Milk Soap Tea', 'Soap Tea', 'Soap', 'Chai Soap', 'Chai Soap Z'])
-    expect([await stored('soap'), await stored('milk'), await stored('tea')]).toEqual([todo('Soap'), undefined, todo('Chai')])
+    expect([await stored('soap'), await stored('milk'), await stored('tea')]).toEqual([task('Soap'), undefined, task('Chai')])
     expect(rows.toArray.every(row => row.$synced)).toBe(true)
   })
 
@@ -202,9 +202,9 @@ describe('writing', () => {
     const { ada, atServer, rows, stored } = await begin()
     ada.cutNetwork(true)
     await atServer.update('tea', old => old && { ...old, title: 'Chai', likes: 2 })
-    await rows.update('tea', draft => void Object.assign(draft, { done: true, likes: 1 })).isPersisted.promise
+    await rows.update('tea', draft => void Object.assign(draft, { done: true, likes: 1 })).when('settled')
     await reconnect(ada)
-    expect(await stored('tea')).toEqual({ ...todo('Chai'), done: true, likes: 3 })
+    expect(await stored('tea')).toEqual({ ...task('Chai'), done: true, likes: 3 })
   })
 
   test('an edit of a row that has since moved on keeps the counts, elements and fields of others', async () => {
@@ -217,21 +217,21 @@ describe('writing', () => {
       })
     )
     await atServer.update('tea', old => old && { ...old, title: 'Chai', likes: 5, tags: ['theirs'] })
-    await atServer.put('later', todo('Later'))
+    await atServer.put('later', task('Later'))
     await until(() => rows.has('later'))
     await edit.commit()
-    const merged = { ...todo('Chai'), likes: 6, tags: ['mine', 'theirs'] }
+    const merged = { ...task('Chai'), likes: 6, tags: ['mine', 'theirs'] }
     expect(await stored('tea')).toEqual(merged)
     expect(rows.get('tea')).toMatchObject(merged)
   })
 
   test('a write that is refused at once rejects and rolls back', async () => {
     const { cluster, ada, rows, seen } = await begin()
-    await expect(rows.insert({ id: 'bad', ...todo('Bad'), likes: 0.5 }).isPersisted.promise).rejects.toMatchObject({
+    await expect(rows.insert({ id: 'bad', ...task('Bad'), likes: 0.5 }).when('settled')).rejects.toMatchObject({
       code: 'ERR_VALUE_TYPE'
     })
     await cluster.setGrants(ada, readOnly)
-    await expect(rows.update('tea', draft => void (draft.title = 'Chai')).isPersisted.promise).rejects.toMatchObject({
+    await expect(rows.update('tea', draft => void (draft.title = 'Chai')).when('settled')).rejects.toMatchObject({
       code: 'ERR_FORBIDDEN'
     })
     expect(seen).toEqual(['Milk Tea', 'Bad Milk Tea', 'Milk Tea', 'Chai Milk', 'Milk Tea'])
@@ -240,7 +240,7 @@ describe('writing', () => {
   test('an offline write that is refused later leaves the table, and is kept for the app', async () => {
     const { cluster, ada, rows, seen } = await begin()
     ada.cutNetwork(true)
-    await rows.update('tea', draft => void (draft.title = 'Chai')).isPersisted.promise
+    await rows.update('tea', draft => void (draft.title = 'Chai')).when('settled')
     await cluster.setGrants(ada, readOnly)
     ada.cutNetwork(false)
     await eventually(() => expect(seen).toEqual(['Milk Tea', 'Chai Milk', 'Milk Tea']))
@@ -257,11 +257,11 @@ describe('writing', () => {
     both.mutate(() => {
       notes.insert({ id: 'tea', text: 'green' })
       rows.insert([
-        { id: 'bad', ...todo('Bad'), likes: 0.5 },
-        { id: 'soap', ...todo('Soap') }
+        { id: 'bad', ...task('Bad'), likes: 0.5 },
+        { id: 'soap', ...task('Soap') }
       ])
     })
-    both.isPersisted.promise.catch(() => undefined)
+    both.when('settled').catch(() => undefined)
     await expect(both.commit()).rejects.toMatchObject({ code: 'ERR_VALUE_TYPE' })
     expect([titles(), notes.toArray.map(note => note.text)]).toEqual(['Milk Soap Tea', ['green']])
   })
@@ -273,8 +273,8 @@ describe('writing', () => {
     liked.subscribeChanges(() => counts.push(liked.get('tea')?.likes ?? 0))
     const writes: Promise<unknown>[] = []
     for (let round = 0; round < 10; round++) {
-      writes.push(rows.update('tea', draft => void draft.likes++).isPersisted.promise)
-      writes.push(todosOf(ben).update('tea', old => old && { ...old, likes: old.likes + 100 }))
+      writes.push(rows.update('tea', draft => void draft.likes++).when('settled'))
+      writes.push(tasksOf(ben).update('tea', old => old && { ...old, likes: old.likes + 100 }))
       await writes[round]
     }
     await Promise.all(writes)
@@ -287,16 +287,16 @@ describe('writing', () => {
     rows.subscribeChanges(changes => {
       if (!changes.some(({ type, key }) => type === 'insert' && key === 'soap')) return
       rows.delete('milk')
-      void todosOf(ada).put('towel', todo('Towel'))
+      void tasksOf(ada).put('towel', task('Towel'))
     })
-    await atServer.put('soap', todo('Soap'))
+    await atServer.put('soap', task('Soap'))
     await eventually(async () => expect([titles(), await atServer.keys()]).toEqual(['Soap Tea Towel', ['soap', 'tea', 'towel']]))
   })
 
   test('a copy of a row can be inserted', async () => {
     const { rows, stored } = await begin()
-    await rows.insert(rows.toArray.map(row => ({ ...row, id: `${row.id} 2` }))).isPersisted.promise
-    expect(await stored('tea 2')).toEqual(todo('Tea'))
+    await rows.insert(rows.toArray.map(row => ({ ...row, id: `${row.id} 2` }))).when('settled')
+    expect(await stored('tea 2')).toEqual(task('Tea'))
   })
 
   test('an edit that follows a large insert is made after it', async () => {
@@ -304,7 +304,7 @@ describe('writing', () => {
     const numbers = ada.collection('numbers', { of: number() })
     const rows = await loaded(createCollection(dynameshOptions(numbers, { field: 'value' })))
     const inserted = rows.insert(Array.from({ length: 300 }, (_, value) => ({ id: `n${value}`, value })))
-    await Promise.all([inserted, rows.update('n299', draft => void (draft.value = -1))].map(({ isPersisted }) => isPersisted.promise))
+    await Promise.all([inserted, rows.update('n299', draft => void (draft.value = -1))].map(each => each.when('settled')))
     expect([rows.size, rows.get('n299')?.value, (await numbers.get('n299')).value]).toEqual([300, -1, -1])
   })
 
@@ -317,7 +317,7 @@ describe('writing', () => {
     ]
     for (const open of kinds) {
       const rows = await loaded(createCollection(dynameshOptions<{ a: number; b: number }>(open(ada))))
-      await rows.insert(['x', 'y'].map(id => ({ id, a: 0, b: 0 }))).isPersisted.promise
+      await rows.insert(['x', 'y'].map(id => ({ id, a: 0, b: 0 }))).when('settled')
       const edit = createTransaction({ autoCommit: false, mutationFn: ({ transaction }) => rows.utils.acceptMutations(transaction) })
       edit.mutate(() => [rows.update('x', draft => void (draft.a = 1)), rows.delete('y')])
       await open(ada).update('x', () => ({ a: 0, b: 2 }))
@@ -339,7 +339,7 @@ describe('writing', () => {
     const rows = await loaded(createCollection(dynameshOptions(ada.collection('cards', { of: record({ place: place() }) }))))
     const sorted = await loaded(createLiveQueryCollection(query => query.from({ row: rows }).orderBy(({ row }) => row.place.position)))
     for (const id of 'abcdef') rows.insert({ id, place: placeFor(sorted.toArray, id, { index: sorted.size >> 1 }) })
-    await rows.update('a', draft => void (draft.place = placeFor(sorted.toArray, 'a', { before: 'b' }))).isPersisted.promise
+    await rows.update('a', draft => void (draft.place = placeFor(sorted.toArray, 'a', { before: 'b' }))).when('settled')
     for (const items of [sorted.toArray, inOrder(rows.toArray)]) expect(items.map(({ id }) => id).join('')).toBe('abdfec')
   })
 })
@@ -347,28 +347,28 @@ describe('writing', () => {
 describe('groups', () => {
   async function boards() {
     const users = await twoUsers()
-    const atServer = todosOf(users.cluster.server)
-    for (const group of ['home', 'work', 'club']) await atServer.in(group).put('x', todo(group))
+    const atServer = tasksOf(users.cluster.server)
+    for (const group of ['home', 'work', 'club']) await atServer.in(group).put('x', task(group))
     return { ...users, atServer }
   }
 
   test('one query finds my rows in several groups, and writes go to the group of their row', async () => {
     const { ada, atServer } = await boards()
-    const rows = await loaded(createCollection(dynameshOptions(todosOf(ada), { groups: ['home', 'work'] })))
+    const rows = await loaded(createCollection(dynameshOptions(tasksOf(ada), { groups: ['home', 'work'] })))
     const mine = await loaded(createLiveQueryCollection(query => query.from({ row: rows }).where(({ row }) => eq(row.owner, 'ada'))))
     expect([...mine.keys()]).toEqual(['home/x', 'work/x'])
-    await rows.update('work/x', draft => void (draft.owner = 'ben')).isPersisted.promise
-    await rows.insert({ id: 'y', group: 'home', ...todo('Y') }).isPersisted.promise
+    await rows.update('work/x', draft => void (draft.owner = 'ben')).when('settled')
+    await rows.insert({ id: 'y', group: 'home', ...task('Y') }).when('settled')
     expect([...mine.keys()]).toEqual(['home/x', 'home/y'])
-    expect([(await atServer.in('work').get('x')).value, await atServer.in('home').keys()]).toEqual([todo('work', 'ben'), ['x', 'y']])
-    expect(rows.getKeyFromItem({ id: 'c', group: 'a/b', ...todo('') })).not.toBe(
-      rows.getKeyFromItem({ id: 'b/c', group: 'a', ...todo('') })
+    expect([(await atServer.in('work').get('x')).value, await atServer.in('home').keys()]).toEqual([task('work', 'ben'), ['x', 'y']])
+    expect(rows.getKeyFromItem({ id: 'c', group: 'a/b', ...task('') })).not.toBe(
+      rows.getKeyFromItem({ id: 'b/c', group: 'a', ...task('') })
     )
   })
 
   test('setGroups adds and removes rows, and leaves the others alone', async () => {
     const { ada } = await boards()
-    const rows = await loaded(createCollection(dynameshOptions(todosOf(ada), { groups: [] })))
+    const rows = await loaded(createCollection(dynameshOptions(tasksOf(ada), { groups: [] })))
     rows.utils.setGroups(['home', 'work'])
     await until(() => rows.size === 2)
     const home = rows.get('home/x')
@@ -382,7 +382,7 @@ describe('groups', () => {
     const { ada, ben } = await boards()
     const namesOf = (peer: Peer) => peer.collection('boards', { of: text() })
     await Promise.all([namesOf(ben).put('home', 'Home'), namesOf(ben).put('work', 'Work')])
-    const rows = await loaded(createCollection(dynameshOptions(todosOf(ada), { groups: namesOf(ada) })))
+    const rows = await loaded(createCollection(dynameshOptions(tasksOf(ada), { groups: namesOf(ada) })))
     expect([...rows.keys()]).toEqual(['home/x', 'work/x'])
     await Promise.all([namesOf(ben).delete('home'), namesOf(ben).put('club', 'Club')])
     await eventually(() => expect([...rows.keys()]).toEqual(['club/x', 'work/x']))
@@ -390,23 +390,23 @@ describe('groups', () => {
 
   test('a group that is no longer shared loses its rows, and stops no other', async () => {
     const { cluster, ada } = await boards()
-    const rows = await loaded(createCollection(dynameshOptions(todosOf(ada), { groups: ['home', 'work'] })))
-    await cluster.setGrants(ada, [{ prefix: 'todos:home', read: true, write: true }])
+    const rows = await loaded(createCollection(dynameshOptions(tasksOf(ada), { groups: ['home', 'work'] })))
+    await cluster.setGrants(ada, [{ prefix: 'tasks:home', read: true, write: true }])
     await eventually(() => expect(rows.utils.state.snapshot().errors).toMatchObject([{ group: 'work', error: { code: 'ERR_FORBIDDEN' } }]))
-    await rows.update('home/x', draft => void (draft.done = true)).isPersisted.promise
+    await rows.update('home/x', draft => void (draft.done = true)).when('settled')
     expect([rows.status, [...rows.keys()]]).toEqual(['ready', ['home/x']])
   })
 })
 
 test('mistakes get clear errors', async () => {
   const { ada, rows } = await begin()
-  const todos = todosOf(ada)
+  const tasks = tasksOf(ada)
   expect(() => dynameshOptions(undefined as never)).toThrow(/needs a collection/)
-  expect(() => dynameshOptions(todos, { group: ['home'] } as never)).toThrow(/did you mean groups/)
-  expect(() => dynameshOptions(todos, { groups: 'home' as never })).toThrow(/array of strings/)
-  expect(() => dynameshOptions(todos, { field: 'id' })).toThrow(/field must be/)
+  expect(() => dynameshOptions(tasks, { group: ['home'] } as never)).toThrow(/did you mean groups/)
+  expect(() => dynameshOptions(tasks, { groups: 'home' as never })).toThrow(/array of strings/)
+  expect(() => dynameshOptions(tasks, { field: 'id' })).toThrow(/field must be/)
   expect(() => dynameshOptions(ada.collection('notes', { of: text() }))).toThrow(/is a string.*field: 'value'/)
   expect(() => dynameshOptions(ada.collection('notes', { of: record({ id: text() }) }))).toThrow(/has a field id of its own/)
   expect(() => rows.utils.setGroups(['home'])).toThrow(/made with an array of groups/)
-  expect(() => rows.insert({ id: 7 as never, ...todo('Seven') })).toThrow(/id of a row must be a string/)
+  expect(() => rows.insert({ id: 7 as never, ...task('Seven') })).toThrow(/id of a row must be a string/)
 })
