@@ -69,7 +69,7 @@ export class FollowedList {
   /** Both arrays are in the order of their ids, and an entry that has not changed is the same object in both. */
   *#changesUpTo(shown: Shown): Generator<RowChange, undefined> {
     const [before, now] = [this.#given.entries, shown.entries]
-    for (let [at, to] = [0, 0]; before !== now && (at < before.length || to < now.length);) {
+    for (let [at, to] = [0, 0]; at < before.length || to < now.length;) {
       const [old, entry] = [before[at], now[to]]
       if (old === entry || old?.id === entry?.id) {
         if (old !== entry) yield* this.#set(entry as Entry<unknown>)

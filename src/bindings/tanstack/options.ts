@@ -18,7 +18,7 @@ const notRunning: RowsState = { from: 'kept', isWhole: false, errors: [] }
  * @throws StoreError `ERR_OPTIONS`
  * @example const rows = createCollection(dynameshOptions(items, { groups: ['groceries', 'hardware'] }))
  */
-export function dynameshOptions<Value, const Options extends RowOptions = Record<never, never>>(
+export function dynameshOptions<Value, const Options extends RowOptions = RowOptions>(
   collection: CollectionReads<Value> & Pick<Collection<Value>, 'update'>,
   options?: Options
 ): RowsConfig<Row<Value, Options>> {
@@ -61,7 +61,7 @@ export function dynameshOptions<Value, const Options extends RowOptions = Record
       for (const run of runs) run.follow(groups)
     },
     acceptMutations: ({ mutations }) => {
-      const own = mutations.filter(mutation => mutation.collection.utils['acceptMutations'] === utils.acceptMutations)
+      const own = mutations.filter(mutation => (mutation.collection.utils as Partial<RowsUtils>).acceptMutations === utils.acceptMutations)
       return accept({ transaction: { mutations: own as readonly object[] as readonly Mutation[] } })
     }
   }

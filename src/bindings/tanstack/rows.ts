@@ -43,7 +43,7 @@ export class RowShape {
   /** Why a value cannot be a row. */
   misfit(value: unknown): StoreError | undefined {
     if (this.#field !== undefined) return undefined
-    const taken = this.#keyFields.find(name => Object.hasOwn(Object(value), name))
+    const taken = this.#keyFields.find(name => Object.hasOwn(Object(value) as object, name))
     if (kindOf(value) === 'an object' && taken === undefined) return undefined
     const flaw = taken === undefined ? `is ${kindOf(value)}` : `has a field ${taken} of its own`
     return new StoreError('ERR_VALUE_TYPE', `The value ${flaw}, so it cannot be a row. Give dynameshOptions the option { field: 'value' }.`)

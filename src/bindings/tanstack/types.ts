@@ -22,7 +22,7 @@ export interface RowOptions {
 }
 
 /** An entry as a row: its `id`, its `group` if there are groups, and its value. */
-export type Row<Value, Options extends RowOptions = Record<never, never>> = { readonly id: string } & (Options extends {
+export type Row<Value, Options extends RowOptions = RowOptions> = { readonly id: string } & (Options extends {
   readonly groups: object
 }
   ? { readonly group: string }

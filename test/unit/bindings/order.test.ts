@@ -3,6 +3,7 @@ import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { inColumns, move, place, placeFor, type Destination } from '../../../src/entry/order.ts'
 import { record, register, text, type Peer } from '../../../src/entry/public.ts'
+import { long } from '../../setup/sample.ts'
 import { eventually, until } from '../../setup/until.ts'
 import { reconnect, twoUsers } from './devices.ts'
 
@@ -107,9 +108,9 @@ test('cards of an older app, which wrote no place or another one, show in the de
   expect(board.shown()).toBe('acb|')
 })
 
-test('whatever two people add and move, every card shows once, at a place that one of them chose', async () => {
+test('whatever two people add and move, every card shows once, at a place that one of them chose', long, async () => {
   const users = await twoUsers()
-  const step = fc.record({ id: fc.constantFrom(...'abcde'), column: fc.constantFrom('open', 'done'), index: fc.nat(3) })
+  const step = fc.record({ id: fc.constantFrom('a', 'b', 'c', 'd', 'e'), column: fc.constantFrom('open', 'done'), index: fc.nat(3) })
   const steps = fc.array(step, { maxLength: 6 })
   let boards = 0
   await fc.assert(
@@ -119,9 +120,9 @@ test('whatever two people add and move, every card shows once, at a place that o
         for (const { id, ...to } of plans[user] ?? []) await (board.shown().includes(id) ? board.move(id, to) : board.add(id, to))
       const chosen = [...ada.entries(), ...ben.entries()]
       const shown = await meet()
-      expect([...shown].sort()).toEqual([...new Set([...chosen.map(({ id }) => id), '|'])].sort())
+      expect(shown.split('').sort()).toEqual([...new Set([...chosen.map(({ id }) => id), '|'])].sort())
       for (const entry of ada.entries()) expect(chosen).toContainEqual(entry)
     }),
-    { numRuns: 4 }
+    { numRuns: 20 }
   )
 })

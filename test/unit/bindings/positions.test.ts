@@ -3,6 +3,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { positionBetween, rankOf } from '../../../src/bindings/order/positions.ts'
 import { inColumns, inOrder, place, placeFor, placesFor, type Destination, type Place, type Placed } from '../../../src/entry/order.ts'
+import { sample } from '../../setup/sample.ts'
 
 interface Card {
   readonly id: string
@@ -124,8 +125,8 @@ test.each<[string, (length: number) => number]>([
   ['at the top', () => 0],
   ['behind the first item', () => 1],
   ['before the last item', length => length - 1]
-])('positions stay short after 10,000 inserts %s', (_where, choose) => {
-  expect(longest(afterInserts(10_000, choose))).toBeLessThanOrEqual(64)
+])('positions stay short after thousands of inserts %s', (_where, choose) => {
+  expect(longest(afterInserts(sample(10_000), choose))).toBeLessThanOrEqual(64)
 })
 
 test('inserts that always split the newest gap cost at most a digit each', () => {

@@ -6,6 +6,7 @@ import { inOrder, place, placeFor } from '../../../src/entry/order.ts'
 import { counter, encrypted, flag, json, map, number, record, register, set, text, type Peer } from '../../../src/entry/public.ts'
 import { dynameshOptions } from '../../../src/entry/tanstack.ts'
 import { rebased } from '../../../src/store/collections/data-types/rebase.ts'
+import { sample } from '../../setup/sample.ts'
 import { eventually, until } from '../../setup/until.ts'
 import { reconnect, twoUsers } from './devices.ts'
 
@@ -94,7 +95,7 @@ describe('reading', () => {
         const mapOf = (items: readonly { id: string; value: number }[]) => new Map(items.map(({ id, value }) => [id, value]))
         await eventually(async () => expect(mapOf(rows.toArray)).toEqual(mapOf((await numbers.entries()).entries)), 2)
       }),
-      { numRuns: 25 }
+      { numRuns: sample(40) }
     )
   })
 
@@ -156,7 +157,10 @@ describe('reading', () => {
       const subscribe: typeof list.subscribe = listener => {
         const stop = list.subscribe(listener)
         watches++
-        return () => void (watches--, stop())
+        return () => {
+          watches--
+          stop()
+        }
       }
       return { ...list, subscribe }
     }
@@ -195,7 +199,7 @@ describe('writing', () => {
     await until(() => rows.has('last'))
     expect(seen).toEqual(['Milk Tea', 'Milk S Tea', 'Milk So Tea', 'Milk Soap Tea', 'Soap Tea', 'Soap', 'Chai Soap', 'Chai Soap Z'])
     expect([await stored('soap'), await stored('milk'), await stored('tea')]).toEqual([task('Soap'), undefined, task('Chai')])
-    expect(rows.toArray.every(row => row.$synced)).toBe(true)
+    expect(rows.toArray.some(row => row.$hasPendingWrites)).toBe(false)
   })
 
   test('an update states only the fields that it changes', async () => {
