@@ -7,7 +7,8 @@
  * writers of a concurrent trace are spread over the devices, and each edit waits until its device has what its writer had seen. A device
  * makes `--together` edits, and then waits until they are saved. The run fails unless both devices and a newcomer have exactly the final text.
  *
- * Bytes are those of both directions on the TCP connections. The rival is installed into a temporary folder.
+ * Bytes are those of both directions on the TCP connections. "Open" is the newcomer's way from its start to the text, and "reopen"
+ * that of the first device with a new `Doc`. The rival is installed into a temporary folder.
  */
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -37,7 +38,7 @@ for (const name of names) {
   }
 }
 printTable(
-  ['trace', 'edits', 'through', 'replay s', 'B an edit, device 1', 'device 2', 'stored kB', 'folder kB', 'open ms', 'open kB'],
+  ['trace', 'edits', 'through', 'replay s', 'B an edit, device 1', 'device 2', 'stored kB', 'folder kB', 'open ms', 'open kB', 'reopen ms'],
   rows
 )
 console.log('Every text ended exactly right. The traces are by Joseph Gentle (josephg/editing-traces), under CC BY 4.0.')
@@ -59,9 +60,12 @@ async function measure(trace: Trace, start: (folder: string) => Promise<Contende
       await shows(devices[2] as Device, trace)
     })
     const openBytes = devices[2]?.bytes() ?? 0
+    const reopenMs = await timed(async () => shows({ doc: await (devices[0] as Device).reopen() }, trace))
     for (const device of devices) await device.close()
     const storedBytes = await contender.stop()
-    return [replayMs / 1000, ...bytes, storedBytes / 1000, folderBytes(data) / 1000, openMs, openBytes / 1000].map(each => each.toFixed(0))
+    return [replayMs / 1000, ...bytes, storedBytes / 1000, folderBytes(data) / 1000, openMs, openBytes / 1000, reopenMs].map(each =>
+      each.toFixed(0)
+    )
   } finally {
     rmSync(data, { recursive: true, force: true })
   }
@@ -78,12 +82,12 @@ async function replay({ edits }: Trace, device: Device, index: number): Promise<
   await device.saved()
 }
 
-function shows(device: Device, { finalText }: Trace): Promise<void> {
+function shows(device: Pick<Device, 'doc'>, { finalText }: Trace): Promise<void> {
   const text = device.doc.getText()
   return until(device, () => text.length === finalText.length && text.toJSON() === finalText, 'the final text')
 }
 
-function until({ doc }: Device, holds: () => boolean, what: string): Promise<void> {
+function until({ doc }: Pick<Device, 'doc'>, holds: () => boolean, what: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error(`${what} has not arrived in five minutes`)), 300_000)
     const check = (): void => {

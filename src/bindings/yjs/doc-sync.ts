@@ -29,6 +29,8 @@ export class DocSync implements SyncedDoc {
   readonly #compactor: Compactor
   /** Resolves when the key has a value. */
   #listed: Promise<void> | undefined
+  /** The document was deleted while it was open. A further edit would build on what is gone, so it is saved with the whole `Doc`. */
+  #isDeleted = false
   #status: DocStatus | undefined
   #show: ((status: DocStatus) => void) | undefined
 
@@ -48,6 +50,10 @@ export class DocSync implements SyncedDoc {
       loaded: () => {
         loaded.resolve()
         this.#changed()
+      },
+      emptied: () => {
+        this.#isDeleted = true
+        this.#listed = undefined
       },
       refused: loaded.reject,
       ended: () => {
@@ -94,16 +100,17 @@ export class DocSync implements SyncedDoc {
 
   readonly #edited = (update: Uint8Array, origin: unknown): void => {
     if (origin === this.#reader) return
-    this.#saver.add(update)
+    const saved = this.#isDeleted ? encodeStateAsUpdate(this.#parts.doc) : update
+    this.#isDeleted = false
+    this.#saver.add(saved)
     this.#list()
     this.#changed()
   }
 
   #saveEnded(error: unknown): void {
-    if (error === undefined) {
-      this.#parts.failures.passed('compacting')
-      this.#list()
-    }
+    const { failures } = this.#parts
+    if (error === undefined) failures.passed('compacting')
+    if (error === undefined && failures.of('listing') !== undefined) this.#list()
     if (error === undefined || hasCode(error, 'ERR_LIST_FULL')) this.#compactor.wrote(error !== undefined)
     this.#changed()
   }

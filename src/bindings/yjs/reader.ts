@@ -22,6 +22,8 @@ export interface ReaderEvents {
   /** The records have changed. */
   changed(): void
   loaded(): void
+  /** The key or the log had something, and has nothing now. */
+  emptied(): void
   /** The document cannot be read until something changes, such as the ticket. */
   refused(error: StoreError): void
   /** The peer has stopped, or the sync has. */
@@ -96,7 +98,7 @@ export class Reader {
   #takeKey({ key, values, from }: WatchChange): void {
     const errors = this.#applying(() => values.map(value => this.#apply(key, [value])))
     this.keyValues = values.filter((_, index) => errors[index] === undefined)
-    this.#shown.key = { from, isWhole: true, isEmpty: values.length === 0 }
+    this.#show('key', { from, isWhole: true, isEmpty: values.length === 0 })
     this.#report('key value', errors)
   }
 
@@ -107,8 +109,13 @@ export class Reader {
     if (fresh.length > 0) this.#applying(() => fresh.map(record => verdicts.set(record.version, this.#applyRecord(record))))
     this.#verdicts = verdicts
     this.records = records.filter(({ version }) => verdicts.get(version) === undefined)
-    this.#shown.log = { from, isWhole, isEmpty: entries.length === 0 }
+    this.#show('log', { from, isWhole, isEmpty: entries.length === 0 })
     this.#report('log value', [...verdicts.values()])
+  }
+
+  #show(which: 'key' | 'log', shown: Shown): void {
+    if (shown.isEmpty && this.#shown[which]?.isEmpty === false) this.#events.emptied()
+    this.#shown[which] = shown
   }
 
   /** Observers run when the transaction ends. So an exception that comes out of it is theirs, and says nothing about the values. */

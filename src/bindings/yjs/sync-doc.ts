@@ -68,7 +68,7 @@ export function syncDoc(peer: Peer, key: KeyInput, doc: Doc, options: DocOptions
 }
 
 /**
- * Deletes a document: its key, and the list of its edits. Stop its syncs first, because what is saved meanwhile or later may stay. After an
+ * Deletes a document: its key, and the list of its edits. Whoever still has it open and edits it saves all of it again. After an
  * error you can call it again for the rest. Fails like `Peer.deleteList`.
  *
  * @example await deleteDoc(peer, ['notes', 'today'])

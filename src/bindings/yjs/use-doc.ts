@@ -68,7 +68,8 @@ export function useDoc(peer: Peer | undefined, key: KeyInput | undefined, { user
   }, [peer, name])
   // The render that brings another key must not show the document of the former one.
   const opened = last !== undefined && last.peer === peer && last.name === name ? last : undefined
-  useEffect(() => opened?.awareness.setLocalStateField('user', user), [opened, JSON.stringify(user)])
+  // Without a `user` the field is left alone, because Tiptap fills it by itself.
+  useEffect(() => user && opened?.awareness.setLocalStateField('user', user), [opened, JSON.stringify(user)])
   const { status } = opened?.synced ?? {}
   const shown = useSyncExternalStore<Omit<OpenDoc, 'doc' | 'awareness'>>(
     status?.subscribe ?? neverChanges,

@@ -20,6 +20,8 @@ export interface Device {
   saved(): Promise<void>
   /** Sent and received since it connected. */
   bytes(): number
+  /** Closes the document, and opens it in a new `Doc`. */
+  reopen(): Promise<ownYjs.Doc>
   close(): Promise<void>
 }
 
@@ -61,7 +63,13 @@ export async function startDynamesh(folder: string): Promise<Contender> {
         await peer.stop()
         proxy.close()
       }
-      return { ...editing(ownYjs, doc), saved: () => note.saved(), bytes: proxy.bytes, close }
+      const reopen = async (): Promise<ownYjs.Doc> => {
+        const again = new ownYjs.Doc()
+        await note.stop()
+        await syncDoc(peer, name, again).loaded
+        return again
+      }
+      return { ...editing(ownYjs, doc), saved: () => note.saved(), reopen, bytes: proxy.bytes, close }
     },
     stop: async () => {
       const { entries } = await server.range(logOf(new TextEncoder().encode(name)), { limit: 10_000 })
@@ -98,15 +106,25 @@ export async function startYWebsocket(folder: string): Promise<Contender> {
   return {
     open: async () => {
       const [proxy, doc] = [await countingProxy((server.address() as AddressInfo).port), new Y.Doc()]
-      const provider = new WebsocketProvider(`ws://127.0.0.1:${proxy.port}`, name, doc, { WebSocketPolyfill: WebSocket, disableBc: true })
-      await new Promise<void>(resolve => provider.once('sync', resolve))
+      const connected = async (each: ownYjs.Doc) => {
+        const made = new WebsocketProvider(`ws://127.0.0.1:${proxy.port}`, name, each, { WebSocketPolyfill: WebSocket, disableBc: true })
+        await new Promise<void>(resolve => made.once('sync', resolve))
+        return made
+      }
+      let provider = await connected(doc)
+      const reopen = async (): Promise<ownYjs.Doc> => {
+        const again = new Y.Doc()
+        provider.destroy()
+        provider = await connected(again)
+        return again
+      }
       const close = async (): Promise<void> => {
         provider.destroy()
         doc.destroy()
         proxy.close()
       }
       // It has no acknowledgements.
-      return { ...editing(Y, doc), saved: () => setImmediate(), bytes: proxy.bytes, close }
+      return { ...editing(Y, doc), saved: () => setImmediate(), reopen, bytes: proxy.bytes, close }
     },
     stop: async () => {
       const { provider } = getPersistence()

@@ -148,6 +148,17 @@ describe('the log of a document', () => {
     expect([await listed(), await storedText(cluster, ada, key)]).toEqual([[], ''])
   })
 
+  test('gets the whole text again from somebody who types after the document was deleted', async () => {
+    const cluster = await clusterOf(1)
+    const note = await openNote(cluster, ada)
+    await typeSlowly(cluster, note, 'abc')
+    await cluster.ask(ada, peer => deleteDoc(peer, 'note'))
+    await cluster.run(1000)
+    expect(await storedText(cluster, ada)).toBe('')
+    await typeSlowly(cluster, note, 'd')
+    expect([await storedText(cluster, ada), cluster.copyValues(ada, 'note').length]).toEqual(['abcd', 1])
+  })
+
   test('is another for each key, also where their paths are the same', () => {
     const long = 'x'.repeat(1000)
     const short: readonly KeyInput[] = ['a/b/c', ['a/b', 'c'], ['a', 'b/c'], 'a/b/c:@yjs.1', Uint8Array.of(0xfe, 0)]
