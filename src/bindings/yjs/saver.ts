@@ -62,11 +62,11 @@ export class Saver {
   async saved(): Promise<void> {
     if (this.#running === undefined) return this.hasUnsaved ? this.#begin() : undefined
     if (this.#queued.length === 0) return this.#running
-    const next = (): Promise<void> => {
+    const afterwards = (): Promise<void> => {
       this.#next = undefined
       return this.saved()
     }
-    return (this.#next ??= this.#running.then(next, next))
+    return (this.#next ??= this.#running.then(afterwards, afterwards))
   }
 
   #begin(): Promise<void> {

@@ -119,6 +119,18 @@ describe('the log of a document', () => {
     expect(await storedText(cluster, ben)).toBe('x'.repeat(12))
   })
 
+  test('loses no item while the snapshot is only on the device', async () => {
+    const { cluster, device } = await withDevice()
+    const note = await openNote(cluster, device, { recordsPerCompaction: 5 })
+    cluster.withholds = ({ message }) => message.type === 'forward-put' && new TextDecoder().decode(message.key).includes(`${log}11.`)
+    await typeSlowly(cluster, note, 'hello')
+    await cluster.run(60_000)
+    expect([(await cluster.ask(device, peer => peer.outbox())).length, (await itemsOf(cluster)).length]).toEqual([1, 5])
+    cluster.withholds = () => false
+    await cluster.run(60_000)
+    expect([await storedText(cluster, ada), (await itemsOf(cluster)).length]).toEqual(['hello', 1])
+  })
+
   test('is compacted by no reader', async () => {
     const { cluster, device } = await withDevice(readOnly)
     const [writer, reader] = [await openNote(cluster, ada), await openNote(cluster, device, { recordsPerCompaction: 2 })]
