@@ -37,6 +37,7 @@ export class PeerClock implements Omit<Clock, 'schedule'> {
 
   /** Suspends the machine. As on many real ones, monotonic time stops and the wall clock is right afterwards. */
   sleep(forMs: number): void {
+    this.wake()
     this.#shownMs = this.monotonicMs()
     this.#trueMs = this.#time.nowMs + forMs
     this.wallSkewMs += forMs
