@@ -4,4 +4,5 @@
  * @packageDocumentation
  */
 export type { DocAwareness } from '../bindings/yjs/awareness.ts'
-export { deleteDoc, type DocOptions, type DocStatus, syncDoc, type SyncedDoc } from '../bindings/yjs/sync-doc.ts'
+export { deleteDoc, syncDoc } from '../bindings/yjs/sync-doc.ts'
+export type { DocOptions, DocStatus, SyncedDoc } from '../bindings/yjs/synced-doc.ts'

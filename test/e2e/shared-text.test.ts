@@ -1,5 +1,5 @@
 /** CodeMirror with `useDoc` in a real Chromium: two users, their text and their cursors. */
-import type { Page } from 'playwright'
+import type { BrowserContext, Page } from 'playwright'
 import { expect, onTestFinished, test } from 'vitest'
 import { startBrowser } from '../setup/launch.ts'
 import { startPeer, temporaryFolder } from '../setup/peers.ts'
@@ -31,8 +31,8 @@ test('two users type into one CodeMirror, see where the other is, and lose nothi
   const browser = await startBrowser()
   onTestFinished(() => browser.close())
   const errors: unknown[] = []
-  const open = async (user: string): Promise<Page> => {
-    const page = await (await browser.newContext()).newPage()
+  const open = async (user: string, profile?: BrowserContext): Promise<Page> => {
+    const page = await (profile ?? (await browser.newContext())).newPage()
     const options = JSON.stringify({ cluster: 'notes', storage: 'notes', join: server.status().addresses })
     page.on('pageerror', error => errors.push(error))
     await page.goto(`${site.url}?${new URLSearchParams({ user, options }).toString()}`)
@@ -62,5 +62,12 @@ test('two users type into one CodeMirror, see where the other is, and lose nothi
   await ben.getByRole('button', { name: 'Next note' }).click()
   await shows(ben, '')
   await shows(ada, 'Broth: Boil water. Add salt. Stir.')
+
+  // This tab follows the one that runs Ada's peer.
+  const otherTab = await open('Ada', ada.context())
+  await otherTab.keyboard.press('End')
+  await otherTab.keyboard.type(' Serve.')
+  await shows(ada, 'Broth: Boil water. Add salt. Stir. Serve.[Ada]')
+  await says(otherTab, 'on the server')
   expect(errors).toEqual([])
 })

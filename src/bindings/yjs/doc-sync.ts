@@ -15,7 +15,7 @@ import { Reader } from './reader.ts'
 import { Refusals } from './refusals.ts'
 import { Saver } from './saver.ts'
 import type { Surroundings } from './surroundings.ts'
-import type { DocOptions, DocStatus, SyncedDoc } from './sync-doc.ts'
+import type { DocOptions, DocStatus, SyncedDoc } from './synced-doc.ts'
 import { emptyUpdate } from './updates.ts'
 
 export class DocSync implements SyncedDoc {

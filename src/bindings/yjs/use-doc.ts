@@ -8,7 +8,8 @@ import type { KeyInput } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SyncState } from '../../store/api/sync.ts'
 import { keyBytes } from '../../store/input/key-input.ts'
-import { syncDoc, type DocOptions, type SyncedDoc } from './sync-doc.ts'
+import { syncDoc } from './sync-doc.ts'
+import type { DocOptions, SyncedDoc } from './synced-doc.ts'
 
 export interface UseDocOptions extends Pick<DocOptions, 'onError'> {
   /** Becomes the field `user` of the awareness. Editors show its `name` and `color` at the cursor. */

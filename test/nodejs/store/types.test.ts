@@ -41,6 +41,7 @@ test('every public call has an example', () => {
     'bindings/react/live-hooks',
     'bindings/react/use-peer',
     'bindings/yjs/sync-doc',
+    'bindings/yjs/synced-doc',
     'bindings/yjs/use-doc',
     'platforms/secret',
     'entry/browser',
