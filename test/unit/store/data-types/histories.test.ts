@@ -215,6 +215,15 @@ describe('a device that is started again and again', () => {
     expect(shown(format, siblingsOf(late, later))).toEqual({ heron: { seen: deviceActorsMax + 2, places: ['lake', 'marsh'] } })
   })
 
+  test('counts its retired actors once beside an edit that still has them apart', () => {
+    const world = new World(prng(1))
+    const likes = dataTypeFormat({ of: counter() })
+    const like = (device: string, bytes: Uint8Array): Uint8Array => world.open(device).update(likes, siblingsOf(bytes), count => count + 1)
+    const first = world.open('phone').put(likes, [], 1)
+    const later = seeds(99).reduce(bytes => like('phone', bytes), first)
+    expect(shown(likes, siblingsOf(like('laptop', first), later))).toBe(101)
+  })
+
   test('a server that edits for weeks without a restart is one actor', () => {
     const world = new World(prng(1))
     const [server, likes] = [world.open('server'), dataTypeFormat({ of: counter() })]
