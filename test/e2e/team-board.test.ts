@@ -1,0 +1,68 @@
+/** The second example, started by its one command. `team-board-large.test.ts` has three users, 2,000 cards and the faults. */
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { BoardRun, patient, type User } from './team-board-run.ts'
+
+const run = new BoardRun()
+let ada: User
+let ben: User
+
+beforeAll(async () => {
+  await run.start()
+  ada = await run.logIn('Ada')
+  ben = await run.logIn('Ben')
+})
+afterAll(() => run.end())
+
+test('two users see each other, and the cards that they add and move by mouse and by keyboard', async () => {
+  await ada.seesHere('Ada', 'Ben')
+  await ada.enter('Add a card', 'Try the board', ada.column('To do'))
+  await ben.drag('Try the board', 'Pay by bank transfer')
+  await ada.seesFirst('Doing', 'Redesign the checkout page', 'Try the board', 'Pay by bank transfer')
+  await ada.card('Try the board').press('Shift+ArrowRight')
+  await ada.page.keyboard.press('Shift+ArrowUp')
+  await ben.seesFirst('Review', 'Try the board', 'Explain shipping costs')
+})
+
+test('they write a description together, and comments load page by page', async () => {
+  for (const user of [ada, ben]) await user.card('Redesign the checkout page').click()
+  await ada.type('One page. ')
+  await expect.poll(() => ben.description(), patient).toBe('One page. ')
+  await ben.type('No account.')
+  await expect.poll(() => ada.description(), patient).toBe('One page. No account.')
+  await ada.page.locator('.cm-ySelectionInfo', { hasText: 'Ben Sample' }).waitFor()
+
+  const comments = (): Promise<string[]> => ada.page.locator('.comments li p').allTextContents()
+  const samples = (count: number): string[] => Array.from({ length: count }, (_, index) => `Sample comment ${12 - index}`)
+  await ben.enter('Write a comment', '<i>Looks good</i>')
+  await expect.poll(comments, patient).toEqual(['<i>Looks good</i>', ...samples(4)])
+  await ada.click('Load older')
+  await expect.poll(comments, patient).toEqual(['<i>Looks good</i>', ...samples(9)])
+})
+
+test('"My cards" follows an assignment, and an unshared board is gone', async () => {
+  await ben.click('Close')
+  await ben.page.getByRole('link', { name: 'My cards' }).click()
+  await ben.page.getByRole('heading', { name: 'My cards 3' }).waitFor()
+  await ada.page.getByRole('combobox', { name: 'Assignee' }).selectOption('ben')
+  await ben.page.getByRole('link', { name: 'Redesign the checkout page' }).waitFor()
+  await ada.click('Close')
+  await ada.toggleMember('Ben', 'Unshare')
+  await ben.sees('No card is assigned to you.')
+  await ada.seesHere('Ada')
+  expect(run.complaints).toEqual([])
+})
+
+test('the app server refuses whoever is not logged in, is somebody else, or does not own the board', async () => {
+  const board = (await ada.page.getByRole('link', { name: 'Sample shop launch' }).getAttribute('href'))?.slice(1) ?? ''
+  const login = await fetch(`${run.url}api/login/cyd`, { method: 'PUT', headers: { 'x-user': 'cyd' } })
+  const cookie = login.headers.get('set-cookie')?.split(';')[0] ?? ''
+  const statusOf = async (method: string, route: string, headers: Record<string, string>): Promise<number> =>
+    (await fetch(`${run.url}api/${route}`, { method, headers })).status
+  expect(await statusOf('POST', 'tickets/any', { 'x-user': 'cyd' })).toBe(401)
+  expect(await statusOf('POST', 'tickets/any', { cookie })).toBe(403)
+  expect(await statusOf('POST', 'tickets/any', { cookie, 'x-user': 'ada' })).toBe(401)
+  expect(await statusOf('POST', 'tickets/any', { cookie: cookie.replace('cyd', 'ada'), 'x-user': 'ada' })).toBe(401)
+  expect(await statusOf('POST', 'tickets/any', { cookie, 'x-user': 'cyd' })).toBe(400)
+  expect(await statusOf('POST', 'boards', { cookie, 'x-user': 'cyd' })).toBe(400)
+  expect(await statusOf('PUT', `boards/${board}/members/ben`, { cookie, 'x-user': 'cyd' })).toBe(403)
+})

@@ -1,0 +1,22 @@
+/**
+ * The users who have the board open. Each is shown once, however many tabs they have.
+ *
+ * @jsxImportSource react
+ */
+import { usePresence } from 'dynamesh/react'
+import { roomOf } from '../../model.ts'
+import { Avatar } from '../parts/avatar.tsx'
+import { useDevice } from '../state/device.ts'
+
+export function WhoIsHere({ board }: { board: string }) {
+  const { peer, user } = useDevice()
+  const visitors = usePresence(peer, roomOf(board), { name: user })
+  return (
+    <div className='who-is-here' role='group' aria-label='Here now'>
+      <span className='soft'>Here now</span>
+      {[...new Set(visitors.map(({ name }) => name))].map(name => (
+        <Avatar key={name} user={name} />
+      ))}
+    </div>
+  )
+}

@@ -1,0 +1,69 @@
+/**
+ * The open card. Its fields show the entry and write to it directly, because an edit is in the view before its call returns.
+ *
+ * @jsxImportSource react
+ */
+import type { DataTypeCollection, Entry } from 'dynamesh'
+import { move } from 'dynamesh/order'
+import { deleteDoc } from 'dynamesh/yjs'
+import { accountOf } from '../../accounts.ts'
+import { columns, commentsOf, descriptionOf, labels, type Card } from '../../model.ts'
+import { Dialog } from '../parts/dialog.tsx'
+import { useDevice } from '../state/device.ts'
+import { attempt } from '../state/problem.ts'
+import { goTo } from '../state/route.ts'
+import { Choice } from './choice.tsx'
+import { Comments } from './comments.tsx'
+import { Description } from './description.tsx'
+
+interface CardDialogProps {
+  board: string
+  members: readonly string[]
+  cards: DataTypeCollection<Card>
+  entries: readonly Entry<Card>[]
+  card: Entry<Card>
+}
+
+export function CardDialog({ board, members, cards, entries, card: { id, value } }: CardDialogProps) {
+  const { peer } = useDevice()
+  const edit = (change: Partial<Card>) => attempt(cards.update(id, old => old && { ...old, ...change }))
+  const remove = (): void => {
+    attempt(Promise.all([cards.delete(id), commentsOf(peer, board, id).clear(), deleteDoc(peer, descriptionOf(board, id))]))
+    goTo(board)
+  }
+  return (
+    <Dialog label='Card' onClose={() => goTo(board)}>
+      <textarea
+        className='card-title'
+        rows={1}
+        aria-label='Title'
+        maxLength={200}
+        value={value.title}
+        onChange={({ target }) => edit({ title: target.value })}
+        onKeyDown={event => event.key === 'Enter' && event.preventDefault()}
+      />
+      <div className='choices'>
+        <Choice
+          label='Column'
+          value={value.place.column}
+          among={columns}
+          onChoose={column => attempt(move(cards, entries, id, { column, index: 0 }))}
+        />
+        <Choice
+          label='Assignee'
+          value={value.assignee}
+          among={['', ...members]}
+          nameOf={user => accountOf(user)?.name}
+          onChoose={assignee => edit({ assignee })}
+        />
+        <Choice label='Label' value={value.label} among={['', ...labels]} onChoose={label => edit({ label })} />
+      </div>
+      <Description board={board} card={id} />
+      <Comments board={board} card={id} />
+      <details className='danger'>
+        <summary>Delete this card…</summary>
+        <button onClick={remove}>Delete it, with its description and comments</button>
+      </details>
+    </Dialog>
+  )
+}

@@ -1,0 +1,44 @@
+/**
+ * The comments of a card, the newest first. A larger limit keeps what is shown, and loads only the older ones.
+ *
+ * @jsxImportSource react
+ */
+import { useEntries } from 'dynamesh/react'
+import { useState } from 'react'
+import { accountOf } from '../../accounts.ts'
+import { commentsOf, newId } from '../../model.ts'
+import { Ask } from '../parts/ask.tsx'
+import { Avatar } from '../parts/avatar.tsx'
+import { useDevice } from '../state/device.ts'
+import { attempt } from '../state/problem.ts'
+
+const pageSize = 5
+
+export function Comments({ board, card }: { board: string; card: string }) {
+  const { peer, user } = useDevice()
+  const comments = commentsOf(peer, board, card)
+  const [limit, setLimit] = useState(pageSize)
+  const { entries, next, isKnown, isWhole } = useEntries(comments, { reverse: true, limit })
+  const add = (text: string) => attempt(comments.put(newId(), { author: user, text, writtenAt: new Date().toISOString() }))
+  return (
+    <section className='comments' aria-label='Comments'>
+      <h3>Comments {!(isKnown && isWhole) && <span className='soft'>are not all on this device yet</span>}</h3>
+      <Ask label='Write a comment' lengthMax={2000} onAnswer={add} />
+      <ul>
+        {entries.map(({ id, value: { author, text, writtenAt } }) => (
+          <li key={id}>
+            <Avatar user={author} />
+            <div>
+              <strong>{accountOf(author)?.name}</strong>{' '}
+              <time className='soft' dateTime={writtenAt}>
+                {new Date(writtenAt).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'short' })}
+              </time>
+              <p>{text}</p>
+            </div>
+          </li>
+        ))}
+      </ul>
+      {next !== undefined && <button onClick={() => setLimit(limit + pageSize)}>Load older</button>}
+    </section>
+  )
+}

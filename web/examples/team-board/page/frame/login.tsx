@@ -1,0 +1,28 @@
+/**
+ * The choice of a sample account.
+ *
+ * @jsxImportSource react
+ */
+import { accounts } from '../../accounts.ts'
+import { Avatar } from '../parts/avatar.tsx'
+import { Problem } from '../parts/problem.tsx'
+import { attempt, setProblem } from '../state/problem.ts'
+import { logIn } from '../state/session.ts'
+
+export function Login({ hasEnded }: { hasEnded: boolean }) {
+  return (
+    <main className='login'>
+      <h1 className='brand'>Team board</h1>
+      <p>
+        {hasEnded ? 'Your login has ended. Your edits are kept on this device until you log in again.' : 'Log in with a sample account.'}
+      </p>
+      <Problem />
+      {accounts.map(({ id, name }) => (
+        <button key={id} aria-label={`Log in as ${name}`} onClick={() => attempt(logIn(id).then(() => setProblem(undefined)))}>
+          <Avatar user={id} /> {name}
+        </button>
+      ))}
+      <p className='soft'>To be two people at once, open a private window too.</p>
+    </main>
+  )
+}

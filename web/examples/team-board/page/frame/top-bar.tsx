@@ -1,0 +1,36 @@
+/**
+ * The sync state, and the user.
+ *
+ * @jsxImportSource react
+ */
+import type { SyncState } from 'dynamesh'
+import { useSyncState } from 'dynamesh/react'
+import { Avatar } from '../parts/avatar.tsx'
+import { useDevice } from '../state/device.ts'
+import { attempt } from '../state/problem.ts'
+import { logOut } from '../state/session.ts'
+
+const words: Record<SyncState, string> = {
+  saving: 'Saving…',
+  'saved here': 'Saving…',
+  'waiting for the network': 'Saved on this device',
+  'on the server': 'All saved',
+  refused: 'Not saved'
+}
+
+export function TopBar() {
+  const { peer, user } = useDevice()
+  const sync = useSyncState(peer)
+  return (
+    <header className='top-bar'>
+      <p className='brand'>Team board</p>
+      <output className='pill' data-sync={sync} aria-label='Sync state' aria-live='off'>
+        {sync && words[sync]}
+      </output>
+      <Avatar user={user} />
+      <button className='quiet' onClick={() => attempt(logOut(user, peer))}>
+        Log out
+      </button>
+    </header>
+  )
+}

@@ -1,0 +1,56 @@
+/** Starts the team board on this machine: three edge peers, and the app server with the page. Its data is kept between runs. */
+import { once } from 'node:events'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import type { AddressInfo } from 'node:net'
+import { join, resolve } from 'node:path'
+import { parseArgs } from 'node:util'
+import { authorityOf, createKey, createPeer, issueTicket } from 'dynamesh'
+import { cluster } from '../model.ts'
+import { createApp } from './app.ts'
+import { buildPage } from './build-page.ts'
+import { startEdgePeers } from './edge-peers.ts'
+import { addSampleBoard } from './sample-board.ts'
+import { Sharing } from './sharing.ts'
+
+const { values: flags } = parseArgs({
+  options: {
+    port: { type: 'string', default: '8090' },
+    data: { type: 'string', default: 'team-board-data' },
+    cards: { type: 'string', default: '0' }
+  }
+})
+const folder = resolve(flags.data)
+const key = await keyIn(folder)
+const [edges] = await Promise.all([startEdgePeers(folder, key), buildPage(join(folder, 'page'))])
+
+// The app server is a peer too. It owns no partition, and as an operator it may end tickets.
+const peer = await createPeer({
+  cluster,
+  storage: join(folder, 'app-server'),
+  weight: 0,
+  listen: [],
+  join: edges.map(({ address }) => address),
+  authority: authorityOf(key),
+  ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
+})
+const sharing = new Sharing(peer, key)
+await addSampleBoard(peer, sharing, Number(flags.cards))
+
+const app = createApp({ key, sharing, join: edges.map(({ address }) => address), pageFolder: join(folder, 'page') })
+const server = app.listen(Number(flags.port), '127.0.0.1')
+await once(server, 'listening')
+for (const { address, pid } of edges) process.stdout.write(`An edge peer runs as process ${pid} at ${address}\n`)
+process.stdout.write(`Open http://localhost:${(server.address() as AddressInfo).port}/ and log in. Ctrl-C stops everything.\n`)
+
+await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
+await Promise.all([peer.stop(), ...edges.map(edge => edge.stop())])
+process.exit()
+
+/** The cluster's key, which is made at the first start. It signs tickets, and never leaves the servers. */
+async function keyIn(folder: string): Promise<string> {
+  await mkdir(folder, { recursive: true })
+  await writeFile(join(folder, 'key'), createKey(), { flag: 'wx', mode: 0o600 }).catch((error: unknown) => {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+  })
+  return readFile(join(folder, 'key'), 'utf8')
+}

@@ -1,0 +1,9 @@
+/** An error that the user is told, with its HTTP status. */
+export class Refusal extends Error {
+  readonly status: number
+
+  constructor(status: number, message: string) {
+    super(message)
+    this.status = status
+  }
+}

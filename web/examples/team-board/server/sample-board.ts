@@ -1,0 +1,58 @@
+/** The board that the sample accounts find at the first start. */
+import type { Peer } from 'dynamesh'
+import { placesFor } from 'dynamesh/order'
+import { accounts } from '../accounts.ts'
+import { allCards, boardsOf, columns, commentsOf, labels, newId } from '../model.ts'
+import type { Sharing } from './sharing.ts'
+
+type Sample = readonly [column: string, title: string, label: string, assignee: string]
+
+const samples: readonly Sample[] = [
+  ['To do', 'Write the welcome email', 'Docs', 'cyd'],
+  ['To do', 'Add a dark theme to the shop', 'Design', ''],
+  ['To do', 'Search finds nothing for plurals', 'Bug', 'ben'],
+  ['To do', 'Let customers save a cart for later', 'Feature', 'ada'],
+  ['Doing', 'Redesign the checkout page', 'Design', 'ada'],
+  ['Doing', 'Pay by bank transfer', 'Feature', 'ben'],
+  ['Doing', 'Prices are rounded twice', 'Bug', 'cyd'],
+  ['Review', 'Explain shipping costs', 'Docs', 'ada'],
+  ['Review', 'Send a receipt after each order', 'Feature', 'cyd'],
+  ['Done', 'Choose the typefaces', 'Design', 'ben'],
+  ['Done', 'The logo is blurred on phones', 'Bug', 'ada']
+]
+
+/** Numbered cards fill the board up to `cardCount`, to try a large one. */
+export async function addSampleBoard(peer: Peer, sharing: Sharing, cardCount: number): Promise<void> {
+  if ((await boardsOf(peer, 'ada').keys({ r: 2 })).length > 0) return
+  const board = await sharing.create('ada', 'Sample shop launch')
+  for (const member of ['ben', 'cyd']) await sharing.setMember('ada', board, member, true)
+
+  const all = [...samples, ...Array.from({ length: Math.max(cardCount - samples.length, 0) }, numbered)]
+  const cards = columns.flatMap(column => {
+    const own = all.filter(([inColumn]) => inColumn === column)
+    const ids = own.map(() => newId())
+    return placesFor([], ids, { column }).map((place, index) => {
+      const [, title, label, assignee] = own[index] as Sample
+      return { id: ids[index] as string, value: { title, label, assignee, place } }
+    })
+  })
+  // The workers share one iterator, so that a hundred writes are in flight.
+  const waiting = cards.values()
+  const work = async (): Promise<void> => {
+    for (const { id, value } of waiting) await allCards(peer).in(board).put(id, value)
+  }
+  await Promise.all(Array.from({ length: 100 }, work))
+  await addComments(peer, board, cards.find(({ value }) => value.place.column === 'Doing')?.id ?? '')
+}
+
+function numbered(_: unknown, index: number): Sample {
+  return [columns[index % 4] ?? '', `Sample card ${index + 1}`, labels[index % 5] ?? '', accounts[index % 7]?.id ?? '']
+}
+
+async function addComments(peer: Peer, board: string, card: string): Promise<void> {
+  for (let number = 1; number <= 12; number++) {
+    const timeMs = Date.now() - (13 - number) * 3_600_000
+    const comment = { author: accounts[number % 3]?.id ?? '', text: `Sample comment ${number}`, writtenAt: new Date(timeMs).toISOString() }
+    await commentsOf(peer, board, card).put(newId(timeMs), comment)
+  }
+}
