@@ -3,6 +3,7 @@ import { toBase64Url } from '../../core/bytes.ts'
 import { counted } from '../../core/counted.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { PutResult } from '../../store/api/requests.ts'
+import { readableValues } from '../../store/operations/readable-values.ts'
 import type { Access } from '../access/access.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
@@ -23,6 +24,7 @@ export const putCommand: Command = {
     'The value is the bytes of FILE, of standard input (FILE is - or left out), or the text of --value. A value may be empty.',
     'Supersedes the value that the key has now. If the key has several concurrent values (siblings), nothing is written and the exit code is 2: look at them with `dynamesh get`, then write the merged value with --resolve. A value that somebody else writes at the same moment is not lost; it becomes a sibling.',
     'With --context, or --context-file, the write supersedes exactly what an earlier get had read. With --add-sibling it supersedes nothing. Neither reads first, so both work when too few peers answer a read.',
+    "It cannot edit a collection's entry: the JSON that `dynamesh get` shows is not what is stored. Use the collection for that, in a program or over HTTP.",
     keyHelp
   ],
   arguments: [
@@ -57,9 +59,18 @@ export const putCommand: Command = {
 
 async function write(invocation: Invocation, terminal: Terminal, access: Access, key: Uint8Array, value: Uint8Array): Promise<PutResult> {
   const isSibling = invocation.switch('add-sibling')
-  const context = isSibling ? undefined : (await writeContext(invocation, terminal, access, key)).context
+  const known = isSibling ? undefined : await writeContext(invocation, terminal, access, key)
   if (terminal.interrupted.aborted) throw new StoreError('ERR_ABORTED', 'Interrupted before anything was written.')
-  return access.put(key, context, value, putOptions(invocation, terminal))
+  const result = await access.put(key, known?.context, value, putOptions(invocation, terminal))
+  const [replaced] = readableValues(known?.read?.values ?? [])
+  if (replaced?.kind === 'entry' && readableValues([value])[0]?.kind !== 'entry') terminal.note(noEntryNote(replaced.value))
+  return result
+}
+
+/** `get` shows an entry as JSON, so it is tempting to put edited JSON back. */
+function noEntryNote(replaced: unknown): string {
+  const advice = 'Write the entry with `put` of its collection, in a program or over HTTP.'
+  return `warning: this key held an entry of a collection, which cannot read these bytes. ${advice} It was ${printableJson(replaced)}`
 }
 
 function checkModes(invocation: Invocation): void {
