@@ -186,17 +186,22 @@ describe('a board of 2,000 cards', { ...long, timeout: 400_000 }, () => {
     await run.stopServers()
     await ada.page.reload()
     await ada.enter('Add a card', 'While all was down', ada.column('Review'))
+    await ada.card('Prices are rounded twice').click()
+    await ada.page.getByText('Delete this card…').click()
+    await ada.click('Delete it, with its description and comments')
     await ada.sees('Saved on this device')
     await run.startServers()
     for (const user of [ben, cyd]) await user.seesFirst('Review', 'While all was down')
+    await seeCards([ada, ben, cyd], 2002)
     await ada.sees('All saved')
+    expect(await ada.page.getByRole('alert').count()).toBe(0)
   })
 
   step('a login that has ended leads to the login page, and the board is back after it', async () => {
     await ada.page.context().clearCookies()
     await ada.enter('New board', 'Without a login')
     await ada.click('Log in as Ada Sample')
-    await seeCards([ada], 2003)
+    await seeCards([ada], 2002)
   })
 
   step('logging out deletes the data of the device, and the next login gets all from the servers', async () => {
@@ -205,7 +210,7 @@ describe('a board of 2,000 cards', { ...long, timeout: 400_000 }, () => {
     expect(await ben.page.evaluate(() => indexedDB.databases())).toEqual([])
     await shoot(ben, 'login')
     await ben.click('Log in as Cyd Sample')
-    await seeCards([ben], 2003)
+    await seeCards([ben], 2002)
     await ben.seesFirst('Done', 'After the kill', 'Choose the typefaces')
   })
 })

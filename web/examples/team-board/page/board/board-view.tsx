@@ -7,6 +7,7 @@ import { useEntries } from 'dynamesh/react'
 import { lazy, Suspense, useDeferredValue, useMemo, useState } from 'react'
 import { allCards, type Board } from '../../model.ts'
 import { useDevice } from '../state/device.ts'
+import { wordsOf } from '../state/problem.ts'
 import { Columns } from './columns.tsx'
 import { Sharing } from './sharing.tsx'
 import { WhoIsHere } from './who-is-here.tsx'
@@ -22,7 +23,7 @@ export function BoardView({ id, board, openCard }: { id: string; board: Board; o
   const [search, setSearch] = useState('')
   const card = entries.find(entry => entry.id === openCard)
   // A board that has just been shared is listed a moment before the ticket for it comes.
-  const reason = error === undefined || error.code === 'ERR_FORBIDDEN' ? 'Loading…' : error.message
+  const reason = error === undefined || error.code === 'ERR_FORBIDDEN' ? 'Loading…' : wordsOf(error)
   return (
     <>
       <header className='board-head'>

@@ -10,7 +10,7 @@ import { accountOf } from '../../accounts.ts'
 import { columns, commentsOf, descriptionOf, labels, type Card } from '../../model.ts'
 import { Dialog } from '../parts/dialog.tsx'
 import { useDevice } from '../state/device.ts'
-import { attempt } from '../state/problem.ts'
+import { attempt, isNotKnownYet } from '../state/problem.ts'
 import { goTo } from '../state/route.ts'
 import { Choice } from './choice.tsx'
 import { Comments } from './comments.tsx'
@@ -28,7 +28,10 @@ export function CardDialog({ board, members, cards, entries, card: { id, value }
   const { peer } = useDevice()
   const edit = (change: Partial<Card>) => attempt(cards.update(id, old => old && { ...old, ...change }))
   const remove = (): void => {
-    attempt(Promise.all([cards.delete(id), commentsOf(peer, board, id).clear(), deleteDoc(peer, descriptionOf(board, id))]))
+    attempt(cards.delete(id))
+    // Offline, a device deletes only the comments and the text that it has.
+    for (const deletion of [commentsOf(peer, board, id).clear(), deleteDoc(peer, descriptionOf(board, id))])
+      attempt(deletion.catch((error: unknown) => isNotKnownYet(error) || Promise.reject(error as Error)))
     goTo(board)
   }
   return (

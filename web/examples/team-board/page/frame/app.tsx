@@ -9,6 +9,7 @@ import { boardsOf, cluster } from '../../model.ts'
 import { BoardView } from '../board/board-view.tsx'
 import { Problem } from '../parts/problem.tsx'
 import { DeviceContext, useDevice } from '../state/device.ts'
+import { wordsOf } from '../state/problem.ts'
 import { myCards, useRoute } from '../state/route.ts'
 import { ask, type Session } from '../state/session.ts'
 import { Navigation } from './navigation.tsx'
@@ -51,7 +52,7 @@ function Workspace() {
         <Suspense>
           {open === myCards && <MyCards boards={boards} />}
           {board !== undefined && <BoardView key={board.id} id={board.id} board={board.value} openCard={card} />}
-          {board === undefined && open !== myCards && <p className='note'>{isKnown ? absence : (error?.message ?? 'Loading…')}</p>}
+          {board === undefined && open !== myCards && <p className='note'>{isKnown ? absence : wordsOf(error ?? 'Loading…')}</p>}
         </Suspense>
       </main>
     </div>
