@@ -41,7 +41,8 @@ export function withValues(record: StoredRecord, siblings: readonly Sibling[]): 
     const other = siblings[index]
     if (isAtHand(sibling) || other === undefined || !isAtHand(other) || !isSameWrite(other, sibling)) return sibling
     isChanged = true
-    return other
+    // Only the value: the other copy may come from a feed, which leaves out the superseded writes.
+    return { ...sibling, value: other.value }
   })
   return isChanged ? { context: record.context, siblings: filled } : record
 }

@@ -128,7 +128,8 @@ function restore(fault: FaultScene, device: Device, scene: Scene): string {
     if (device.outage === undefined && fault.random.below(2) === 0) cut(fault, device, 'offline', drawDuration(fault))
     for (const screen of device.screens) screen.forget(0)
     for (const edit of scene.edits.by(device.name)) {
-      if (edit.calledAtMs < savedAtMs && !unconfirmed.includes(edit)) continue
+      const savedMs = edit.kind === 'delete' ? edit.calledAtMs : edit.storedAtMs
+      if (savedMs < savedAtMs && !unconfirmed.includes(edit)) continue
       edit.wasWithdrawn = true
       if (edit.confirmedAtMs === Infinity) edit.fate = 'in doubt'
     }

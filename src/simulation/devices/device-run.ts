@@ -42,6 +42,7 @@ class DeviceRun {
   readonly #faults: Faults
   readonly #devices: Device[] = []
   readonly #users: User[] = []
+  readonly #forgotten = { reaped: 0, discarded: 0 }
   #restsUntilMs = 0
 
   constructor(options: SimulationOptions) {
@@ -67,6 +68,7 @@ class DeviceRun {
       this.#faults.start()
       await this.#play()
       for (const device of this.#devices) device.mend()
+      for (const peer of this.#cluster.peers) this.#cluster.peer(peer).clock.wake()
       this.#faults.stop()
       await checkEnding(scene, this.#values, this.#users)
     } catch (error) {
@@ -134,6 +136,12 @@ class DeviceRun {
     const cluster = new Cluster({ seed: `devices ${seed}`, peers: 0, trace, network, evictAfterMs, tombstoneGraceMs: graceMs, profile })
     cluster.withholds = (effect, from) => effect.to !== from && this.#deviceOf(effect.to)?.outage === 'deaf'
     cluster.observer = {
+      // A server that was restarted in its sleep must not run on a clock that is ahead: it would delete offers early.
+      sent: from => cluster.peer(from).clock.wake(),
+      reported: (_peer, { type }) => {
+        if (type === 'tombstone-reaped') this.#forgotten.reaped += 1
+        if (type === 'key-discarded') this.#forgotten.discarded += 1
+      },
       becameDurable: (peer, batch) => this.#noteStored(peer, batch),
       threw: (peer, error) => this.#scene.problems.push(`${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
     }
@@ -181,7 +189,7 @@ class DeviceRun {
       trace: trace.lines,
       fingerprint: trace.fingerprint,
       statistics: {
-        faults: { ...this.#faults.counts, lost, repeated, late },
+        faults: { ...this.#faults.counts, ...this.#forgotten, lost, repeated, late },
         outcomes,
         events: time.happened,
         virtualMs: time.nowMs,

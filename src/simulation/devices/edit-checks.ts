@@ -98,7 +98,9 @@ export class EditChecks {
   #soon(device: Device, page: Page, edit: Edit, check: () => void): void {
     const scene = this.#scene
     scene.cluster.time.after(atOnceMs, () => {
-      if (page.isAlive && !edit.wasWithdrawn && edit.fate !== 'void' && !scene.isHampered(device.name)) check()
+      // An edit whose call has failed leaves the view, even if it may yet count.
+      const hasFailed = edit.fate === 'void' || edit.fate === 'in doubt'
+      if (page.isAlive && !edit.wasWithdrawn && !hasFailed && !scene.isHampered(device.name)) check()
     })
   }
 

@@ -12,7 +12,7 @@ import { isStoreError } from '../../core/errors.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
 import { keptRowBytesMin } from '../../core/limits.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
-import { emptyRecord, isDeleted, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
+import { emptyRecord, isDeleted, maximalSiblings, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
@@ -164,7 +164,7 @@ export class KeptCopies {
     const mapKey = toMapKey(key)
     const known = this.#entries.get(mapKey)
     const usedMs = this.#clock.wallMs()
-    const hash = recordHash(record)
+    const hash = hashOf(record)
     if (known?.hash === hash && Math.abs(usedMs - known.usedMs) < usedEveryMs) {
       this.#entries.delete(mapKey)
       this.#entries.set(mapKey, known)
@@ -286,7 +286,7 @@ export class KeptCopies {
       const kept = decodeKept(row.value)
       if (kept === undefined) damaged.push(key)
       else {
-        const hash = recordHash(kept.record)
+        const hash = hashOf(kept.record)
         found.push([toMapKey(key), { key, bytes: accounted(key, row.value), usedMs: kept.usedMs, hash, list: listOf({ key, hash }) }])
       }
       await breathe()
@@ -391,8 +391,13 @@ export class KeptCopies {
   }
 }
 
-const absentHash = recordHash(emptyRecord)
+const absentHash = hashOf(emptyRecord)
 const noItems: ReadonlyMap<string, Uint8Array> = new Map()
+
+/** Two copies with the same writes differ if only one knows which of them are hidden. */
+function hashOf(record: WholeRecord): string {
+  return `${recordHash(record)} ${maximalSiblings(record).length}`
+}
 
 function isMark(key: Uint8Array): boolean {
   const list = partsOf(key)?.[0]

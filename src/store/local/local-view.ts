@@ -6,8 +6,16 @@
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
+import { supersededWritesMax } from '../../core/limits.ts'
 import { itemKey, partsOf } from '../../core/ring/two-part-key.ts'
-import { emptyRecord, mergeRecords, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import {
+  emptyRecord,
+  maximalSiblings,
+  mergeRecords,
+  type Sibling,
+  type StoredRecord,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import { decodeRow, keyOfRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import type { Run } from '../engine/run.ts'
@@ -142,7 +150,8 @@ export class LocalView {
   }
 
   /** Adds a write that owners have acknowledged. Resolves when {@link find} has it. */
-  confirm(key: Uint8Array, record: WholeRecord): Promise<void> | undefined {
+  confirm(key: Uint8Array, written: WholeRecord): Promise<void> | undefined {
+    const record = hiding(written, this.#held(key))
     this.#overtake(key)
     for (const holder of this.holdersOf(key)) holder.acknowledged(key, record)
     // The replica here gets the write from its coordinator.
@@ -211,6 +220,18 @@ export class LocalView {
     const finding = this.#finding.size === 0 ? undefined : this.#finding.get(toMapKey(key))
     if (finding !== undefined) finding.answers += 1
   }
+}
+
+/** A write takes the place of one that may hide the second dot of a retry. Its coordinator has made it hide that too, and so does this. */
+function hiding(written: WholeRecord, held: WholeRecord = emptyRecord): WholeRecord {
+  if (held.siblings.length < 2) return written
+  const shown = new Set(maximalSiblings(held).map(({ request }) => request))
+  const hidden = held.siblings.flatMap(({ request, dot }) => (shown.has(request) ? [] : [{ request, dot }]))
+  const named = (sibling: Sibling<Uint8Array>): Sibling<Uint8Array> => ({
+    ...sibling,
+    superseded: [...sibling.superseded, ...hidden].slice(0, supersededWritesMax)
+  })
+  return { context: written.context, siblings: written.siblings.map(named) }
 }
 
 /** A key that is answered without a pause must still be found. The last try is at most one answer behind. */

@@ -91,6 +91,8 @@ export class Entry implements Write {
   /** True if it was sent again because a read lacked it, until a read has it. */
   wasMissed = false
   receipt: Receipt | undefined
+  /** Its dot, if owners have shown the write before they acknowledged it. A feed does not name it again once it is superseded. */
+  echo: Dot | undefined
   reason: RefusalReason | undefined
 
   constructor(number: number, { key, seen, value, request, isUpdate, expiresAtMs }: Write, madeAtMs: number) {
@@ -136,7 +138,8 @@ export class Entry implements Write {
 
   /** True if the record has this write, or one that superseded it. */
   isIn(record: StoredRecord): boolean {
-    return (this.receipt !== undefined && covers(record.context, this.receipt)) || writeOf(record, this.request) !== undefined
+    const dot = this.receipt ?? this.echo
+    return (dot !== undefined && covers(record.context, dot)) || writeOf(record, this.request) !== undefined
   }
 
   /** The write and what its writer had seen, as owners hold it. */

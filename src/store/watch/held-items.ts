@@ -6,7 +6,15 @@
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { DeadlineQueue } from '../../core/deadline-queue.ts'
-import { compareRecords, emptyRecord, isSameWrite, mergeRecords, type Sibling, type WholeRecord } from '../../core/versions/record.ts'
+import {
+  compareRecords,
+  emptyRecord,
+  isSameWrite,
+  maximalSiblings,
+  mergeRecords,
+  type Sibling,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import { checkOf, minus, plus } from '../../protocol/feed/list-sums.ts'
 import { hasValue, type Confirmed } from '../local/stored-view.ts'
 import type { WatchedPeer } from './watched-peer.ts'
@@ -78,6 +86,8 @@ export class HeldItems {
     const isEarlier = order === 'equal' || (order === 'newer' && record.siblings.length > 0)
     if (order !== 'older' && !isEarlier && this.#cannotBeReaped(item)) item.record = mergeRecords(item.record, record)
     else if (!isEarlier) this.#learn(item, record)
+    // A feed tells a lone sibling without the writes that it has superseded. Beside a second dot of one of those, that list hides it.
+    else if (order === 'equal' && record.siblings.length > 1) item.record = record
     if (isSource) this.#say(item, record)
     this.#show(item)
     return item.record
@@ -159,7 +169,7 @@ export class HeldItems {
       this.drop(name)
       if (record.siblings.length > 0) peer.view.kept.forget(key)
     } else this.#reviewAt(item, isGone ? forgetAtMs : this.#expiryMs(record, shown))
-    if (isSameState(item.shown, shown)) return
+    if (isSameState(item.shown, shown) && maximalSiblings(item.shown).length === maximalSiblings(shown).length) return
     item.shown = shown
     changed(name, shown)
   }

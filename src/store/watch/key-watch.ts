@@ -23,6 +23,9 @@ import { firstWaitOf, isCutOff, type WatchedPeer } from './watched-peer.ts'
 /** The pause between two reads: without a lease, with one, and at the least. */
 const readEveryMs = { unleased: 1000, leased: 60_000, least: 100 } as const
 
+/** A key that is known to have changed counts as current for this long, while it is read. */
+const lapseMs = 2000
+
 /** One reader of the key. */
 export interface KeyReader {
   readonly news: News
@@ -191,9 +194,10 @@ export class KeyWatch implements Holder {
 
   /** The answer of the owners comes back through the local view, as that of any read does. */
   async #read(notifier: string | undefined): Promise<void> {
-    const { key } = this.#parts
+    const { key, peer } = this.#parts
+    const cancel = notifier === undefined ? undefined : peer.run.clock.schedule(lapseMs, () => this.#setFrom('kept'))
     this.#isReading = true
-    const found = await this.#reads.key(key, () => this.#held?.record, including(notifier))
+    const found = await this.#reads.key(key, () => this.#held?.record, including(notifier)).finally(cancel)
     this.#isReading = false
     if (found?.from === 'kept' || found?.status === 'too-large') {
       this.#items.load({ key, record: found.confirmed, learnedMs: 0 })

@@ -128,8 +128,12 @@ export class ListWatch implements Holder {
   /** Without a feed, the replica is the only source of other writers' changes. */
   stored(key: Uint8Array): void {
     if (this.#follower.isLive || !this.#isHeld(toMapKey(key))) return
-    const add = (record: WholeRecord | undefined): void => record && this.acknowledged(key, record)
-    this.#peer.view.stored.replica(key).then(add).catch(this.#failed)
+    const { view } = this.#peer
+    // The item's own watch must not lag behind here either.
+    const add = (record: WholeRecord | undefined): void => {
+      if (record !== undefined) for (const holder of view.holdersOf(key)) holder.acknowledged(key, record)
+    }
+    view.stored.replica(key).then(add).catch(this.#failed)
   }
 
   *#refreshAll(): Generator<undefined> {

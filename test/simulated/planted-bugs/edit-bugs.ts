@@ -33,5 +33,21 @@ export const editBugs: readonly PlantedBug[] = [
     find: 'if (behind.length > 0) await',
     replace: 'if (behind.length < 0) await',
     foundBy: 'unit/store/mirror/mirrors.test.ts'
+  },
+  {
+    name: 'shown-write-waits-behind',
+    breaks: 'a write that is on the screen stays off the disk while an earlier edit waits',
+    file: 'store/requests/edit-basis.ts',
+    find: 'this.#waits.get(name)?.()',
+    replace: 'this.#waits.has(name)',
+    foundBy: 'simulated/scenarios/waiting-edits.test.ts'
+  },
+  {
+    name: 'put-beside-its-draft',
+    breaks: 'a put counts twice where a restored device brings its draft back',
+    file: 'store/requests/update.ts',
+    find: 'draft.onTopOf(reading.record)',
+    replace: 'reading.record',
+    foundBy: 'simulated/scenarios/restored-drafts.test.ts'
   }
 ]

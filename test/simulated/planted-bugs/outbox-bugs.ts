@@ -116,5 +116,21 @@ export const outboxBugs: readonly PlantedBug[] = [
     find: "mayBeStored ? 'indeterminate' : 'none'",
     replace: "mayBeStored ? 'none' : 'none'",
     foundBy: byRefusals
+  },
+  {
+    name: 'repeated-write-is-given-up',
+    breaks: 'a repeated write that its owners have lost counts as deleted',
+    file: 'store/outbox/outbox.ts',
+    find: '(entry.wasMissed || !entry.isKept) && !isJustMade(this.#parts, entry)',
+    replace: '!entry.wasMissed',
+    foundBy
+  },
+  {
+    name: 'outbox-keeps-its-read',
+    breaks: 'a write leaves the view, and the value that it had replaced comes back',
+    file: 'store/outbox/sender.ts',
+    find: 'this.#outbox.read(key, read)',
+    replace: 'void read',
+    foundBy
   }
 ]

@@ -100,5 +100,13 @@ export const viewBugs: readonly PlantedBug[] = [
     find: 'for (const key of items.values()) this.forget(key)',
     replace: 'for (const key of items.values()) this.distrust(key)',
     foundBy: onDisk
+  },
+  {
+    name: 'kept-copy-goes-too-soon',
+    breaks: 'a device forgets what it has shown, because its replica has got another write',
+    file: 'store/local/local-view.ts',
+    find: 'hasAll(await this.stored.replica(key), copy)',
+    replace: 'copy.siblings.length >= 0',
+    foundBy
   }
 ]

@@ -437,3 +437,25 @@ test('a device keeps what it has read of a key that it owns, until its own repli
   await cluster.run(1000)
   expect(cluster.peer(device).storage.rows(prefixes.kept)).toEqual([])
 })
+
+test('a key whose change cannot be read ceases to be current', async () => {
+  const { cluster, device } = await withNotes(1)
+  const entry = await notesAt(cluster, device, notes => notes.liveEntry(idOf(0)))
+  entry.subscribe(() => undefined)
+  await cluster.run(3000)
+  cluster.withholds = ({ message }) => message.type === 'fetched' && message.version === 0
+  await notesAt(cluster, ada, notes => notes.put(idOf(0), 'changed'))
+  await cluster.run(2500)
+  expect(entry.snapshot()).toMatchObject({ value: 'new', from: 'kept' })
+})
+
+test('an own write that is not acknowledged yet stays away once a list has shown its delete', async () => {
+  const { cluster, device } = await withNotes(0)
+  const screen = await show(cluster, device)
+  cluster.withholds = ({ message }) => message.type === 'put-result'
+  await notesAt(cluster, device, notes => void notes.put('mine', 'new'))
+  await cluster.run(500)
+  await notesAt(cluster, ada, notes => notes.delete('mine'))
+  await cluster.run(500)
+  expect(screen.ids()).toEqual([])
+})

@@ -18,6 +18,7 @@ import {
   writeOf
 } from '../../../src/core/versions/record.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
+import { withValues } from '../../../src/core/versions/record-values.ts'
 import { encodeRecord } from '../../../src/core/versions/record-writing.ts'
 import { sample } from '../../setup/sample.ts'
 import type { Operation, SystemOptions } from './causal-history-model.ts'
@@ -317,6 +318,17 @@ test('a record expires with its shown values, whatever the second dot of a super
   const later = putSibling(first, first.context, { ...write(3), request: requestId(2), expiresAtMs: 5000 })
   const merged = mergeRecords(later, second)
   expect([merged.siblings.length, recordExpiryMs(merged)]).toEqual([2, 5000])
+})
+
+test('a record that takes its values from a copy without superseded writes keeps its own list of them', () => {
+  const key = new ReplicatedKey()
+  key.put(0, 0)
+  const { context, siblings } = recordOf(key, 0)
+  const superseded = [{ request: requestId(9), dot: { actor: '9'.repeat(24) as Actor, counter: 1 } }]
+  const value = Uint8Array.of(7)
+  const digest = { context, siblings: siblings.map(sibling => ({ ...sibling, value: { length: 1 }, superseded })) }
+  const fromFeed = siblings.map(sibling => ({ ...sibling, value, superseded: [] }))
+  expect(withValues(digest, fromFeed).siblings).toMatchObject([{ value, superseded }])
 })
 
 function recordOf(key: ReplicatedKey, replica: number): StoredRecord {
