@@ -1,10 +1,11 @@
 /** The public calls for Yjs documents. `docs/guides/shared-text.md` says how a document is stored. */
 import type { Doc } from 'yjs'
 import { logOf } from '../../core/document-log.ts'
-import { StoreError } from '../../core/errors.ts'
-import type { ClearOptions, ClearResult } from '../../store/api/clearing.ts'
+import { StoreError, type WriteOutcome } from '../../core/errors.ts'
+import type { ClearOptions } from '../../store/api/clearing.ts'
 import type { KeyInput } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import type { Source } from '../../store/api/requests.ts'
 import { keyBytes } from '../../store/input/key-input.ts'
 import { DocSync } from './doc-sync.ts'
 import { hasCode } from './failures.ts'
@@ -25,25 +26,26 @@ export function syncDoc(peer: Peer, key: KeyInput, doc: Doc, options: DocOptions
 }
 
 /**
- * Deletes a document: its key, and the list of its edits. Whoever still has it open and edits it saves all of it again. After an
- * error you can call it again for the rest. Fails like `Peer.deleteList`.
+ * Deletes a document: the list of its edits, and then its key. Whoever still has it open and edits it saves all of it again. Offline it
+ * fails with `ERR_NOT_KNOWN_YET`, and otherwise like `Peer.deleteList`. After an error the document is still listed, so call it again.
  *
  * @example await deleteDoc(peer, ['notes', 'today'])
  */
-export async function deleteDoc(peer: Peer, key: KeyInput, options?: ClearOptions): Promise<ClearResult> {
+export async function deleteDoc(peer: Peer, key: KeyInput, options?: ClearOptions): Promise<void> {
   const bytes = keyBytes(key)
-  // A device that is offline may know only one of the two.
-  const unknown = (error: unknown): ClearResult => {
+  const [log, reading] = [logOf(bytes), { timeoutMs: options?.timeoutMs, signal: options?.signal }]
+  const { values, context } = await fromOwners(peer.get(bytes, reading), 'none')
+  await fromOwners(peer.range(log, { ...reading, limit: 1 }), 'none')
+  await fromOwners(peer.deleteList(log, options), 'indeterminate')
+  if (values.length > 0) await peer.delete(bytes, context, options)
+}
+
+/** A device's own copy may lack edits, or a snapshot of the whole text. They would stay on the servers, under a key that nothing lists. */
+async function fromOwners<Result extends { readonly from: Source }>(call: Promise<Result>, outcome: WriteOutcome): Promise<Result> {
+  const result = await call.catch((error: unknown) => {
     if (!hasCode(error, 'ERR_NOT_KNOWN_YET')) throw error
-    return { deleted: 0, from: 'kept' }
-  }
-  const deleteKey = async (): Promise<ClearResult> => {
-    const { values, context, from } = await peer.get(bytes, { timeoutMs: options?.timeoutMs, signal: options?.signal })
-    if (values.length > 0) await peer.delete(bytes, context, options)
-    return { deleted: Math.min(values.length, 1), from }
-  }
-  // The key goes last, so that a document of which something is left is still listed.
-  const log = await peer.deleteList(logOf(bytes), options).catch(unknown)
-  const own = await deleteKey().catch(unknown)
-  return { deleted: log.deleted + own.deleted, from: log.from === 'kept' ? 'kept' : own.from }
+  })
+  if (result?.from === 'owners') return result
+  const message = 'Only the servers know all edits of a document, and they do not answer. Call deleteDoc again when this device is online.'
+  throw new StoreError('ERR_NOT_KNOWN_YET', message, { outcome })
 }

@@ -156,8 +156,22 @@ describe('the log of a document', () => {
     await typeSlowly(cluster, note, 'abc')
     await cluster.ask(ada, note.synced.stop)
     expect(await listed()).toEqual(['today'])
-    expect(await cluster.ask(ada, peer => deleteDoc(peer, key))).toEqual({ deleted: 4, from: 'owners' })
+    await cluster.ask(ada, peer => deleteDoc(peer, key))
     expect([await listed(), await storedText(cluster, ada, key)]).toEqual([[], ''])
+  })
+
+  test.each(['listed', 'opened'])('is not deleted in part by an offline device that has only %s it', async how => {
+    const { cluster, device } = await withDevice()
+    const note = await openNote(cluster, ada)
+    await typeSlowly(cluster, note, 'old')
+    await (how === 'opened' ? storedText(cluster, device) : cluster.ask(device, peer => peer.get('note')))
+    await cutOff(cluster, device)
+    await typeSlowly(cluster, note, ' new')
+    await expect(cluster.ask(device, peer => deleteDoc(peer, 'note'))).rejects.toMatchObject({ code: 'ERR_NOT_KNOWN_YET', outcome: 'none' })
+    await heal(cluster)
+    expect([await storedText(cluster, ada), cluster.copyValues(ada, 'note').length]).toEqual(['old new', 1])
+    await cluster.ask(device, peer => deleteDoc(peer, 'note'))
+    expect([await itemsOf(cluster), cluster.copyValues(ada, 'note')]).toEqual([[], []])
   })
 
   test('gets the whole text again from somebody who types after the document was deleted', async () => {
