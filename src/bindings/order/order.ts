@@ -8,13 +8,14 @@ import type { Collection, Entry } from '../../store/api/collections.ts'
 import type { DataType } from '../../store/api/data-types.ts'
 import type { PutResult } from '../../store/api/requests.ts'
 import { register } from '../../store/collections/data-types/data-types.ts'
+import { isSameData } from '../../store/collections/same-data.ts'
 import { OptionReader } from '../../store/input/option-reader.ts'
 import { kindOf } from '../../store/runtime/text.ts'
 import { positionBetween, rankOf } from './positions.ts'
 
 /** Where an item stands. {@link placeFor} makes one. */
 export type Place = {
-  /** Any text. A list without columns leaves it empty. */
+  /** Any text. The empty one stands for the column that was given to {@link place}. */
   readonly column: string
   /** Sorts the items of a column, by code unit and in every locale. It is empty if the item was never placed. */
   readonly position: string
@@ -25,7 +26,7 @@ export type Placed = Entry<{ readonly place: Place }> | { readonly id: string; r
 
 /** Where an item is to go. Give at most one of `before`, `after` and `index`. Without any, it goes to the end of the column. */
 export interface Destination {
-  /** The column. @default that of the item `before` or `after`, or else the one that the item is in, or else `''` */
+  /** The column. @default that of the item `before` or `after`, or else the one that the item is in, or else the one given to `place()` */
   readonly column?: string | undefined
   /** The id of the item that is to follow it. If that is not in the column any more, the item goes to the end. */
   readonly before?: string | undefined
@@ -45,12 +46,22 @@ const placeSchema: StandardSchemaV1<Place> = {
 
 /**
  * The data type of the field `place`. Of concurrent moves, the later one wins with both its column and its position.
- * An entry that has no place, or a damaged one, is in `column`.
+ * An entry is in `column` if its place is missing or damaged, or names no column.
  *
  * @example record({ title: text(), place: place('open') })
  */
 export function place(column = ''): DataType<Place> {
-  return register<Place>({ column: checkedText('the column', column), position: '' }, placeSchema)
+  const stored = register<Place>({ column: checkedText('the column', column), position: '' }, placeSchema)
+  const completed = (given: Place): Place => (isPlace(given) && given.column === '' ? { ...given, column } : given)
+  return {
+    needsDots: stored.needsDots,
+    read: node => completed(stored.read(node)),
+    write: (node, given, edit) => {
+      // An edit of another field hands back the place as it was read. That must not count as a move.
+      const held = stored.read(node)
+      return stored.write(node, isSameData(completed(held), given) ? held : given, edit)
+    }
+  }
 }
 
 /**
@@ -102,7 +113,7 @@ export function placesFor(items: readonly Placed[], ids: readonly string[], dest
     return item && placeOf(item)
   }
   const column = named ?? (placeById(before ?? after) ?? placeById(ids[0]))?.column ?? ''
-  const all = ranked(items, column)
+  const all = column === '' && named === undefined ? rankedForDefault(items, index) : ranked(items, column)
   const others = all.filter(({ item }) => !moved.has(item.id))
   const anchor = all.findIndex(({ item }) => item.id === (before ?? after))
   const ahead = anchor === -1 ? all : all.slice(0, after === undefined ? anchor : anchor + 1)
@@ -156,6 +167,18 @@ function ranked<Item extends Placed>(items: readonly Item[], only: string | unde
     found.push({ item, column, rank: known.rank })
   }
   return found.sort((a, b) => compare(a.column, b.column) || compare(a.rank, b.rank))
+}
+
+/**
+ * The items among which one without a column is placed. Only the data type knows the default column, so where the items have columns, all
+ * of them count: a position before or behind them all is at the top or the end of any column.
+ */
+function rankedForDefault(items: readonly Placed[], index: number | undefined): Ranked<Placed>[] {
+  const unnamed = ranked(items, '')
+  if (unnamed.length > 0 || items.length === 0) return unnamed
+  if (index !== undefined && index > 0)
+    throw new StoreError('ERR_OPTIONS', 'These items are in columns, so the index of a new item needs its column: { column, index }.')
+  return ranked(items, undefined).sort((a, b) => compare(a.rank, b.rank))
 }
 
 function compare(a: string, b: string): number {

@@ -91,6 +91,23 @@ test('a card that is dropped where it was is not written, and so undoes no move 
   expect(await meet()).toBe('ac|b')
 })
 
+test('a new card without a column goes to the default one, and an edit of its title is no move', async () => {
+  const { ada, ben, meet } = await apart()
+  await ada.move('c', { column: 'done' })
+  for (const [id, to] of [
+    ['x', { index: 0 }],
+    ['y', {}],
+    ['z', { before: 'deleted' }]
+  ] as const)
+    await ada.add(id, to)
+  expect(await meet()).toBe('xabyz|c')
+  expect(ben.entries().at(-1)?.value.place.column).toBe('open')
+  for (const { cards } of [ada, ben]) (cards.peer as Peer).cutNetwork(true)
+  await ben.move('x', { column: 'done' })
+  await ada.cards.update('x', card => card && { ...card, title: 'Tea' })
+  expect(await meet()).toBe('abyz|cx')
+})
+
 test('cards of an older app, which wrote no place or another one, show in the default column and can be moved', async () => {
   const { cluster, ada } = await twoUsers()
   const { server } = cluster

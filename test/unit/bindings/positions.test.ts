@@ -141,6 +141,7 @@ test('positions sort in other locales as they do by code unit', () => {
 
 test.each<[string, () => unknown, RegExp]>([
   ['a misspelt destination', () => placeFor(board, 'a', { befor: 'b' } as Destination), /did you mean before/],
+  ['an index in no column', () => placeFor(board, 'new', { index: 1 }), /needs its column/],
   ['two destinations', () => placeFor(board, 'a', { before: 'b', index: 0 }), /only one of/],
   ['the index of an item that was not found', () => placeFor(board, 'a', { index: -1 }), /index must be an integer/],
   ['an item in place of its id', () => placeFor(board, 'a', { before: board[1] as never }), /before must be a string/],
