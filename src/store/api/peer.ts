@@ -79,7 +79,7 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
   delete(key: KeyInput, context: ContextInput, options?: DeleteOptions): Promise<DeleteResult>
   /**
    * Deletes all items of a list, a page at a time. It is not atomic, and may also delete what others write while it runs. Your own
-   * later writes to the list wait for it. After an error you can call it again for the rest. Fails like {@link range} and {@link delete}.
+   * later writes to the list wait for it. After an error you can call it again for the rest: `details.deleted` says how many are gone. Fails like {@link range} and {@link delete}.
    *
    * @example const { deleted } = await peer.deleteList('chat:42')
    */

@@ -4,6 +4,7 @@
  * That takes many calls, and a write that is called meanwhile must not be deleted by them. So it waits until its list is cleared.
  */
 import { toMapKey } from '../../core/bytes.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { ClearCollectionOptions, ClearOptions, ClearResult } from '../api/clearing.ts'
 import type { KeyPart } from '../api/keys.ts'
@@ -11,6 +12,7 @@ import type { Peer } from '../api/peer.ts'
 import { partBytes } from '../input/key-input.ts'
 import { OptionReader } from '../input/option-reader.ts'
 import { checkRequestOptions } from '../input/options.ts'
+import { textOf } from '../runtime/text.ts'
 import type { Link } from '../service/link.ts'
 
 /** Items that are read, and then deleted together. */
@@ -59,20 +61,30 @@ export class Clearings {
 
   #clear(given: readonly KeyPart[], options: ClearOptions): Promise<ClearResult> {
     const lists = given.map(partBytes)
+    const { timeoutMs, signal } = options
     return this.#after(lists.map(toMapKey), async () => {
       let [deleted, isKept] = [0, false]
-      for (const list of lists) {
-        let next: Uint8Array | undefined
-        do {
-          const page = await this.#peer.range(list, { from: next, limit: pageItems, timeoutMs: options.timeoutMs, signal: options.signal })
-          const request = checkRequestOptions(this.#link.options, 'delete', options)
-          const deletes = page.entries.map(async ({ key, context }) => this.#link.call('delete', request, key, context, request))
-          // All deletes of the page end before an error is thrown, so that nothing goes on behind the caller's back.
-          await Promise.allSettled(deletes)
-          deleted += (await Promise.all(deletes)).filter(({ existed }) => existed).length
-          isKept ||= page.from === 'kept'
-          next = page.next
-        } while (next !== undefined)
+      let list = lists[0] as Uint8Array
+      try {
+        // A list that cannot be read stops the call before anything is deleted.
+        if (lists.length > 1) for (list of lists) await this.#peer.range(list, { limit: 1, timeoutMs, signal })
+        for (list of lists) {
+          let next: Uint8Array | undefined
+          do {
+            const page = await this.#peer.range(list, { from: next, limit: pageItems, timeoutMs, signal })
+            const request = checkRequestOptions(this.#link.options, 'delete', options)
+            const deletes = page.entries.map(async ({ key, context }) => {
+              if ((await this.#link.call('delete', request, key, context, request)).existed) deleted++
+            })
+            // All deletes of the page end before an error is thrown, so that nothing goes on behind the caller's back.
+            await Promise.allSettled(deletes)
+            await Promise.all(deletes)
+            isKept ||= page.from === 'kept'
+            next = page.next
+          } while (next !== undefined)
+        }
+      } catch (error) {
+        throw isStoreError(error) ? stoppedAt(textOf(list), deleted, error) : error
       }
       return { deleted, from: isKept ? 'kept' : 'owners' }
     })
@@ -88,6 +100,16 @@ export class Clearings {
     for (const list of lists) this.#queues.set(list, ended)
     return ended
   }
+}
+
+function stoppedAt(list: string | undefined, deleted: number, cause: StoreError): StoreError {
+  const { code, message, outcome, details } = cause
+  const why = code === 'ERR_NOT_KNOWN_YET' ? 'This device has never read that list. Try again when it is online.' : message
+  return new StoreError(code, `The list in details.list was not cleared, after ${deleted} deletes. ${why}`, {
+    cause,
+    outcome: deleted > 0 ? 'indeterminate' : outcome,
+    details: { ...details, list, deleted }
+  })
 }
 
 /** Empty for a key that is no item of a list. */

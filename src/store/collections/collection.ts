@@ -144,6 +144,11 @@ export class Collections {
       if (error !== undefined) throw error
       const next = change(value)
       if (next === undefined) throw new Unchanged()
+      if (next instanceof Promise)
+        throw new StoreError(
+          'ERR_VALUE_NOT_SERIALIZABLE',
+          'The function of an update must not be async. Await what it needs before the call.'
+        )
       return next
     }
     try {

@@ -73,7 +73,7 @@ export class Editor {
   /** Writes the value that `change` makes. */
   async write<Value>(key: Key, format: Format<Value>, change: Change<Value>, options: unknown): Promise<PutResult> {
     const edit = new Edit(keyBytes(key))
-    const request = this.#request('update', options)
+    const request = this.#request('update', options, change.isPut ? 'put' : 'update')
     // A put may be made several times: for the screen, as a draft, and for the owners. It is one edit, so it has one writer.
     let writer: Writer | undefined
     const bytesAfter = (siblings: Siblings): Uint8Array =>
@@ -167,9 +167,9 @@ export class Editor {
     return (expiresAtMs || Infinity) - this.#link.clock.wallMs()
   }
 
-  #request(kind: keyof typeof requestOptions, options: unknown): CheckedRequestOptions {
+  #request(kind: keyof typeof requestOptions, options: unknown, call = kind): CheckedRequestOptions {
     this.#link.mustRun()
-    return checkRequestOptions(this.#link.options, kind, options)
+    return checkRequestOptions(this.#link.options, kind, options, call)
   }
 
   /**

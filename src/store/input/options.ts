@@ -302,13 +302,18 @@ export const requestOptions = {
 } as const
 
 /**
- * Checks the options of a request against the peer's.
+ * Checks the options of a request against the peer's. An error names the `call` that the application made.
  *
  * @throws `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`
  */
-export function checkRequestOptions(peer: CheckedPeerOptions, kind: keyof typeof requestOptions, options: unknown): CheckedRequestOptions {
+export function checkRequestOptions(
+  peer: CheckedPeerOptions,
+  kind: keyof typeof requestOptions,
+  options: unknown,
+  call = kind
+): CheckedRequestOptions {
   if (options === undefined) return defaultRequest(peer)
-  const reader = new OptionReader(`${kind} options`, options, requestOptions[kind])
+  const reader = new OptionReader(`${call} options`, options, requestOptions[kind])
   const checked: CheckedRequestOptions = {
     r: reader.integer('r', peer.r, 1, peer.replicas, 'ERR_QUORUM_RANGE'),
     w: reader.integer('w', peer.w, 1, peer.replicas, 'ERR_QUORUM_RANGE'),

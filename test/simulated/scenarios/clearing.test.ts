@@ -73,6 +73,36 @@ test('offline, a device deletes the items that it knows, and says so; what other
   expect(await cluster.ask(ben, peer => itemsOf(peer, 'chat'))).toEqual(['item 1', 'new'])
 })
 
+test('offline, a group that the device has never read stops a clear before it deletes anything', async () => {
+  const cluster = await clusterOf(1)
+  const tab = await addTab(cluster, 0)
+  const notes = (peer: Peer) => peer.collection('notes', { of: text() })
+  await cluster.ask(ada, peer => notes(peer).put('one', 'x'))
+  await cluster.ask(tab, async peer => {
+    await notes(peer).entries()
+    peer.cutNetwork(true)
+    const details = { list: 'notes:unread', deleted: 0 }
+    await expect(notes(peer).clear({ groups: ['unread'] })).rejects.toMatchObject({ code: 'ERR_NOT_KNOWN_YET', outcome: 'none', details })
+    expect(await notes(peer).keys()).toEqual(['one'])
+  })
+})
+
+test('a clear that fails after it has deleted something does not say that nothing happened', async () => {
+  const cluster = await clusterOf(1)
+  await cluster.ask(ada, async peer => {
+    const notes = peer.collection('notes', { of: text() })
+    for (const list of [notes, notes.in('group')]) await list.put('one', 'x')
+    const stop = new AbortController()
+    const range = peer.range.bind(peer)
+    peer.range = (list, options) => {
+      if (options?.limit !== 1 && list.length > 'notes'.length) stop.abort()
+      return range(list, options)
+    }
+    const clearing = notes.clear({ groups: ['group'], signal: stop.signal })
+    await expect(clearing).rejects.toMatchObject({ code: 'ERR_ABORTED', outcome: 'indeterminate', details: { deleted: 1 } })
+  })
+})
+
 test('a full cluster gives no advice that does not help at once, and has room again when the deletes are forgotten', async () => {
   const cluster = await clusterOf(1, { tombstoneGraceMs: 120_000, profile: () => ({ keysMax: 32 }) })
   const addOne = () => cluster.ask(ada, peer => peer.put('one more', null, 'x').then(() => 'ok', String))

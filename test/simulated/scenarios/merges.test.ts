@@ -86,6 +86,18 @@ test.each([
   expect((await cluster.ask(ada, peer => notes(peer).get('one'))).value).toEqual(wins ? note : undefined)
 })
 
+test('a write that does not fit says what is wrong with it', async () => {
+  const cluster = await clusterOf(1)
+  await cluster.ask(ada, async peer => {
+    const items = peer.collection('items', { of: record({ title: text(), count: counter() }) })
+    const item = { title: 'Tea', count: 1 }
+    await expect(items.put('a', { ...item, tilte: '' } as never)).rejects.toThrow('got one with "tilte"')
+    await expect(items.put('a', { ...item, count: 0.5 })).rejects.toThrow('expected an integer, got 0.5')
+    await expect(items.put('a', item, { expiresAt: 1_800_000_000 })).rejects.toThrow('put options')
+    await expect(items.update('a', (async () => item) as never)).rejects.toThrow('must not be async')
+  })
+})
+
 test.each(['phone', 'server'])('every count and element survives a %s that is restored from a backup, and edits alone', async which => {
   const cluster = await clusterOf(which === 'server' ? 2 : 1)
   const restored = which === 'server' ? (cluster.peers[1] ?? ada) : await addTab(cluster, 1)

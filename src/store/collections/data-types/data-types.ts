@@ -85,7 +85,7 @@ export function counter(): DataType<number> {
     needsDots: true,
     read: node => sum(childOf(node, '#').values),
     write: (node, value, edit) => {
-      need(Number.isSafeInteger(value), 'an integer', value, edit)
+      need(Number.isSafeInteger(value), 'an integer', value, edit, Number.isFinite(value) ? String(value) : undefined)
       const { values } = childOf(node, '#')
       if (value === sum(values)) return node
       const others = values.filter(([actor]) => actor !== edit.actor)
@@ -140,8 +140,10 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
         [Name in keyof Fields]: ValueOf<Fields[Name]>
       },
     write: (node, value, edit) => {
-      const fits = kindOf(value) === 'an object' && Object.keys(value).every(name => Object.hasOwn(fields, name))
-      need(fits, `an object with only the fields ${Object.keys(fields).join(', ')}`, value, edit)
+      const expected = `an object with only the fields ${Object.keys(fields).join(', ')}`
+      need(kindOf(value) === 'an object', expected, value, edit)
+      const unknown = Object.keys(value).find(name => !Object.hasOwn(fields, name))
+      need(unknown === undefined, expected, value, edit, `one with ${JSON.stringify(unknown?.slice(0, 64))}`)
       return withChildren(
         node,
         types.map(([name, type]) => [`.${name}`, type.write(childOf(node, `.${name}`), value[name], { ...edit, field: name })])
@@ -207,8 +209,8 @@ function namesIn(node: DotNode, kind: string): readonly string[] {
   return [...node.children.keys()].filter(name => name.startsWith(kind)).map(name => name.slice(1))
 }
 
-function need(fits: boolean, expected: string, value: unknown, { field }: Edit): void {
+function need(fits: boolean, expected: string, value: unknown, { field }: Edit, got = kindOf(value)): void {
   if (fits) return
   const what = field === undefined ? 'The value' : `The field ${field}`
-  throw new StoreError('ERR_VALUE_TYPE', `${what} does not fit its data type: expected ${expected}, got ${kindOf(value)}.`)
+  throw new StoreError('ERR_VALUE_TYPE', `${what} does not fit its data type: expected ${expected}, got ${got}.`)
 }
