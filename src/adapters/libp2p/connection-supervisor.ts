@@ -5,6 +5,9 @@
  * target on a worse transport than its addresses allow is upgraded in the background. Success, a lost connection and the end of a cut reset
  * the backoff. At most `dialsMax` dials run at a time, each with a timeout.
  *
+ * A proxy or a server in trouble may take each connection and end it a moment later. Every dial succeeds then, and a client turns to
+ * another target each time. So a peer that keeps losing its only connection backs off from all targets.
+ *
  * libp2p's own redialling gives up after one attempt over WebSockets and does not renew relay reservations, hence this.
  */
 import type { PeerId } from '../../core/identifiers.ts'
@@ -59,12 +62,18 @@ const superseded = 'superseded'
 const moved = 'moved'
 /** A connection that lasted this long resets the failure count. */
 const steadyMs = 10_000
+/** So many times in a row, a peer may lose its last connection before that is steady, and still dial again at once. */
+const quickDropsMax = 3
 
 export class ConnectionSupervisor {
   readonly #options: SupervisorOptions
   readonly #targets = new Map<string, Target>()
   readonly #connectedAtMs = new Map<PeerId, number>()
   #dials = 0
+  /** How often in a row the last connection has ended before it was steady. */
+  #quickDrops = 0
+  /** No target is dialled before this time. */
+  #restUntilMs = 0
   #isRunning = false
   #cancelTimer: () => void = () => {}
 
@@ -74,6 +83,7 @@ export class ConnectionSupervisor {
 
   start(): void {
     this.#isRunning = true
+    this.#quickDrops = this.#restUntilMs = 0
     for (const target of this.#targets.values()) this.#retryNow(target)
     this.#run()
   }
@@ -108,6 +118,7 @@ export class ConnectionSupervisor {
 
   /** Aborts dials that could not improve on the peer's new connection. */
   connected(peer: PeerId): void {
+    this.#restUntilMs = 0
     if (!this.#connectedAtMs.has(peer)) this.#connectedAtMs.set(peer, this.#options.clock.monotonicMs())
     for (const target of this.#targets.values()) {
       if (target.peer === peer && !this.#canImprove(target)) target.attempt?.abort(superseded)
@@ -119,7 +130,10 @@ export class ConnectionSupervisor {
   disconnected(peer: PeerId): void {
     const now = this.#options.clock.monotonicMs()
     const wasSteady = now - (this.#connectedAtMs.get(peer) ?? now) >= steadyMs
-    this.#connectedAtMs.delete(peer)
+    const wasLast = this.#connectedAtMs.delete(peer) && this.#connectedAtMs.size === 0
+    if (wasSteady) this.#quickDrops = 0
+    else if (wasLast && ++this.#quickDrops > quickDropsMax)
+      this.#restUntilMs = now + backoffMs(redialBackoff, this.#quickDrops - quickDropsMax + 1, this.#options.fraction())
     for (const target of this.#targets.values()) {
       if (target.peer !== peer) continue
       target.wasConnected = true
@@ -148,6 +162,7 @@ export class ConnectionSupervisor {
   /** The network may be back: skips the backoff, except for penalised peers. */
   hurry(): void {
     const now = this.#options.clock.monotonicMs()
+    this.#restUntilMs = 0
     for (const target of this.#targets.values()) {
       target.failures = 0
       target.dueMs = Math.max(now, target.punishedUntilMs)
@@ -218,6 +233,10 @@ export class ConnectionSupervisor {
     this.#cancelTimer()
     if (!this.#isRunning) return
     const now = this.#options.clock.monotonicMs()
+    if (now < this.#restUntilMs) {
+      this.#cancelTimer = this.#options.clock.schedule(this.#restUntilMs - now, () => this.#run())
+      return
+    }
     for (const target of this.#waiting()) {
       if (target.dueMs > now || this.#dials >= dialsMax) break
       if (this.#options.isFull() && this.#reach(target) === 'not') this.#later(target, redialBackoff)

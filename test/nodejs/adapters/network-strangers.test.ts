@@ -144,6 +144,8 @@ describe('behind a proxy', () => {
     ['127.0.0.1', '198.51.100.9', { address: '198.51.100.9', isTrusted: true }],
     ['::ffff:7f00:1', '1.1.1.1, 2001:DB8:0::1, 10.2.3.4', { address: '2001:db8::1', isTrusted: true }],
     ['192.0.2.1', '198.51.100.9', { address: '198.51.100.9', isTrusted: false }],
+    ['127.0.0.1', '198.51.100.9:51234, 10.2.3.4:4711', { address: '198.51.100.9', isTrusted: true }],
+    ['127.0.0.1', '[2001:db8::1]:51234', { address: '2001:db8::1', isTrusted: true }],
     ['127.0.0.1', '198.51.100.9, unknown', undefined]
   ])('a request from %s that was forwarded for "%s" counts as %j', (host, header, expected) => {
     const head = Buffer.from(`GET / HTTP/1.1\r\nHost: edge\r\nX-Forwarded-For: ${header}\r\n\r\nX-Forwarded-For: 9.9.9.9`)

@@ -124,6 +124,24 @@ describe('the connection supervisor', () => {
     expect(world.dials.length).toBeLessThan(25)
   })
 
+  test('backs off while each connection ends a moment after its dial has succeeded, whichever peer it turns to', async () => {
+    const world = started()
+    let lifeMs = 200
+    world.outcome = (peer = other) => {
+      world.clock.schedule(lifeMs, () => {
+        world.disconnect(peer)
+        world.want(peer === other ? neighbour : other)
+      })
+      return world.connect(peer, 'direct')
+    }
+    world.want(other)
+    await world.clock.advance(120_000)
+    expect(world.waits().slice(0, 9)).toEqual([0, 0, 0, 800, 1600, 3200, 6400, 12_800, 15_000].map(waitMs => lifeMs + waitMs))
+    lifeMs = 20_000
+    await world.clock.advance(60_000)
+    expect(world.waits().at(-1)).toBe(lifeMs)
+  })
+
   test('cancels its dial when the peer connects first and the dial cannot give a better connection', async () => {
     const world = started()
     world.outcome = () => new Promise(() => {})
