@@ -2,6 +2,7 @@
  * The way of a request: is it from our own site, which route is it for, who sends it, and are they within their limits? Then the route
  * checks the grants and answers by the peer's public calls.
  */
+import { StoreError } from '../../core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { Accounts, type Admission } from './accounts.ts'
 import { readBody } from './body.ts'
@@ -79,6 +80,7 @@ class Exchange {
     const login = await loggedIn(this.#askLogin)
     const { charge } = (this.#admission = accounts.admit(login, operation.kind))
     const target = new Target(segments, search, operation.parameters)
+    if (operation.kind === 'write') mustBeUnconditional(request)
     this.#mayHaveWritten = operation.kind === 'write'
     return operation.answer({
       peer,
@@ -113,6 +115,14 @@ class Exchange {
     }
     return failure
   }
+}
+
+/** No write can be made to depend on what is stored. A condition that was ignored would give its client a lock that everybody gets. */
+function mustBeUnconditional({ headers }: Request): void {
+  const condition = ['If-Match', 'If-None-Match', 'If-Unmodified-Since'].find(name => headers.has(name))
+  if (condition === undefined) return
+  const advice = 'To replace only what you have read of a key, send the Dynamesh-Context of that read.'
+  throw new StoreError('ERR_USAGE', `Writes take no condition such as ${condition}, so nothing was written. ${advice}`)
 }
 
 /** A browser asks without the login. Only a page of one of the `origins` gets this far. */

@@ -160,6 +160,8 @@ describe('an error', () => {
       [['PUT', '/keys/a?w=one', 'x'], 400, 'ERR_OPTIONS'],
       [['PUT', '/keys/a?w=1&w=2', 'x'], 400, 'ERR_OPTIONS'],
       [['PUT', '/keys/a?key=b', 'x'], 400, 'ERR_OPTIONS'],
+      [['PUT', '/keys/a', 'x', { 'if-none-match': '*' }], 400, 'ERR_USAGE'],
+      [['DELETE', '/keys/a?force=true', undefined, { 'if-match': '"1"' }], 400, 'ERR_USAGE'],
       [['PUT', '/keys/a?w=9', 'x'], 400, 'ERR_QUORUM_RANGE'],
       [['PUT', '/keys/-?key=', 'x'], 400, 'ERR_KEY_EMPTY'],
       [['PUT', '/keys/a', 'x', { 'dynamesh-context': 'nonsense' }], 400, 'ERR_CONTEXT_MALFORMED'],
