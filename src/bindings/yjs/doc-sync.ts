@@ -1,5 +1,5 @@
 /** The sync of one document. It connects the `Doc` to a reader, a saver and a compactor, and says how they are doing. */
-import { encodeStateAsUpdate, type Doc } from 'yjs'
+import { encodeStateAsUpdate, type Doc, type Transaction } from 'yjs'
 import { logOf } from '../../core/document-log.ts'
 import type { KeyInput } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -7,6 +7,7 @@ import type { SyncState } from '../../store/api/sync.ts'
 import { keyBytes } from '../../store/input/key-input.ts'
 import { live, type Live } from '../../store/runtime/live.ts'
 import { shareAwareness } from './awareness.ts'
+import { cleanUpsOf } from './clean-ups.ts'
 import { Compactor } from './compactor.ts'
 import { Failures, hasCode } from './failures.ts'
 import { ItemMaker } from './log-items.ts'
@@ -16,7 +17,7 @@ import { Refusals } from './refusals.ts'
 import { Saver } from './saver.ts'
 import type { Surroundings } from './surroundings.ts'
 import type { DocOptions, DocStatus, SyncedDoc } from './synced-doc.ts'
-import { emptyUpdate } from './updates.ts'
+import { emptyUpdate, merged } from './updates.ts'
 
 export class DocSync implements SyncedDoc {
   readonly loaded: Promise<void>
@@ -27,6 +28,9 @@ export class DocSync implements SyncedDoc {
   readonly #reader: Reader
   readonly #saver: Saver
   readonly #compactor: Compactor
+  readonly #cleanUps: WeakSet<Transaction>
+  /** Clean-ups wait here for the first edit, because a mere reader may have no grant to save them. `undefined` after that edit. */
+  #heldBack: Uint8Array[] | undefined = []
   /** Resolves when the key has a value. */
   #listed: Promise<void> | undefined
   /** The document was deleted while it was open. A further edit would build on what is gone, so it is saved with the whole `Doc`. */
@@ -41,6 +45,7 @@ export class DocSync implements SyncedDoc {
     const parts = { peer, key, log: logOf(key), doc, items, failures, surroundings, signal: this.#stopped.signal }
     const loaded = Promise.withResolvers<void>()
     this.#parts = parts
+    this.#cleanUps = cleanUpsOf(doc, parts.signal)
     this.#writes = peer.sync({ list: parts.log })
     this.loaded = loaded.promise
     // An application need not wait for it, since `onError` is told too.
@@ -68,14 +73,14 @@ export class DocSync implements SyncedDoc {
     })
     const refusals: Refusals = new Refusals(parts, {
       hasMet: name => this.#reader.hasMet(name),
-      saveWhole: () => this.#edited(encodeStateAsUpdate(doc), undefined),
+      saveWhole: () => this.#save(encodeStateAsUpdate(doc)),
       logIsFull: () => this.#compactor.wrote(true)
     })
     this.status = this.#liveStatus()
     if (awareness !== undefined) shareAwareness(parts, awareness)
     doc.on('update', this.#edited)
     doc.on('destroy', this.#destroyed)
-    if (doc.store.clients.size > 0) this.#edited(encodeStateAsUpdate(doc), undefined)
+    if (doc.store.clients.size > 0) this.#save(encodeStateAsUpdate(doc))
   }
 
   readonly saved = async (): Promise<void> => {
@@ -98,9 +103,15 @@ export class DocSync implements SyncedDoc {
 
   readonly #destroyed = (): void => void this.stop().catch(() => undefined)
 
-  readonly #edited = (update: Uint8Array, origin: unknown): void => {
+  readonly #edited = (update: Uint8Array, origin: unknown, _doc: Doc, transaction: Transaction): void => {
     if (origin === this.#reader) return
-    const saved = this.#isDeleted ? encodeStateAsUpdate(this.#parts.doc) : update
+    if (this.#heldBack !== undefined && this.#cleanUps.has(transaction)) this.#heldBack.push(update)
+    else this.#save(update)
+  }
+
+  #save(update: Uint8Array): void {
+    const saved = this.#isDeleted ? encodeStateAsUpdate(this.#parts.doc) : merged([...(this.#heldBack ?? []), update])
+    this.#heldBack = undefined
     this.#isDeleted = false
     this.#saver.add(saved)
     this.#list()

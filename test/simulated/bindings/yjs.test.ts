@@ -407,6 +407,35 @@ describe('a failure', () => {
   })
 })
 
+test('a format that Yjs removes as redundant is no edit of a reader, and is saved with their first edit', async () => {
+  const { cluster, device, setTerms } = await withDevice(readOnly)
+  const text = encodeStateAsUpdate(docWith('hello'))
+  for (const doc of [new Doc(), new Doc()]) {
+    applyUpdate(doc, text)
+    doc.getText().format(0, 5, { bold: true })
+    await cluster.ask(ada, (await openNote(cluster, ada, { doc })).synced.stop)
+  }
+  const doc = new Doc()
+  const [shown, origins] = [doc.getText(), [] as unknown[]]
+  doc.on('update', (_update, origin) => origins.push(origin))
+  const viewer = await openNote(cluster, device, { doc })
+  await cluster.run(1000)
+  expect(origins).toContain(null)
+  expect([viewer.synced.status.snapshot().sync, viewer.peer.sync().snapshot(), viewer.errors]).toEqual([
+    'on the server',
+    'on the server',
+    []
+  ])
+
+  await setTerms(own('note'))
+  shown.format(0, 5, { bold: null })
+  await cluster.run(1000)
+  // Without a call of `getText`, this document makes no clean-up of its own.
+  const stored = await openNote(cluster, ada)
+  await cluster.ask(ada, async () => stored.synced.loaded)
+  expect(snapshot(stored.doc).ds).toEqual(snapshot(doc).ds)
+})
+
 test('a destroyed Doc has saved its edits, and gets no more', async () => {
   const cluster = await clusterOf(1)
   const [theirs, mine] = [await openNote(cluster, ada), await openNote(cluster, ada)]
