@@ -136,7 +136,8 @@ export class Reads {
     const found = await this.#view.find(key)
     if (found === undefined && outcome.record.siblings.length === 0) return undefined
     this.#parts.metrics.count('get.kept')
-    const confirmed = mergeRecords(found?.confirmed ?? emptyRecord, outcome.record)
+    // Of equal records the first is taken. That of the view may come from a feed, and lack the superseded writes.
+    const confirmed = mergeRecords(outcome.record, found?.confirmed ?? emptyRecord)
     return { ...outcome, status: 'ok', from: 'kept', confirmed, record: this.#view.stored.shown(key, confirmed) }
   }
 

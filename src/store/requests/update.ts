@@ -76,8 +76,10 @@ export class Updates {
   async run(key: Uint8Array, change: Change, request: CheckedRequestOptions, turn: Turn): Promise<PutResult> {
     const unsent = this.#repeatedInOutbox(key, request, turn)
     if (unsent !== undefined) return unsent
-    const read = this.#basis.read(key, request, change.patience)
     const isPut = change.patience === 'if-known'
+    // A put reads first, but its caller has asked to write.
+    if (isPut) this.#run.tickets?.mustGrant('write', key)
+    const read = this.#basis.read(key, request, change.patience)
     const draft = isPut ? await this.#basis.draft(key, request, read, local => this.#drafted(key, local, change, request)) : undefined
     let isMergedByReaders = false
     const decide = async (round: UpdateRound): Promise<PlannedWrite> => {

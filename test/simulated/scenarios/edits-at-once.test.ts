@@ -186,3 +186,21 @@ test('a retried update counts once on a device whose list is current, after anot
   await cluster.run(3000)
   expect(shown.filter(note => note !== 'one')).toEqual(['one two three'])
 })
+
+test('a retried update counts once on such a device also if too few owners answer its read', async () => {
+  const cluster = await clusterOf(3)
+  const tab = await addTab(cluster, 0)
+  const retried = (peer: Peer) => notes(peer).update('a', (note = 'one') => `${note} two`, { requestId: aRequest(1) })
+  await cluster.ask(ada, retried)
+  await cluster.ask(ada, peer => notes(peer).update('a', note => `${note} three`))
+  const shown = new Set<string | undefined>()
+  await cluster.ask(tab, async peer =>
+    notes(peer)
+      .live()
+      .subscribe(({ entries: [first] }) => first && shown.add(first.value))
+  )
+  await cluster.run(3000)
+  cluster.withholds = ({ message }, from) => from !== ada && message.type === 'fetched'
+  await cluster.ask(tab, retried)
+  expect([...shown]).toEqual(['one two three'])
+})

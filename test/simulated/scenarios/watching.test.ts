@@ -368,7 +368,7 @@ test.each([1, 3])('a watch that begins while an owner of %i joins shows a write 
   expect(cluster.peer(device).ringPeer?.isJoining(joining)).toBe(true)
   const seen = watchAt(cluster, device, key)
   await cluster.run(3000)
-  const [coordinator = ada] = cluster.preferenceList(key).filter(peer => peer !== joining)
+  const coordinator = cluster.preferenceList(key).find(peer => peer !== joining) ?? ada
   await cluster.put(coordinator, key, 'one', { quorum: 1 })
   await cluster.run(3000)
   expect(seen.values).toEqual(['', 'one'])
