@@ -10,7 +10,7 @@ import { addressOf, startPeer, temporaryFolder } from '../../setup/peers.ts'
 import { runCommand, type ProgramResult, type TestTerminalOptions } from '../../setup/test-terminal.ts'
 import { until } from '../../setup/until.ts'
 
-const todo = { of: record({ title: text(), likes: counter() }) }
+const task = { of: record({ title: text(), likes: counter() }) }
 const milk = '["todos","milk"]'
 const hostile = 'a\u001B]0;title\u0007\u009B2J\u202E\r\nb'
 const unsafe = /(?!\n)[\p{Cc}\p{Cf}]/u
@@ -25,7 +25,7 @@ async function running(): Promise<Running> {
   const [peer, folder] = [await startPeer(), await temporaryFolder()]
   const server = await controlServer(Object.assign(peer, ringTools(peer)), folder)
   onTestFinished(() => server.close(() => peer.stop()))
-  await peer.collection('todos', todo).put('milk', { title: 'Milk', likes: 2 })
+  await peer.collection('todos', task).put('milk', { title: 'Milk', likes: 2 })
   return { peer, folder, run: (words, options) => runCommand([...words, '--data', folder], options) }
 }
 
@@ -44,7 +44,7 @@ describe('get', () => {
 
   test('merges the siblings of an entry for a person, and still lists them for a pipe', async () => {
     const [{ peer, run }, other] = [await running(), await startPeer({ listen: [] })]
-    await other.collection('todos', todo).put('milk', { title: 'Milk', likes: 5 })
+    await other.collection('todos', task).put('milk', { title: 'Milk', likes: 5 })
     await peer.put(['todos', 'milk'], null, (await other.get(['todos', 'milk'])).values[0] ?? '')
     const shown = await run(['get', milk], { isTerminal: true })
     expect([shown.code, JSON.parse(shown.text), shown.stderr]).toEqual([0, { title: 'Milk', likes: 7 }, expect.stringContaining('merged')])
@@ -108,7 +108,7 @@ describe('list', () => {
 
 test('stored text can neither control the terminal nor begin a line', async () => {
   const { peer, run } = await running()
-  await peer.collection('bad', todo).put(hostile, { title: hostile, likes: 0 })
+  await peer.collection('bad', task).put(hostile, { title: hostile, likes: 0 })
   await peer.put(['bad', 'text'], null, hostile)
   for (const words of [['list'], ['list', '--json'], ['watch', '--once']]) {
     const printed = (await run([...words, 'bad'], { isTerminal: true })).text
@@ -130,9 +130,9 @@ describe('watch', () => {
     const [{ peer, folder }, ctrlC] = [await running(), new AbortController()]
     const { lines, ended } = watching(folder, ctrlC.signal)
     await until(() => lines.includes('(up to date)'))
-    await peer.collection('todos', todo).put('tea', { title: 'Tea', likes: 1 })
+    await peer.collection('todos', task).put('tea', { title: 'Tea', likes: 1 })
     await until(() => lines.some(line => line.includes('tea')))
-    await peer.collection('todos', todo).delete('milk')
+    await peer.collection('todos', task).delete('milk')
     await until(() => lines.includes('- milk'))
     ctrlC.abort('SIGINT')
     expect(await ended).toBe(130)

@@ -23,7 +23,7 @@ test('an entry of a data type is written, patched, read and deleted as the app s
 
   await Promise.all([
     send('PATCH', path, '{"done":true,"notes":{"ben":null,"__proto__":"x"}}'),
-    app.update('a/milk', todo => todo && { ...todo, likes: todo.likes + 1 })
+    app.update('a/milk', task => task && { ...task, likes: task.likes + 1 })
   ])
   const { value } = (await send('GET', path)).json
   expect(JSON.stringify(value)).toBe('{"title":"Milk","done":true,"likes":3,"notes":{"__proto__":"x","ada":"whole"}}')
