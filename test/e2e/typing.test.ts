@@ -1,9 +1,7 @@
 /** Real React in real tabs, far from their server: what is drawn for a change, and whether a live value can drive a text field. */
-import { setTimeout as pause } from 'node:timers/promises'
 import type { Page } from 'playwright'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { long } from '../setup/sample.ts'
-import { roundTripMs, rowId, startFarSite, type FarSite } from '../setup/typing/far-site.ts'
+import { rowId, startFarSite, type FarSite } from '../setup/typing/far-site.ts'
 import { eventually } from '../setup/until.ts'
 
 let site: FarSite
@@ -73,23 +71,4 @@ test('a larger limit draws only the new rows, and shows no fallback', async () =
   await page.getByLabel(rowId(19)).waitFor()
   expect(await happenedIn(page)).toEqual(Array.from({ length: 10 }, (_, index) => `drawn ${rowId(10 + index)} ab`))
   expect(site.errors).toEqual([])
-})
-
-test.each(['follower', 'leader'] as const)('an update that waits for the server survives a reload of the %s', long, async role => {
-  const [page, id] = [site.tabs[role], `unwatched-${role}`]
-  await page.evaluate(key => typing.peer.put(key, null, 'old'), id)
-  const release = site.hold()
-  // The old page lives until the next one arrives. That is long before the link counts as silent, which would also end the wait.
-  await page.route('**/*', async route => {
-    if (route.request().isNavigationRequest()) await pause(2 * roundTripMs)
-    await route.continue()
-  })
-  const reloaded = page.waitForEvent('load')
-  await page.evaluate(key => {
-    typing.peer.update(key, (_values, [last]) => `${last?.text} and new`).catch(() => undefined)
-    location.reload()
-  }, id)
-  await reloaded
-  release()
-  await eventually(async () => expect((await site.server.get(id)).texts).toEqual(['old and new']))
 })

@@ -17,6 +17,9 @@ afterEach(async () => {
 /** Each freezes a tab, and returns a function that wakes it so many milliseconds later by its wall clock. */
 export const freezers = new WeakMap<Peer, () => (afterMs: number) => void>()
 
+/** The listeners that each tab has for the moment when its user begins to leave. */
+export const leaving = new WeakMap<Peer, ReadonlySet<() => void>>()
+
 /** Returns a function that opens a tab of a new origin. A tab gets the code of the peer when `loaded` resolves. */
 export function origin(
   storage: Storage = memoryStorage(),
@@ -35,6 +38,11 @@ export function origin(
       Object.assign(page, { away, back })
       return () => undefined
     }
+    const listeners = new Set<() => void>()
+    const onLeaving = (listener: () => void): (() => void) => {
+      listeners.add(listener)
+      return () => void listeners.delete(listener)
+    }
     const tab = new Tab(
       {
         ...platform,
@@ -44,6 +52,7 @@ export function origin(
         rows: storage,
         load,
         loadOutbox: () => import('../../../src/store/outbox/stored-overlay.ts'),
+        onLeaving,
         onLifecycle
       },
       checkPeerOptions(platform, options)
@@ -51,6 +60,7 @@ export function origin(
     await tab.start()
     const peer = new PublicPeer(new TabLink(tab))
     peers.push(peer)
+    leaving.set(peer, listeners)
     freezers.set(peer, () => {
       page.away()
       return sleptMs => Object.assign(page, { sleptMs }).back()

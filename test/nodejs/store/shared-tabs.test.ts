@@ -3,8 +3,9 @@ import { expect, test, vi } from 'vitest'
 import { createSecret, json, type Peer } from '../../../src/entry/nodejs.ts'
 import { compareVersions, libraryVersion } from '../../../src/store/tabs/channel.ts'
 import { readText } from '../../setup/project.ts'
-import { errorOf, keyTexts, nextEvent } from '../../setup/peers.ts'
-import { freezers, origin, twoTabs } from './origin.ts'
+import { errorOf, keyTexts, nextEvent, startPeer } from '../../setup/peers.ts'
+import { freezers, leaving, origin, twoTabs } from './origin.ts'
+import { Reads } from '../../../src/store/requests/reads.ts'
 import { Calls } from '../../../src/store/engine/calls.ts'
 
 /** Loses the next result between tabs that has this field. */
@@ -149,3 +150,21 @@ test("a follower's request has the leader's default timeout, and keeps one that 
   await follower.get('a', { timeoutMs: 4321 })
   expect(started.mock.calls.map(([{ timeoutMs }]) => timeoutMs)).toEqual([1234, 4321])
 })
+
+test.each(['leader', 'follower'])(
+  'an update that waits for the owners is made to the kept copy when the user leaves the %s',
+  async role => {
+    const server = await startPeer({ cluster: 'tabs', partitions: 64 })
+    const open = origin()
+    const options = { join: server.status().addresses, settleMs: 3_600_000 }
+    const tabs = [await open(options), await open(options)] as const
+    const tab = tabs[role === 'leader' ? 0 : 1]
+    await tab.put('note', null, 'old')
+    const read = vi.spyOn(Reads.prototype, 'read').mockReturnValue(new Promise(() => undefined))
+    const updated = tab.update('note', (_values, [last]) => `${last?.text} and new`)
+    for (const listener of leaving.get(tab) ?? []) listener()
+    await updated
+    read.mockRestore()
+    expect([(await server.get('note')).texts, leaving.get(tab)?.size]).toEqual([['old and new'], 0])
+  }
+)

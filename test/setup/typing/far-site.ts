@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Page } from 'playwright'
 import { freePorts } from '../../../src/cli/start/listen.ts'
-import { createPeer, record, text, type DataTypeCollection, type Peer } from '../../../src/entry/nodejs.ts'
+import { createPeer, record, text, type DataTypeCollection } from '../../../src/entry/nodejs.ts'
 import { openProfile } from '../launch.ts'
 import { serveTabPage } from '../tab-page.ts'
 import type { typing as app } from './app.ts'
@@ -18,7 +18,6 @@ declare global {
 export const roundTripMs = 300
 
 export interface FarSite {
-  readonly server: Peer
   /** The list at the server. Its ids are those of `rowId`, and each title is `ab`. */
   readonly notes: DataTypeCollection<{ readonly title: string }>
   readonly tabs: { readonly leader: Page; readonly follower: Page }
@@ -61,7 +60,7 @@ export async function startFarSite(rows: number, limit: number): Promise<FarSite
       await page.waitForFunction(() => typing.isCurrent())
       return page
     }
-    return { server, notes, tabs: { leader: await open(), follower: await open() }, errors, hold: line.hold, stop }
+    return { notes, tabs: { leader: await open(), follower: await open() }, errors, hold: line.hold, stop }
   } catch (error) {
     await stop()
     throw error
