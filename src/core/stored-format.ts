@@ -30,9 +30,3 @@ export function unknownFormatError(location: string, found: number | undefined, 
   const message = `The storage ${location} has ${format}, which this dynamesh does not know. Install ${release}; nothing was changed.`
   return new StoreError('ERR_STORE_VERSION', message, { details: { ...details, location, found, supported: storedLabel, needs } })
 }
-
-/** A page fetches the code of a migration only when it needs it, and may be offline then. */
-export function scriptNotLoadedError(location: string, cause: unknown): StoreError {
-  const message = `The script that migrates the storage ${location} could not be loaded; nothing is lost. Check the connection, and start again.`
-  return new StoreError('ERR_NETWORK', message, { cause, details: { location } })
-}

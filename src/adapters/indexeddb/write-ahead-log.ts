@@ -6,7 +6,8 @@
  */
 import { checkpointBytes, checkpointEntries } from '../../core/limits.ts'
 import { PageCache } from './page-cache.ts'
-import { pack, packedBytes, split, unpack, type Packed, type PackedRow } from './packed-rows.ts'
+import { unpack, type Packed, type PackedRow } from './packed-rows.ts'
+import { pack, packedBytes, split } from './row-packing.ts'
 import { reading, resultOf } from './requests.ts'
 import { binaryKey, rowsOfPage, textOf } from './stored-rows.ts'
 
