@@ -32,7 +32,8 @@ interface Memory {
   readonly gone: Map<Edit, number>
 }
 
-const newsWithinMs = 20
+/** A caller hears of a failure only when the write is off the disk again, which takes a few of its operations. */
+const newsWithinMs = 100
 
 export class Screen {
   readonly subject: Subject

@@ -13,10 +13,14 @@ const notes = (peer: Peer) => peer.collection('notes', { of: text() })
 const tea = { title: 'tea', likes: 0, tags: [] }
 
 /** Subscribes, and resolves after the first read with the list of all that is shown from then on, without repetitions. */
-async function screenOf<State extends { readonly isKnown: boolean }, Shown>(live: Live<State>, draw: (state: State) => Shown) {
+async function screenOf<State extends { readonly isKnown: boolean; readonly from?: unknown }, Shown>(
+  live: Live<State>,
+  draw: (state: State) => Shown
+) {
   const shown: Shown[] = []
   onTestFinished(live.subscribe(state => state.isKnown && (shown.length === 0 || shown.at(-1) !== draw(state)) && shown.push(draw(state))))
-  await until(() => shown.length > 0)
+  // A kept copy may come first, and an edit is made within its call only to a current one.
+  await until(() => shown.length > 0 && live.snapshot().from === 'owners')
   return shown
 }
 
