@@ -19,7 +19,7 @@ test('two users see each other, and the cards that they add and move by mouse an
   await ben.drag('Try the board', 'Pay by bank transfer')
   await ada.seesFirst('Doing', 'Redesign the checkout page', 'Try the board', 'Pay by bank transfer')
   await ada.card('Try the board').press('Shift+ArrowRight')
-  await ada.page.keyboard.press('Shift+ArrowUp')
+  await ada.column('Review').locator('.card:focus').press('Shift+ArrowUp')
   await ben.seesFirst('Review', 'Try the board', 'Explain shipping costs')
 })
 

@@ -23,7 +23,7 @@ export function Columns({ board, cards, entries, search }: ColumnsProps) {
   const sought = search.trim().toLowerCase()
   const found = sought === '' ? entries : entries.filter(({ value }) => value.title.toLowerCase().includes(sought))
   const sorted = inColumns(found, columns)
-  const [moved, setMoved] = useState<{ readonly id: string }>()
+  const [movedId, setMovedId] = useState<string>()
 
   const add = (column: string, title: string): void => {
     const id = newId()
@@ -31,7 +31,7 @@ export function Columns({ board, cards, entries, search }: ColumnsProps) {
   }
   const moveTo = (id: string, destination: Destination): void => {
     attempt(move(cards, entries, id, destination))
-    setMoved({ id })
+    setMovedId(id)
   }
   const onKeyDown = (event: KeyboardEvent): void => {
     const id = cardIdAt(event.target)
@@ -41,14 +41,17 @@ export function Columns({ board, cards, entries, search }: ColumnsProps) {
     moveTo(id, destination)
   }
   const { drag, onPointerDown } = useDrag(moveTo)
-  // A card in another column is another element, so it needs the focus again.
-  useEffect(() => document.getElementById(`card-${moved?.id}`)?.focus(), [moved])
+  // A card in another column is another element, so it needs the focus again, unless the user has gone on to something else.
+  const movedTo = entries.find(({ id }) => id === movedId)?.value.place.position
+  useEffect(() => {
+    if (document.activeElement?.closest('input, dialog') === null) document.getElementById(`card-${movedId}`)?.focus()
+  }, [movedId, movedTo])
 
   return (
     <>
       <div className='columns' role='presentation' onKeyDown={onKeyDown} onPointerDown={onPointerDown}>
         {[...sorted].map(([name, own]) => (
-          <Column key={name} board={board} name={name} cards={own} drag={drag} movedId={moved?.id} onAdd={title => add(name, title)} />
+          <Column key={name} board={board} name={name} cards={own} drag={drag} movedId={movedId} onAdd={title => add(name, title)} />
         ))}
       </div>
       <p id='how-to-move' className='hint soft'>
