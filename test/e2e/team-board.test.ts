@@ -41,6 +41,7 @@ test('they write a description together, and comments load page by page', async 
 
 test('"My cards" follows an assignment, and an unshared board is gone', async () => {
   await ben.click('Close')
+  await ben.page.locator('dialog').waitFor({ state: 'detached' })
   await ben.page.getByRole('link', { name: 'My cards' }).click()
   await ben.page.getByRole('heading', { name: 'My cards 3' }).waitFor()
   await ada.page.getByRole('combobox', { name: 'Assignee' }).selectOption('ben')
