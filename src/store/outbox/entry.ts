@@ -6,7 +6,7 @@ import { afterPut, covers, joinContexts } from '../../core/versions/causal-conte
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import { deltaOf, expiring, mergeRecords, writeOf, type Seen, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
-import { provisionalDot, unknownDot } from './provisional.ts'
+import { isProvisional, provisionalDot, unknownDot } from './provisional.ts'
 
 /**
  * - `waiting`: no peer has acknowledged it.
@@ -92,7 +92,7 @@ export class Entry implements Write {
   wasMissed = false
   receipt: Receipt | undefined
   /** Its dot, if owners have shown the write before they acknowledged it. A feed does not name it again once it is superseded. */
-  echo: Dot | undefined
+  #echo: Dot | undefined
   reason: RefusalReason | undefined
 
   constructor(number: number, { key, seen, value, request, isUpdate, expiresAtMs }: Write, madeAtMs: number) {
@@ -136,9 +136,14 @@ export class Entry implements Write {
     return { context, writes: [...writes.slice(0, seenWritesMax - named.length), ...named.map(request => ({ request, dot: unknownDot }))] }
   }
 
+  noteEcho(record: StoredRecord): void {
+    const dot = writeOf(record, this.request)?.dot
+    if (dot !== undefined && !isProvisional(dot)) this.#echo = dot
+  }
+
   /** True if the record has this write, or one that superseded it. */
   isIn(record: StoredRecord): boolean {
-    const dot = this.receipt ?? this.echo
+    const dot = this.receipt ?? this.#echo
     return (dot !== undefined && covers(record.context, dot)) || writeOf(record, this.request) !== undefined
   }
 

@@ -125,7 +125,7 @@ export class Outbox implements Overlay, Dispatch {
 
   confirmed(key: Uint8Array, record: WholeRecord): void {
     for (const entry of this.entries.ofKey(key)) {
-      if (entry.stage === 'waiting') entry.echo ??= record.siblings.find(({ request }) => request === entry.request)?.dot
+      if (entry.stage === 'waiting') entry.noteEcho(record)
       if (entry.stage !== 'delivered') continue
       if (isOutlived(this.#parts, entry)) this.#remove(entry)
       else if (!entry.isKept && entry.receipt?.isRepeated !== true) continue
