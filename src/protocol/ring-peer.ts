@@ -302,7 +302,7 @@ export class RingPeer implements Routing {
       case 'cutoffs':
         return this.cutoffs.receive(from, message)
       case 'clock':
-        return this.clocks.told(from, message)
+        return message.wallMs === 0 ? this.clocks.tell(from) : this.clocks.told(from, message)
       case 'visit':
         return this.rooms.visit(from, message)
       case 'transfer-done':
@@ -344,7 +344,7 @@ export class RingPeer implements Routing {
   connected(peer: PeerId, greeting: Greeting | undefined): void {
     if (greeting?.version !== undefined) this.wireVersions.set(peer, greeting.version)
     const isMember = this.gate.connected(peer, greeting)
-    this.clocks.connected(peer)
+    this.clocks.tell(peer)
     this.revocations.connected(peer)
     this.cutoffs.connected(peer)
     if (!isMember) return

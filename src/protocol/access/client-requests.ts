@@ -8,7 +8,7 @@ import { isForAnyone, type ClientMessage, type KeyCopy, type Message } from '../
 import { isMintedBy } from './client-writes.ts'
 
 /** What a client sends to keep its connections and its view. It takes no grant, and no part of a quota. */
-const upkeep = ['ping', 'view-summary', 'view-records', 'tickets', 'recognise'] as const
+const upkeep = ['ping', 'view-summary', 'view-records', 'tickets', 'recognise', 'clock'] as const
 
 export type ClientRequest = Exclude<ClientMessage, { readonly type: (typeof upkeep)[number] }>
 

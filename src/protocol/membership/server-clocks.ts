@@ -2,8 +2,8 @@
  * How far this peer's wall clock is ahead of those of the servers. A reader takes a value for overdue only when its time has come by all
  * of these clocks. Otherwise a device with a wrong date would hide values that are alive, and its edits would replace them.
  *
- * A durable peer tells its time when a connection opens, and the monotonic clock carries that on. The lead is measured again at each
- * message of that peer, so a clock that is set meanwhile is noticed. It is stored, for a start without a network.
+ * A durable peer tells its time when a connection opens. The lead is stored, for a start without a network. When this peer's wall clock
+ * jumps against its monotonic one, the clock was set or the device has slept. Only a server can tell which, so it is asked again.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'
@@ -17,10 +17,16 @@ import { clockLeadKey, storedLeadMs } from './clock-lead-row.ts'
 /** A smaller lead, or change of it, may be only the time that a message took. */
 const toleranceMs = 2000
 
+/** What a server has told. */
+interface Told {
+  readonly leadMs: number
+  /** This peer's wall time less its monotonic time, at that moment. */
+  readonly offsetMs: number
+  askedAtMs: number
+}
+
 export class ServerClocks extends Machine<{ readonly membership: Membership; readonly wireVersions: WireVersions }> {
-  /** The wall time of each connected server, less this peer's monotonic time. */
-  readonly #offsetsMs = new Map<PeerId, number>()
-  #earliestOffsetMs = Infinity
+  readonly #told = new Map<PeerId, Told>()
   #leadMs: number | undefined
 
   /** 0 for a clock that is right, or behind. */
@@ -33,21 +39,16 @@ export class ServerClocks extends Machine<{ readonly membership: Membership; rea
     this.#leadMs ??= storedLeadMs(row)
   }
 
-  connected(peer: PeerId): void {
+  /** Tells the time to a peer that has connected, or has asked. */
+  tell(peer: PeerId): void {
     if (this.parts.membership.record?.durable === true && this.parts.wireVersions.with(peer) >= 2)
-      this.io.send(peer, { type: 'clock', wallMs: Math.max(Math.floor(this.io.now.wallMs), 0) })
+      this.io.send(peer, { type: 'clock', wallMs: Math.max(Math.floor(this.io.now.wallMs), 1) })
   }
 
   told(from: PeerId, { wallMs }: MessageOf<'clock'>): void {
-    this.#offsetsMs.set(from, wallMs - this.nowMs)
-    this.#earliestOffsetMs = Math.min(...this.#offsetsMs.values())
-    this.heard(from)
-  }
-
-  /** Not measured at other times: the monotonic clock stops while a device sleeps, and the connection does not outlast that. */
-  heard(from: PeerId): void {
-    if (!this.#offsetsMs.has(from)) return
-    const measuredMs = Math.round(this.io.now.wallMs - this.nowMs - this.#earliestOffsetMs)
+    const ownMs = this.io.now.wallMs
+    this.#told.set(from, { leadMs: Math.round(ownMs - wallMs), offsetMs: ownMs - this.nowMs, askedAtMs: -Infinity })
+    const measuredMs = Math.max(...[...this.#told.values()].flatMap(told => (this.#isCurrent(told) ? [told.leadMs] : [])))
     const leadMs = measuredMs < toleranceMs ? 0 : measuredMs
     if (this.#leadMs !== undefined && Math.abs(leadMs - this.#leadMs) < toleranceMs) return
     this.#leadMs = leadMs
@@ -58,7 +59,18 @@ export class ServerClocks extends Machine<{ readonly membership: Membership; rea
     )
   }
 
+  heard(from: PeerId): void {
+    const told = this.#told.get(from)
+    if (told === undefined || this.#isCurrent(told) || this.nowMs - told.askedAtMs < toleranceMs) return
+    told.askedAtMs = this.nowMs
+    this.io.send(from, { type: 'clock', wallMs: 0 })
+  }
+
   disconnected(peer: PeerId): void {
-    if (this.#offsetsMs.delete(peer)) this.#earliestOffsetMs = Math.min(...this.#offsetsMs.values())
+    this.#told.delete(peer)
+  }
+
+  #isCurrent({ offsetMs }: Told): boolean {
+    return Math.abs(this.io.now.wallMs - this.nowMs - offsetMs) < toleranceMs
   }
 }

@@ -558,8 +558,8 @@ export const messages = {
     /** The heaviest clients, with the most requested keys. */
     clients: { ...list(part(8, 'ClientStats', codecOf('the figures of a client', parts.ClientStats)), topKeysMax), since: 2 }
   }),
-  /** Since version 2. A durable peer tells its wall time when a connection opens: see `membership/server-clocks.ts`. */
-  clock: message(127, 'member', { wallMs: uint(1) }),
+  /** Since version 2. A durable peer tells its wall time when a connection opens, and when asked by a time of 0: see `membership/server-clocks.ts`. */
+  clock: message(127, 'anyone', { wallMs: uint(1) }),
   /** Since version 2. Keeps the sender's copy of a room current, and its visitors in the room. */
   visit: message(110, 'anyone', {
     /** The same in all visits about one copy. */

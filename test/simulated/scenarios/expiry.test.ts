@@ -177,6 +177,23 @@ describe('a cart that expires', () => {
     expect(await cartAt(ada)).toEqual(['bread'])
   })
 
+  test('is overdue in time on a phone that has heard its server after a sleep', async () => {
+    const { cluster, phone, add, cartAt } = await withCart()
+    await cluster.ask(phone, async peer =>
+      carts(peer)
+        .live()
+        .subscribe(() => undefined)
+    )
+    await cluster.run(40_000)
+    cluster.peer(phone).pause(8000, 'asleep')
+    await add(ada, 'tea')
+    await cluster.run(8000)
+    const expiresAt = (await cluster.ask(ada, peer => peer.get(['carts', 'mine']))).siblings[0]?.expiresAt ?? 0
+    await cluster.ask(phone, async peer => peer.cutNetwork(true))
+    await cluster.run(expiresAt - cluster.peer(ada).clock.wallMs() + 1000)
+    expect(await cartAt(phone)).toBeUndefined()
+  })
+
   test.each([
     ['expires with it', undefined],
     ['does not bring it back into a new cart', ['tea']]

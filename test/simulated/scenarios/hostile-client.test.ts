@@ -48,7 +48,7 @@ test('no message of the table lets a client without grants read, store or change
   const client = await cluster.client({})
   const peer = cluster.inside(ada)
   const replied = vi.spyOn(peer.rpc, 'replied')
-  const before = [peer.view, peer.time.latestMs]
+  const before = [peer.view, peer.time.latestMs, peer.clocks.leadMs]
   const open = Object.entries(messages).flatMap(([type, { from }]) => (from === 'anyone' ? [type] : []))
   expect(open).toEqual([
     'forward-put',
@@ -61,6 +61,7 @@ test('no message of the table lets a client without grants read, store or change
     'view-records',
     'recognise',
     'tickets',
+    'clock',
     'visit'
   ])
   for (const type of Object.keys(messages) as Message['type'][])
