@@ -108,6 +108,7 @@ export class PutRequest extends Machine<PutRequestParts> {
   #chooseCoordinator(): PeerId | undefined {
     const { routing, coordinator, affinity, puts } = this.parts
     const partition = partitionOfKey(routing.ring(), this.put.key)
+    if (this.put.notHere === 'ever' || (this.put.notHere !== undefined && this.#isUncertain)) this.#tried.add(routing.self)
     const isUnfit = routing.isClosed() || coordinator.isStalled
     const other = isUnfit ? nextCoordinator(routing, partition, !this.put.sloppy, new Set([...this.#tried, routing.self])) : undefined
     if (other !== undefined && (routing.isClosed() || routing.isDurable(other) || !routing.isDurable(routing.self))) return other

@@ -600,7 +600,13 @@ export type Message = { readonly [Type in keyof Table]: { readonly type: Type } 
 export type MessageOf<Type extends Message['type']> = Extract<Message, { readonly type: Type }>
 
 /** What a caller asks for when it writes. */
-export type PutCall = Omit<MessageOf<'forward-put'>, 'type' | 'id'>
+export type PutCall = Omit<MessageOf<'forward-put'>, 'type' | 'id'> & {
+  /**
+   * When this peer may not coordinate the write itself, because that would give it a second dot. It is set by a caller that keeps the write
+   * and tries again, and is not sent.
+   */
+  readonly notHere?: 'once-forwarded' | 'ever' | undefined
+}
 export type Reply = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] extends 'asked' ? Type : never }[keyof Table]>
 export type ClientMessage = MessageOf<{ [Type in keyof Table]: Table[Type]['from'] extends 'anyone' ? Type : never }[keyof Table]>
 export type Revocation = ValuesOf<typeof parts.Revocation>

@@ -68,7 +68,11 @@ export class Entries implements OwnWrites {
 
   onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
     let record = confirmed
-    for (const entry of this.ofKey(key)) if (this.#isShown(entry) && !entry.isIn(confirmed)) record = entry.onTopOf(record)
+    for (const entry of this.ofKey(key)) {
+      // The record may come from the disk, and the next one may no longer name the write.
+      if (entry.stage === 'waiting') entry.noteEcho(confirmed)
+      if (this.#isShown(entry) && !entry.isIn(confirmed)) record = entry.onTopOf(record)
+    }
     return record
   }
 

@@ -141,6 +141,11 @@ export class Entry implements Write {
     if (dot !== undefined && !isProvisional(dot)) this.#echo = dot
   }
 
+  /** True if it still waits for its acknowledgement, and the context has it under the dot that owners have shown. */
+  isEchoedIn(context: Seen['context']): boolean {
+    return this.stage === 'waiting' && this.#echo !== undefined && covers(context, this.#echo)
+  }
+
   /** True if the record has this write, or one that superseded it. */
   isIn(record: StoredRecord): boolean {
     const dot = this.receipt ?? this.#echo

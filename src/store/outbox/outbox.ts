@@ -255,10 +255,12 @@ export class Outbox implements Overlay, Dispatch {
   entryOf(write: Write, madeAtMs = Math.max(Math.floor(this.#parts.clock.wallMs()), 1)): Entry {
     const entry = new Entry(++this.#last, write, madeAtMs)
     entry.seen = withoutProvisional(write.seen)
-    if (entry.seen === write.seen) return entry
+    // An echo is not stored, so a later write names such an entry too.
+    const echoed = this.entries.of(entry.name).filter(other => other.isEchoedIn(write.seen.context))
+    if (entry.seen === write.seen && echoed.length === 0) return entry
     const named = write.seen.writes.flatMap(({ request, dot }) => (isProvisional(dot) ? [request] : []))
     const isSeen = ({ request }: Entry): boolean => named.includes(request) || covers(write.seen.context, provisionalDot(request))
-    const seen = this.entries.of(entry.name).filter(other => other.request !== write.request && isSeen(other))
+    const seen = this.entries.of(entry.name).filter(other => other.request !== write.request && (isSeen(other) || echoed.includes(other)))
     for (const other of seen) entry.inherit(other)
     const undotted = seen.flatMap(({ request, receipt }) => (receipt === undefined ? [request] : [])).reverse()
     const follows = new Set([...undotted, ...named, ...seen.flatMap(other => other.follows)])

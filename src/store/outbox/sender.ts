@@ -6,6 +6,7 @@
 import { isStoreError } from '../../core/errors.ts'
 import { contextActorsMax, outboxBytesInFlightMax, outboxInFlightMax, timeoutMsMax } from '../../core/limits.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
+import type { PutCall } from '../../protocol/wire/messages.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
 import { WritePace } from '../access/write-pace.ts'
 import type { Run } from '../engine/run.ts'
@@ -188,7 +189,7 @@ export class Sender {
     }
     const marked = wasSent ? undefined : this.#outbox.markSent(entry)
     if (marked !== undefined) await marked
-    const outcome = await this.#put(entry)
+    const outcome = await this.#put(entry, wasSent)
     if (this.#isStopped) return true
     const { status, acknowledged, dot, mayHaveHappened } = outcome
     // A device accepts its user's write even if fewer than W peers have it.
@@ -214,7 +215,16 @@ export class Sender {
     return failures === 0
   }
 
-  #put(entry: Entry): Promise<PutOutcome> {
+  /**
+   * A write that a server may have is left to the servers, which know a retry. Coordinated here, it would get a second dot, which only later
+   * writes that still name it can hide. Only while no server can be reached does it go to the other devices that way.
+   */
+  #notHere({ key }: Entry, wasSent: boolean): PutCall['notHere'] {
+    if (reachableServers(this.#parts, key).length === 0) return undefined
+    return wasSent ? 'ever' : 'once-forwarded'
+  }
+
+  #put(entry: Entry, wasSent: boolean): Promise<PutOutcome> {
     const { calls, protocol, options, metrics } = this.#parts
     const { key, value, request, isUpdate, expiresAtMs, bytes } = entry
     const asked = this.#outbox.optionsOf(entry) ?? options
@@ -224,7 +234,8 @@ export class Sender {
     metrics.count('put.started')
     const outcome = calls.run(subject, (call, failed, timeoutMs) => {
       const [w, madeAtMs] = [protocol.writeQuorum(key, asked.w), entry.isAccepted ? entry.madeAtMs : 0]
-      protocol.put(call, { key, seen: entry.told, value, request, w, sloppy: true, timeoutMs, isUpdate, expiresAtMs, madeAtMs }, failed)
+      const put = { key, seen: entry.told, value, request, w, sloppy: true, timeoutMs, isUpdate, expiresAtMs, madeAtMs }
+      protocol.put(call, { ...put, notHere: this.#notHere(entry, wasSent) }, failed)
     })
     return outcome as Promise<PutOutcome>
   }

@@ -308,6 +308,17 @@ test('an acknowledged write stays in view while the replicas that answer lack it
   expect((await cluster.ask(client, peer => peer.get('u:note', { r: 1 }))).texts).toEqual(['mine'])
 })
 
+test('a write whose answer is lost keeps its one dot while a server can be reached', async () => {
+  const cluster = await clusterOf(1)
+  const device = await addTab(cluster, 1)
+  cluster.withholds = ({ to, message }) => to === device && ['put-result', 'replicate', 'handoff'].includes(message.type)
+  await cluster.ask(device, peer => peer.put('u:note', null, 'once'))
+  await cluster.run(20_000)
+  cluster.withholds = () => false
+  await deliver({ cluster, device })
+  expect([ada, device].map(peer => cluster.copy(peer, 'u:note')?.siblings.length)).toEqual([1, 1])
+})
+
 test('typing is not slowed by round trips: the edits that wait share one put', async () => {
   const scene = await (kinds['a client'] as () => Promise<Scene>)()
   const { cluster, device } = scene
