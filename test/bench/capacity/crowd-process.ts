@@ -40,12 +40,20 @@ async function start(number: number): Promise<Client> {
   const write = () => board.update(String(number), () => ({ round, text: 'x'.repeat(100) }))
   return {
     peer,
-    edit: () =>
-      write().then(
-        () => undefined,
-        (error: unknown) => void errors.push(String(error))
-      ),
+    edit: () => untilDone(write),
     shows: wanted => live.snapshot().entries.filter(({ value }) => value.round >= wanted).length
+  }
+}
+
+/** A call may fail on a machine that is this busy. That is counted, and the call is made again, since the watches wait for it. */
+async function untilDone(call: () => Promise<unknown>): Promise<void> {
+  for (;;) {
+    try {
+      return void (await call())
+    } catch (error) {
+      errors.push(String(error))
+      await pause(1000)
+    }
   }
 }
 
