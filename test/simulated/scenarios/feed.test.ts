@@ -136,16 +136,17 @@ describe('a reader is resumed without a reset', () => {
     expect([reader.copy, reader.resets]).toEqual([{ b: '2' }, 0])
   })
 
-  test('while writes go on during every look at the disk', async () => {
+  test.each([100, 300, 500])('while writes go on during every look at the disk, %i ms after they began', async laterMs => {
     const { cluster, owners, other, reader } = await followed(undefined, { disks: { readMs: 40, writeMs: 10 } })
     reader.stop()
     for (const owner of owners) await cluster.restart(owner)
     await cluster.settle()
-    for (let index = 0; index < 60; index++)
+    // The writes outlast the owner's comparison with another, which comes before its look at the log.
+    for (let index = 0; index < 120; index++)
       cluster.time.after(15 * index, () => cluster.startPut(owners[0], `${list}/item${index}`, `${index}`, {}, () => undefined))
-    await cluster.run(300)
+    await cluster.run(laterMs)
     await reader.start(other)
-    expect([reader.resets, reader.copy]).toEqual([0, { a: '1', b: '2', ...manyItems(60) }])
+    expect([reader.resets, reader.copy]).toEqual([0, { a: '1', b: '2', ...manyItems(120) }])
   })
 
   test('when a live page was lost on its way', async () => {
