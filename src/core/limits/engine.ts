@@ -158,7 +158,11 @@ export const backupBlockCopiesMax = 128
 /** Bytes from which a block of a backup is full. */
 export const backupBlockBytes: number = 256 * 1024
 /** Partitions handed off to one peer at the same time; the others wait. */
-export const givenPartitionsMax = 8
+export const givenPartitionsMax = 256
+/** Keys of those partitions; the partition that reaches it is the last. */
+export const givenKeysMax = 8192
+/** Handoff batches on their way from a server with few requests to another server. Otherwise it is one. */
+export const transferSlicesMax = 6
 /** Peers that receive handoff at the same time after a ring change; the others wait. */
 export const givesMax = 8
 /** Keys whose requests are counted in one minute. At the bound the rarest are forgotten. */
@@ -180,7 +184,7 @@ export const reclaimStretchRows = 16_384
 export const foregroundTargetMs = 50
 /** Minimum rate of background work in records a second, however long requests wait. It ensures progress. */
 export const backgroundRecordsPerSecondMin = 400
-/** Maximum rate of background work; further work waits. */
+/** Maximum rate of background work; further work waits. A server with few requests may hand partitions to another server faster. */
 export const backgroundRecordsPerSecondMax = 20_000
 /** Bytes of a large record that a read sends to one stale replica; anti-entropy repairs the rest. */
 export const repairBytesMax: number = 4 * 1024 * 1024

@@ -22,7 +22,7 @@ import type { Rpc } from '../membership/rpc.ts'
 import { isInCharge, ownersOwed, partitionOfKey, type Routing } from '../partition/routing.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ValueReader } from '../replica/value-rows.ts'
-import type { KeyCopy } from '../wire/messages.ts'
+import type { KeyCopy, MessageOf } from '../wire/messages.ts'
 import { HintBook, hintsStored, type Hint } from './hint-book.ts'
 import type { Reserves, Source } from '../replica/reserves.ts'
 
@@ -86,6 +86,16 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
     })
   }
 
+  /** Sends one batch of copies. */
+  offer(target: PeerId, entries: readonly KeyCopy[]): Task<MessageOf<'handed-off'> | 'silent' | 'unsent'> {
+    return this.parts.rpc.call(target, id => ({ type: 'handoff', id, entries }), 'handed-off', storingMs)
+  }
+
+  /** A copy that fills a message counts as large: the target may have got it late, and a slow link must not carry it twice. */
+  isSmall(copy: StoredRecord): boolean {
+    return valueBytes(copy) <= Math.min(handoffBytesMax, this.parts.replica.partBytesMax)
+  }
+
   /** Starts a delivery to each target that has none. */
   pump(): void {
     this.hasNews = false
@@ -142,7 +152,7 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
     const { entries, bytes } = fitting(loaded.filter(parcel => typeof parcel !== 'string'))
     if (entries.length === 0) return loaded.includes('failed') ? 'failed' : 'ok'
     this.parts.admission.spend(workOf(entries.length, bytes))
-    const reply = yield* this.parts.rpc.call(target, id => ({ type: 'handoff', id, entries }), 'handed-off', storingMs)
+    const reply = yield* this.offer(target, entries)
     if (typeof reply === 'string') return reply
     const stored = new Set(reply.stored)
     const theirs = new Map(reply.copies.map(({ key, record }) => [toMapKey(key), record]))
@@ -179,7 +189,8 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
     const row = yield* replica.load(key)
     if (row === 'failed') return row
     if (row === undefined) return (yield* this.#dropHint(target, key, undefined)) ? 'absent' : 'failed'
-    const { record, hasValues } = nextPart(row.record, held, replica.partBytesMax)
+    const isSentWhole = held !== 'some-version' && this.isSmall(row.record)
+    const { record, hasValues } = isSentWhole ? { record: row.record, hasValues: true } : nextPart(row.record, held, replica.partBytesMax)
     if (!hasValues) return { key, copy: row.record, record }
     const siblings = yield* values.read(key, record.siblings)
     return siblings === undefined ? 'failed' : { key, copy: row.record, record: { context: record.context, siblings } }
@@ -211,9 +222,8 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
   }
 }
 
-/** A copy that fills a message counts as large: the target may have got it late, and a slow link must not carry it twice. */
+/** The first part that the target lacks. While it is unknown what it holds, that is the copy without its values. */
 function nextPart(copy: StoredRecord, held: Hint['held'], partBytesMax: number): RecordPart {
-  if (held !== 'some-version' && valueBytes(copy) <= Math.min(handoffBytesMax, partBytesMax)) return { record: copy, hasValues: true }
   const [next] = typeof held === 'object' ? missingParts(copy, held, partBytesMax, 0) : []
   return next ?? { record: sizesOnly(copy), hasValues: false }
 }

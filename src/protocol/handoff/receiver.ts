@@ -1,4 +1,5 @@
 /** Takes the copies that another peer hands off, for whatever reason, and acknowledges those that are durable. */
+import { Counts } from '../../core/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { bytesAtHand, isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
@@ -7,9 +8,9 @@ import { recordHash } from '../../core/versions/record-hash.ts'
 import { isMintedBy, type ListPlaces } from '../access/client-writes.ts'
 import type { Gate } from '../access/gate.ts'
 import type { Io } from '../machine/io.ts'
-import { all, wait, type Task } from '../machine/task.ts'
+import { spawn, wait, type Task } from '../machine/task.ts'
 import type { ComparisonServer } from '../partition/comparison-server.ts'
-import { ownersOf, type Routing } from '../partition/routing.ts'
+import { ownersOf, partitionOfKey, type Routing } from '../partition/routing.ts'
 import type { ReplicaOperations } from '../replica/replica-operation.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
 import type { HintedHandoff } from './hinted-handoff.ts'
@@ -24,41 +25,84 @@ export interface ReceiverParts {
   readonly comparisonServer: ComparisonServer
 }
 
+/** For an offer whose values are missing here, the result is the copy that is here. The sender then sends the rest. */
+type Result = 'stored' | 'refused' | KeyCopy
+
+interface Offer extends KeyCopy {
+  readonly partition: number
+}
+
 export function* receiveHandoff(parts: ReceiverParts, from: PeerId, { id, entries }: MessageOf<'handoff'>): Task {
-  const results = yield* all(entries, entry => store(parts, from, entry))
-  const stored = results.flatMap((result, index) => (result === 'stored' ? [index] : []))
+  const ring = parts.routing.ring()
+  // A key that is a view would keep the whole message in memory, and its position would not be cached.
+  const offers = entries.map(({ key: view, record }) => {
+    const key = view.slice()
+    return { key, record, partition: partitionOfKey(ring, key) }
+  })
+  const results: Result[] = []
+  // Callbacks, because a task for each copy would cost a joining peer a twentieth of its time.
+  yield* wait(resume => {
+    let open = offers.length
+    if (open === 0) resume()
+    for (const [index, offer] of offers.entries())
+      admit(parts, from, offer, result => {
+        results[index] = result
+        if (--open === 0) resume()
+      })
+  })
+  const stored = [...results.keys()].filter(index => results[index] === 'stored')
+  if (parts.gate.isMember(from))
+    noteTaken(
+      parts,
+      from,
+      offers.filter((_, index) => results[index] === 'stored')
+    )
   parts.io.send(from, { type: 'handed-off', id, stored, copies: results.filter(result => typeof result !== 'string') })
 }
 
-/** For an offer whose values are missing here, the result is the copy that is here. The sender then sends the rest. */
-function* store(parts: ReceiverParts, from: PeerId, { key, record }: KeyCopy): Task<'stored' | 'refused' | KeyCopy> {
-  const { routing, operations, hints, comparisonServer, gate } = parts
-  if (!gate.mayHandOff(from, { key, record })) return 'refused'
-  const isMember = gate.isMember(from)
+function admit(parts: ReceiverParts, from: PeerId, offer: Offer, done: (result: Result) => void): void {
+  const { routing, gate, listSizes } = parts
+  const { key, record, partition } = offer
+  if (!gate.mayHandOff(from, offer)) return done('refused')
   // The sender may drop its copy. If non-owners accepted, two peers with different rings could rely on each other and both drop it.
-  if (!ownersOf(routing, key).includes(routing.self)) return 'refused'
+  if (!routing.ring().isOwner(routing.self, partition)) return done('refused')
   const itemsMax = record.siblings.some(({ value }) => value !== undefined) ? gate.itemsMax(from, key) : undefined
-  const place = itemsMax === undefined ? undefined : yield* parts.listSizes.reserve(key, itemsMax)
-  if (typeof place === 'string') return 'refused'
+  if (itemsMax === undefined) return store(parts, from, offer, done)
+  spawn(listSizes.reserve(key, itemsMax), place => {
+    if (typeof place === 'string') return done('refused')
+    store(parts, from, offer, result => {
+      place?.release()
+      done(result)
+    })
+  })
+}
+
+function store(parts: ReceiverParts, from: PeerId, { key, record }: KeyCopy, done: (result: Result) => void): void {
+  const { routing, operations, hints, gate } = parts
+  const isMember = gate.isMember(from)
   // An owner that offers an older version is owed the newer one.
   const isStale = (merged: StoredRecord): boolean =>
     !isWhole(record) && ownersOf(routing, key).includes(from) && recordHash(merged) !== recordHash(record)
   let here: KeyCopy | 'refused' | undefined
-  const result = yield* wait<'stored' | 'refused' | KeyCopy>(resume =>
-    operations.merge({ peer: from, as: 'handoff' }, key, record, {
-      hints: merged => (isStale(merged) ? hints.store([from], key, merged) : []),
-      // A client may have no grant to read, so it is told only of its own writes.
-      lacks: copy =>
-        (here = {
-          key,
-          record: sizesOnly(isMember ? copy : siblingsAlone(copy.siblings.filter(({ dot }) => isMintedBy(from, dot.actor))))
-        }),
-      refused: () => (here = 'refused'),
-      settled: () => resume(here ?? 'stored'),
-      fail: () => resume('refused')
-    })
-  )
-  place?.release()
-  if (result === 'stored' && isMember) comparisonServer.took(from, key, key.length + bytesAtHand(record))
-  return result
+  operations.merge({ peer: from, as: 'handoff' }, key, record, {
+    hints: merged => (isStale(merged) ? hints.store([from], key, merged) : []),
+    // A client may have no grant to read, so it is told only of its own writes.
+    lacks: copy =>
+      (here = {
+        key,
+        record: sizesOnly(isMember ? copy : siblingsAlone(copy.siblings.filter(({ dot }) => isMintedBy(from, dot.actor))))
+      }),
+    refused: () => (here = 'refused'),
+    settled: () => done(here ?? 'stored'),
+    fail: () => done('refused')
+  })
+}
+
+function noteTaken({ comparisonServer }: ReceiverParts, from: PeerId, offers: readonly Offer[]): void {
+  const [records, bytes] = [new Counts<number>(), new Counts<number>()]
+  for (const { key, record, partition } of offers) {
+    records.add(partition, 1)
+    bytes.add(partition, key.length + bytesAtHand(record))
+  }
+  for (const [partition, count] of records) comparisonServer.took(from, partition, count, bytes.get(partition) ?? 0)
 }

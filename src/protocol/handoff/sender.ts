@@ -1,20 +1,20 @@
 /**
- * Finds the copies that another peer lacks of some partitions, and keeps a hint for each. Every reason to move partitions comes here: a
- * ring change, a lost or discarded disk, anti-entropy.
+ * Finds the copies that another peer lacks of some partitions, and has `delivery.ts` take them there. Every reason to move
+ * partitions comes here: a ring change, a lost or discarded disk, anti-entropy.
  *
  * A peer has *confirmed* a partition when it holds all of it, or durable hints make sure that it will. Nothing else is durable: after a
  * crash or another ring change everything is compared again, which is cheap.
  */
+import { compareBytes, equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { givenPartitionsMax, givesMax, transferHintsMax, transferPageRows } from '../../core/limits.ts'
+import { givenKeysMax, givenPartitionsMax, givesMax, indexPageRows, transferHintsMax, transferPageRows } from '../../core/limits.ts'
 import type { TrieSum } from '../../core/merkle/trie-sum.ts'
 import { Machine, storageRetryMs } from '../machine/io.ts'
 import { all, Semaphore, spawn, type Task } from '../machine/task.ts'
 import type { Comparisons, Difference } from '../partition/comparison.ts'
 import { indexedKeys, indexRange, type IndexRange } from '../partition/index-rows.ts'
 import type { KeyIndex } from '../partition/key-index.ts'
-import type { HintedHandoff, HintedHandoffParts } from './hinted-handoff.ts'
-import type { MoveTally } from './move-tally.ts'
+import { Delivery, type DeliveryParts, type Missing } from './delivery.ts'
 
 const senderMs = {
   /** Delay of a comparison, so that all givers start together. Peers often join in groups, so a joining target waits longer. */
@@ -32,13 +32,13 @@ const senderMs = {
 } as const
 /** Ranges of the index that are read at the same time. */
 const scansMax = 16
+/** One comparison has at most this share of all partitions, so that several givers divide the work. */
+const comparedShare = 1 / 8
 
-export interface SenderParts extends HintedHandoffParts {
-  readonly hints: HintedHandoff
+export interface SenderParts extends DeliveryParts {
   readonly index: KeyIndex
-  readonly moves: MoveTally
   readonly comparisons: Comparisons
-  readonly transfer: HintedHandoffParts['transfer'] & {
+  readonly transfer: DeliveryParts['transfer'] & {
     /** `target` has confirmed the partition as it was when it had this sum. */
     confirmed(target: PeerId, partition: number, sum: TrieSum): void
     progressed(): void
@@ -97,8 +97,9 @@ class Handover extends Machine<SenderParts> {
   isStopped = false
   readonly #target: PeerId
   readonly #turns: Semaphore
-  /** Index rows of copies that the target lacks and that have no hints yet. */
-  readonly #missing: (IndexRange & Pick<Difference, 'isVersion'>)[] = []
+  readonly #delivery: Delivery
+  /** Index rows of copies that the target lacks, and that have not been read yet. */
+  readonly #ranges: (IndexRange & Pick<Difference, 'isVersion'>)[] = []
   #heardAtMs = this.nowMs
   #isGivenUp = false
   readonly #beganAtMs = this.nowMs
@@ -110,10 +111,18 @@ class Handover extends Machine<SenderParts> {
     super(parts)
     this.#target = target
     this.#turns = turns
+    this.#delivery = new Delivery(parts, target, () => this.isStopped)
   }
 
+  /** Neighbours become one range, because a scan costs as much as dozens of its rows. */
   add(differences: readonly Omit<Difference, 'sum'>[]): void {
-    for (const { depth, prefix, isVersion } of differences) this.#missing.push({ ...indexRange(depth, prefix), isVersion })
+    const ranges = differences.map(({ depth, prefix, isVersion }) => ({ ...indexRange(depth, prefix), isVersion }))
+    for (const range of ranges.sort((a, b) => compareBytes(a.after, b.after))) {
+      const last = this.#ranges.at(-1)
+      const isNext = last?.before !== undefined && last.isVersion === range.isVersion && equalBytes(last.before, range.after)
+      if (isNext) this.#ranges[this.#ranges.length - 1] = { ...last, before: range.before }
+      else this.#ranges.push(range)
+    }
   }
 
   reachable(): void {
@@ -122,12 +131,9 @@ class Handover extends Machine<SenderParts> {
   }
 
   *run(): Task {
-    while (this.partitions.size + this.#missing.length > 0 && !this.isStopped) {
-      const compared = this.#missing.length > 0 ? [] : yield* this.#compareNext()
-      while (this.#missing.length > 0) {
-        yield* this.#pace()
-        if (!(yield* this.#turns.run(this.#keepHints()))) yield* this.io.sleep(storageRetryMs)
-      }
+    while (this.partitions.size + this.#ranges.length > 0 && !this.isStopped) {
+      const compared = this.#ranges.length > 0 ? [] : yield* this.#compareNext()
+      yield* this.#giveMissing()
       for (const [partition, sum] of compared ?? []) if (!this.isStopped) this.parts.transfer.confirmed(this.#target, partition, sum)
     }
   }
@@ -147,9 +153,8 @@ class Handover extends Machine<SenderParts> {
   *#compareNext(): Task<ReadonlyMap<number, TrieSum> | void> {
     const { index, routing, comparisons } = this.parts
     yield* this.#pace()
-    this.#isGivenUp ||= this.nowMs - this.#heardAtMs > senderMs.giveUp
-    const due: number[] = []
-    for (const [partition, atMs] of this.partitions) if (atMs <= this.nowMs && due.push(partition) === givenPartitionsMax) break
+    this.#isGivenUp ||= this.nowMs - Math.max(this.#heardAtMs, this.#delivery.storedAtMs) > senderMs.giveUp
+    const due = this.#due()
     const known = due.filter(partition => index.trie.isKnown(partition))
     const empty = known.filter(partition => index.sizeOf(partition) === 0)
     // An empty partition needs no comparison, so a peer without data opens no connections.
@@ -159,6 +164,20 @@ class Handover extends Machine<SenderParts> {
     if (!this.#isGivenUp && !routing.isReachable(this.#target)) return yield* this.io.sleep(senderMs.unreachable)
     if (comparisons.isWith(this.#target)) return yield* this.io.sleep(senderMs.busy)
     return yield* this.#turns.run(this.#compare(known))
+  }
+
+  /** The partitions of the next comparison. */
+  #due(): readonly number[] {
+    const { index } = this.parts
+    const partitionsMax = Math.min(index.trie.partitions * comparedShare, givenPartitionsMax)
+    const due: number[] = []
+    let keys = 0
+    for (const [partition, atMs] of this.partitions) {
+      if (atMs > this.nowMs) continue
+      keys += index.sizeOf(partition)
+      if (due.push(partition) >= partitionsMax || keys >= givenKeysMax) break
+    }
+    return due
   }
 
   #take(partitions: readonly number[]): Map<number, TrieSum> {
@@ -185,27 +204,31 @@ class Handover extends Machine<SenderParts> {
     return sums
   }
 
-  /** Keeps a hint for each of the next missing copies. False when a page has to be read again. */
-  *#keepHints(): Task<boolean> {
-    const ranges = this.#missing.splice(-scansMax)
-    return (yield* all(ranges, range => this.#keepPage(range, Math.ceil(transferPageRows / ranges.length)))).every(Boolean)
+  /** Ends when each missing copy is stored at the target, or has a durable hint. */
+  *#giveMissing(): Task {
+    const missing: Missing[] = []
+    this.#delivery.isTaking = !this.#isGivenUp
+    while (this.#ranges.length + missing.length > 0) {
+      yield* this.#delivery.room()
+      yield* this.#pace()
+      if (missing.length >= transferPageRows || this.#ranges.length === 0) yield* this.#turns.run(this.#delivery.begin(missing))
+      else if (!(yield* this.#turns.run(this.#list(missing)))) yield* this.io.sleep(storageRetryMs)
+    }
+    yield* this.#delivery.ended()
   }
 
-  *#keepPage(range: IndexRange & Pick<Difference, 'isVersion'>, limit: number): Task<boolean> {
-    const { hints, moves } = this.parts
-    const rows = yield* this.io.scan({ ...range, limit })
-    const keys = this.isStopped ? [] : indexedKeys(rows ?? [])
-    const kept = yield* all(keys, key => hints.keep([this.#target], key, range.isVersion ? 'some-version' : undefined))
-    const isDone = rows !== undefined && kept.every(Boolean)
-    const last = rows?.[limit - 1]
-    if (!isDone) this.#missing.push(range)
-    else if (last !== undefined) this.#missing.push({ ...range, after: last.key })
-    if (isDone)
-      moves.moved(
-        'give',
-        keys.length,
-        keys.reduce((bytes, key) => bytes + hints.sizeOf(this.#target, key), 0)
-      )
-    return isDone
+  /** Adds the keys of the next index rows to `missing`. False when a page has to be read again. */
+  *#list(missing: Missing[]): Task<boolean> {
+    const ranges = this.#ranges.splice(-scansMax)
+    const limit = Math.ceil(indexPageRows / ranges.length)
+    const pages = yield* all(ranges, range => this.io.scan({ ...range, limit }))
+    for (const [index, range] of ranges.entries()) {
+      const rows = pages[index]
+      const last = rows?.[limit - 1]
+      if (rows === undefined) this.#ranges.push(range)
+      else if (last !== undefined) this.#ranges.push({ ...range, after: last.key })
+      for (const key of indexedKeys(rows ?? [])) missing.push({ key, isVersion: range.isVersion })
+    }
+    return !pages.includes(undefined)
   }
 }

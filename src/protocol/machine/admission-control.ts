@@ -18,6 +18,8 @@ const increase = 250
 const burstSeconds = 0.25
 /** Requests of which one may exceed the target. */
 const servedPerSlow = 100
+/** Requests in one interval from which a peer counts as busy. */
+const busyServed = 25
 /** Bytes that count as a record. */
 const recordBytes = 4096
 
@@ -33,9 +35,16 @@ export class AdmissionControl extends Machine {
   #judgedMs = Number.NEGATIVE_INFINITY
   #served = 0
   #slow = 0
+  #wasBusy = false
 
   get recordsPerSecond(): number {
     return this.#perSecond
+  }
+
+  /** True while there are few requests, and they meet the target. */
+  get isQuiet(): boolean {
+    this.#judge(this.nowMs)
+    return !this.#wasBusy && this.#served < busyServed && this.#slow === 0 && this.#perSecond === backgroundRecordsPerSecondMax
   }
 
   /** Notes how long a request waited for the replica here. */
@@ -86,6 +95,7 @@ export class AdmissionControl extends Machine {
     if (this.#served === 0 || intervals > 1) this.#set(this.#perSecond * 2 ** Math.min(intervals, 10))
     else if (this.#slow * servedPerSlow > this.#served) this.#set(this.#perSecond / 2)
     else this.#set(this.#perSecond + increase)
+    this.#wasBusy = intervals === 1 && this.#served >= busyServed
     this.#served = 0
     this.#slow = 0
   }

@@ -15,7 +15,7 @@ import type { Task } from '../machine/task.ts'
 import { refusalOf } from '../wire/refusals.ts'
 import type { KeyIndex } from './key-index.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
-import { partitionOfKey, sharedPartitions, type Routing } from './routing.ts'
+import { sharedPartitions, type Routing } from './routing.ts'
 import type { MessageOf, TrieNode } from '../wire/messages.ts'
 import { packDigests, packEntries, type SummedPrefix } from '../wire/trie-lists.ts'
 import { SharedTrie } from './shared-trie.ts'
@@ -48,9 +48,15 @@ interface NumberedPrefix {
   readonly asked: SummedPrefix
 }
 
+/** The partitions that a giver took on in one question share a turn, so a copy of any of them shows that it is not silent. */
+interface Turn {
+  readonly giver: PeerId
+  heardMs: number
+}
+
 export class ComparisonServer extends Machine<ComparisonServerParts> {
   /** The giver of each partition, and when it was last heard. */
-  readonly #givers = new Map<number, { readonly giver: PeerId; heardMs: number }>()
+  readonly #givers = new Map<number, Turn>()
   /** Since when a peer has waited for the giver of a partition. */
   readonly #waitingSinceMs = new RecentMap<string, number>(membersMax)
   /** Questions that wait for storage. */
@@ -61,13 +67,12 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
     for (const partition of this.#givers.keys()) if (!this.#isOwner(partition)) this.#givers.delete(partition)
   }
 
-  /** A record that `from` gave is durable here. */
-  took(from: PeerId, key: Uint8Array, bytes: number): void {
-    const partition = partitionOfKey(this.parts.routing.ring(), key)
+  /** Records that `from` gave are durable here. */
+  took(from: PeerId, partition: number, records: number, bytes: number): void {
     const turn = this.#givers.get(partition)
     if (turn?.giver !== from) return
     turn.heardMs = this.nowMs
-    if (this.parts.gaps.isIn(partition)) this.parts.moves.moved('take', 1, bytes)
+    if (this.parts.gaps.isIn(partition)) this.parts.moves.moved('take', records, bytes)
   }
 
   /** A peer has given everything. */
@@ -99,8 +104,9 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
       partitionsNeeded.add(partition)
       return true
     }
+    const turn = { giver: from, heardMs: this.nowMs }
     for (const [number, asked] of prefixes.entries()) {
-      const found = this.#look(from, trie, asked)
+      const found = this.#look(turn, trie, asked)
       if (found === 'same') continue
       if (found === 'later' || (found === 'closer' && !hasRoom(trie.partitions(asked)[0] ?? 0))) later.push(number)
       else if (found === 'closer') closer.push({ number, asked })
@@ -123,7 +129,8 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
   }
 
   /** Decides from sums alone. Returns the sum here if the reply needs no entries, and `closer` if it does. */
-  #look(from: PeerId, trie: SharedTrie, asked: SummedPrefix): TrieSum | 'same' | 'closer' | 'later' {
+  #look(turn: Turn, trie: SharedTrie, asked: SummedPrefix): TrieSum | 'same' | 'closer' | 'later' {
+    const from = turn.giver
     const { index } = this.parts
     const { partitionBits } = index.trie
     const partitions = trie.partitions(asked)
@@ -138,13 +145,14 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
       return 'same'
     }
     if (asked.depth < partitionBits || partition === undefined) return sum
-    if (asked.sum.count > sum.count && !this.#mayGive(from, partition)) return 'later'
+    if (asked.sum.count > sum.count && !this.#mayGive(turn, partition)) return 'later'
     if (this.parts.gaps.isIn(partition)) this.parts.moves.planned('take', partition, asked.sum.count)
     return sum.count === 0 ? sum : 'closer'
   }
 
   /** A joining peer skips admission control, because it is not in the serving ring yet. */
-  #mayGive(from: PeerId, partition: number): boolean {
+  #mayGive(asking: Turn, partition: number): boolean {
+    const from = asking.giver
     const { admission, detector, routing } = this.parts
     const turn = this.#givers.get(partition)
     const name = `${partition}/${from}`
@@ -154,7 +162,7 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
       if (this.nowMs - sinceMs < waitMsMax) return false
     }
     if (!routing.isJoining(routing.self) && !admission.mayStart()) return false
-    this.#givers.set(partition, { giver: from, heardMs: this.nowMs })
+    this.#givers.set(partition, asking)
     return true
   }
 

@@ -234,9 +234,8 @@ export function partitionOfSumKey(key: Uint8Array): number {
 
 /** A mark holds the number of entries, as an estimate of the partition's size until the recount. */
 function markOperation(partition: number, count: number): BatchOperation {
-  const value = new Uint8Array(MARK_BYTES)
-  new DataView(value.buffer).setUint32(0, Math.max(count, 0))
-  return { type: 'put', key: sumKey(partition), value }
+  const size = Math.max(count, 0)
+  return { type: 'put', key: sumKey(partition), value: Uint8Array.of(size >>> 24, size >>> 16, size >>> 8, size) }
 }
 
 function sumOperation(partition: number, sum: TrieSum): BatchOperation {

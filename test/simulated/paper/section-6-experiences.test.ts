@@ -7,9 +7,9 @@ import {
   backgroundRecordsPerSecondMax,
   backgroundRecordsPerSecondMin,
   handoffBytesMax,
-  hintBatchMax,
   transferHintsMax,
-  transferPageRows
+  transferPageRows,
+  transferSlicesMax
 } from '../../../src/core/limits.ts'
 import { encodeMember } from '../../../src/core/members/member-record.ts'
 import { prng } from '../../../src/core/prng.ts'
@@ -379,13 +379,13 @@ describe('6.5 Balancing background vs. foreground tasks', () => {
     }
   })
 
-  test('a background task has one bounded slice in flight to each node, and takes the next when that one is done', long, async () => {
+  test('a background task has a few bounded slices in flight to each node, and takes the next when one is done', long, async () => {
     const cluster = await loadedCluster()
     const underWay = new Map<string, number>()
     const most = { slices: 0, entries: 0, bytes: 0 }
     cluster.observer = {
       sent: (from, to, message) => {
-        if (message.type === 'handed-off') underWay.delete(`${to}/${from}`)
+        if (message.type === 'handed-off') underWay.set(`${to}/${from}`, (underWay.get(`${to}/${from}`) ?? 0) - 1)
         if (message.type !== 'handoff') return
         const link = `${from}/${to}`
         underWay.set(link, (underWay.get(link) ?? 0) + 1)
@@ -397,8 +397,8 @@ describe('6.5 Balancing background vs. foreground tasks', () => {
     }
     cluster.add()
     await cluster.settle()
-    expect(most.slices).toBe(1)
-    expect(most.entries).toBeLessThanOrEqual(hintBatchMax)
+    expect(most.slices).toBeLessThanOrEqual(transferSlicesMax)
+    expect(most.entries).toBeLessThanOrEqual(transferPageRows)
     expect(most.entries).toBeGreaterThan(10)
     expect(most.bytes).toBeLessThanOrEqual(handoffBytesMax)
   })

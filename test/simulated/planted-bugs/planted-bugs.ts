@@ -710,8 +710,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'kept-by-non-owner',
     breaks: 'a non-owner accepts a handoff and keeps the copy for ever',
     file: 'protocol/handoff/receiver.ts',
-    find: "if (!ownersOf(routing, key).includes(routing.self)) return 'refused'",
-    replace: '',
+    find: "if (!routing.ring().isOwner(routing.self, partition)) return done('refused')",
+    replace: 'void [routing, partition]',
     foundBy: 'simulated/scenarios/late-messages.test.ts'
   },
   {
@@ -742,10 +742,34 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'obligation-lost-on-full-disk',
     breaks: 'a partition counts as confirmed although the hint for a missing copy could not be stored',
-    file: 'protocol/handoff/sender.ts',
-    find: 'rows !== undefined && kept.every(Boolean)',
-    replace: 'rows !== undefined',
+    file: 'protocol/handoff/delivery.ts',
+    find: '.includes(false)) yield* this.io.sleep(storageRetryMs)',
+    replace: '.length < 0) yield* this.io.sleep(storageRetryMs)',
     foundBy: 'simulated/scenarios/last-copies.test.ts'
+  },
+  {
+    name: 'refused-copy-counts-as-given',
+    breaks: 'a missing copy that its target did not store gets no hint',
+    file: 'protocol/handoff/delivery.ts',
+    find: 'stored.has(index) ? []',
+    replace: 'stored.size >= 0 * index ? []',
+    foundBy: 'simulated/scenarios/deliveries.test.ts'
+  },
+  {
+    name: 'confirmed-while-under-way',
+    breaks: 'a partition counts as confirmed while its copies are still on their way',
+    file: 'protocol/handoff/sender.ts',
+    find: 'yield* this.#delivery.ended()',
+    replace: '',
+    foundBy: 'simulated/scenarios/deliveries.test.ts'
+  },
+  {
+    name: 'hurries-despite-requests',
+    breaks: 'a busy server has many slices of a transfer in flight',
+    file: 'protocol/handoff/delivery.ts',
+    find: 'admission.isQuiet &&',
+    replace: 'admission.recordsPerSecond > 0 &&',
+    foundBy: 'simulated/scenarios/deliveries.test.ts'
   },
   {
     name: 'newcomers-get-nothing',

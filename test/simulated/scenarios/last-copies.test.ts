@@ -7,10 +7,12 @@ test('a former owner whose full disk takes no hint keeps its copies until it can
   const keys = Array.from({ length: 20 }, (_, number) => `key ${number}`)
   for (const key of keys) await cluster.put(ada, key, 'v', { quorum: 1 })
   cluster.peer(ada).storage.isFull = true
+  cluster.withholds = ({ message }) => message.type === 'handoff'
   const newcomer = cluster.add()
   await cluster.run(30_000)
   expect(cluster.peer(newcomer).ringPeer?.status).toBe('joining')
   cluster.peer(ada).storage.isFull = false
+  cluster.withholds = () => false
   await cluster.settle()
   for (const key of keys) expect((await cluster.get(newcomer, key, { quorum: 1 })).values, key).toEqual(['v'])
 })

@@ -67,6 +67,21 @@ describe('background work', () => {
     expect(admission.recordsPerSecond).toBe(backgroundRecordsPerSecondMax)
   })
 
+  test('may hurry only while requests are few and fast', () => {
+    interval(1, 1, 1)
+    expect(admission.isQuiet).toBe(true)
+    interval(...Array.from({ length: 100 }, () => 1))
+    expect(admission.isQuiet).toBe(false)
+    interval(1)
+    expect(admission.isQuiet).toBe(true)
+    admission.served(slow)
+    expect(admission.isQuiet).toBe(false)
+    interval()
+    expect(admission.isQuiet).toBe(false)
+    interval()
+    expect(admission.isQuiet).toBe(true)
+  })
+
   test('continues at a minimum rate, however long requests wait', () => {
     interval(1)
     for (let round = 0; round < 20; round++) interval(slow)

@@ -1,0 +1,158 @@
+/**
+ * Takes the copies that a comparison found missing to their target, straight from their rows.
+ *
+ * A copy that the target stores at once needs no hint, so this peer writes nothing for it. Every other copy gets a hint, and
+ * `hinted-handoff.ts` sees to it: one that is large or unreadable, one of which the target has another version, and one that it did not take.
+ */
+import { isStoreError } from '../../core/errors.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { foregroundTargetMs, handoffBytesMax, hintBatchMax, transferPageRows, transferSlicesMax } from '../../core/limits.ts'
+import { isWhole } from '../../core/versions/record-values.ts'
+import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
+import { workOf } from '../machine/admission-control.ts'
+import { Machine, storageRetryMs } from '../machine/io.ts'
+import { decodeRow, rowKey } from '../machine/storage-layout.ts'
+import { all, spawn, wait, type Task } from '../machine/task.ts'
+import type { FailureDetector } from '../membership/failure-detector.ts'
+import type { KeyCopy } from '../wire/messages.ts'
+import type { HintedHandoff, HintedHandoffParts } from './hinted-handoff.ts'
+import type { MoveTally } from './move-tally.ts'
+
+/** Rows of the first read. Nothing tells yet how large they are. */
+const firstRows = 16
+/** How long slices may wait at a joining peer. It is not in the serving ring yet, so few requests wait behind them. */
+const joiningTargetMs = 250
+
+export interface DeliveryParts extends HintedHandoffParts {
+  readonly hints: HintedHandoff
+  readonly moves: MoveTally
+  readonly detector: Pick<FailureDetector, 'times'>
+}
+
+/** A key whose copy the target lacks, or holds in another version. */
+export interface Missing {
+  readonly key: Uint8Array
+  readonly isVersion: boolean
+}
+
+/** The copies of one message, and those that get hints instead. */
+interface Slice {
+  readonly entries: KeyCopy[]
+  readonly hinted: Missing[]
+  bytes: number
+}
+
+export class Delivery extends Machine<DeliveryParts> {
+  /** While this is false, every copy gets a hint. A slice of which the target stores nothing makes it so. */
+  isTaking = true
+  /** When the target last stored a copy. */
+  storedAtMs: number = Number.NEGATIVE_INFINITY
+  readonly #target: PeerId
+  readonly #isStopped: () => boolean
+  /** Rows that fill a message, by the size of the last ones. */
+  #rowsMax = firstRows
+  /** Slices under way, and how many the target has shown that it keeps up with. */
+  #open = 0
+  #window = 1
+  #sliceEnded: (() => void) | undefined
+
+  constructor(parts: DeliveryParts, target: PeerId, isStopped: () => boolean) {
+    super(parts)
+    this.#target = target
+    this.#isStopped = isStopped
+  }
+
+  /** Waits until another slice may begin. */
+  *room(): Task {
+    while (this.#open >= (this.#mayHurry ? this.#window : 1)) yield* wait(resume => (this.#sliceEnded = resume))
+  }
+
+  /** Waits until every copy that was begun is stored at the target, or has a durable hint. */
+  *ended(): Task {
+    while (this.#open > 0) yield* wait(resume => (this.#sliceEnded = resume))
+  }
+
+  /** Takes a slice off the front of `missing`, and sends it on its way. */
+  *begin(missing: Missing[]): Task {
+    const slice = yield* this.#read(missing)
+    const end = (): void => {
+      const resume = this.#sliceEnded
+      this.#sliceEnded = undefined
+      this.#open -= 1
+      resume?.()
+    }
+    this.#open += 1
+    spawn(this.#deliver(slice), end, this.#isStopped)
+  }
+
+  /** Many slices at once would keep requests waiting, or hold the main thread of a page. */
+  get #mayHurry(): boolean {
+    const { admission, routing } = this.parts
+    return admission.isQuiet && routing.isDurable(routing.self) && routing.isDurable(this.#target)
+  }
+
+  *#read(missing: Missing[]): Task<Slice> {
+    const { routing, hints } = this.parts
+    const slice: Slice = { entries: [], hinted: [], bytes: 0 }
+    const isOffered = this.isTaking && routing.isReachable(this.#target)
+    const wanted: Missing[] = []
+    const isHurrying = isOffered && this.#window > 1 && this.#mayHurry
+    for (const each of missing.splice(0, Math.min(this.#rowsMax, isHurrying ? transferPageRows : hintBatchMax))) {
+      if (isOffered && !each.isVersion && hints.find(this.#target, each.key) === undefined) wanted.push(each)
+      else slice.hinted.push(each)
+    }
+    const rows = wanted.length === 0 ? [] : ((yield* this.io.read(wanted.map(({ key }) => rowKey(key)))) ?? [])
+    const meanBytes = rows.reduce((sum, row) => sum + (row?.length ?? 0), 1) / Math.max(rows.length, 1)
+    this.#rowsMax = Math.min(Math.ceil(handoffBytesMax / meanBytes), this.#rowsMax * 4, transferPageRows)
+    for (const [index, each] of wanted.entries()) {
+      const record = this.#smallRecord(rows[index])
+      const bytes = record === undefined ? 0 : each.key.length + valueBytes(record)
+      if (slice.entries.length > 0 && slice.bytes + bytes > handoffBytesMax) {
+        missing.unshift(...wanted.slice(index))
+        break
+      }
+      if (record === undefined) slice.hinted.push(each)
+      else slice.entries.push({ key: each.key, record })
+      slice.bytes += bytes
+    }
+    return slice
+  }
+
+  /** `undefined` for a row that is absent or malformed, and for a copy that has to be offered without its values first. */
+  #smallRecord(row: Uint8Array | undefined): StoredRecord | undefined {
+    try {
+      const record = row && decodeRow(row).record
+      return record !== undefined && isWhole(record) && this.parts.hints.isSmall(record) ? record : undefined
+    } catch (error) {
+      if (!isStoreError(error)) throw error
+      return undefined
+    }
+  }
+
+  *#deliver({ entries, hinted, bytes }: Slice): Task {
+    const { hints, moves } = this.parts
+    const stored = entries.length === 0 ? new Set() : yield* this.#offer(entries, bytes)
+    const left = entries.flatMap(({ key }, index) => (stored.has(index) ? [] : [{ key, isVersion: false }]))
+    const keep = ({ key, isVersion }: Missing): Task<boolean> => hints.keep([this.#target], key, isVersion ? 'some-version' : undefined)
+    while ((yield* all([...hinted, ...left], keep)).includes(false)) yield* this.io.sleep(storageRetryMs)
+    const hintedBytes = hinted.reduce((sum, { key }) => sum + hints.sizeOf(this.#target, key), 0)
+    moves.moved('give', entries.length + hinted.length, bytes + hintedBytes)
+  }
+
+  /** The indexes of the entries that the target has stored. */
+  *#offer(entries: readonly KeyCopy[], bytes: number): Task<ReadonlySet<number>> {
+    const { admission, hints, detector, routing } = this.parts
+    const sentAtMs = this.nowMs
+    // In a hurry the window alone sets the pace.
+    if (!this.#mayHurry) admission.spend(workOf(entries.length, bytes))
+    const reply = yield* hints.offer(this.#target, entries)
+    const stored = new Set(typeof reply === 'string' ? [] : reply.stored)
+    if (stored.size === 0) this.isTaking = false
+    else this.storedAtMs = this.nowMs
+    // A request would wait as long as this slice did, on the link and at the target.
+    const targetMs = routing.isJoining(this.#target) ? joiningTargetMs : foregroundTargetMs
+    const isPrompt = this.nowMs - sentAtMs <= detector.times.usualMs(this.#target) + targetMs
+    this.#window = Math.min(Math.max(this.#window + (isPrompt ? 1 : -1), 1), this.#mayHurry ? transferSlicesMax : 1)
+    return stored
+  }
+}
