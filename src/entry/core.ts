@@ -21,7 +21,8 @@ export {
   withDot,
   withDots
 } from '../core/versions/causal-context.ts'
-export { compareRecords, emptyRecord, isDeleted, maximalSiblings, mergeRecords, putSibling } from '../core/versions/record.ts'
+export { compareRecords, emptyRecord, isDeleted, maximalSiblings, mergeRecords } from '../core/versions/record.ts'
+export { putSibling } from '../core/versions/puts.ts'
 export { recordHash } from '../core/versions/record-hash.ts'
 /** One of the concurrent values of a key. */
 export type Sibling<Value extends records.ValueSize = Uint8Array> = records.Sibling<Value>

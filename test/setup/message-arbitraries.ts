@@ -7,7 +7,8 @@ import type { Actor, PeerId, ReplicaId, RequestId } from '../../src/core/identif
 import type { MemberRecord } from '../../src/core/members/member-record.ts'
 import { issueTicket } from '../../src/core/members/ticket.ts'
 import { listPrefix } from '../../src/core/ring/two-part-key.ts'
-import { emptyRecord, putSibling, type WholeRecord } from '../../src/core/versions/record.ts'
+import { emptyRecord, type WholeRecord } from '../../src/core/versions/record.ts'
+import { putSibling } from '../../src/core/versions/puts.ts'
 import { sizesOnly } from '../../src/core/versions/record-excerpts.ts'
 import { writeMessage, type Message, type MessageOf, type PutStatus, type ReplicaStatus } from '../../src/protocol/wire/messages.ts'
 

@@ -47,14 +47,6 @@ export function covers(context: CausalContext, dot: Dot): boolean {
   return counterOf(context, dot.actor) >= dot.counter || (context.loose.length > 0 && hasDot(context.loose, dot))
 }
 
-/**
- * True if `dot` can be its actor's next event, given the copy's context `held` and the writer's context `seen`. The copy's entry must match
- * exactly what the actor has written. If the entry was truncated or forged, another actor must write.
- */
-export function mayFollow(dot: Dot, held: CausalContext, seen: CausalContext): boolean {
-  return counterOf(held, dot.actor) === dot.counter - 1 && !covers(seen, dot)
-}
-
 /** True when `a` covers everything that `b` covers. */
 export function descends(a: CausalContext, b: CausalContext): boolean {
   if (a === b) return true
@@ -97,14 +89,6 @@ export function highestStamp({ vector }: CausalContext): number {
   return highest
 }
 
-/** Actors with a forged stamp, one above `ceiling`, become the least recent. Otherwise they would outrank honest actors for ever. */
-export function withStampsUpTo<Holder extends { readonly context: CausalContext }>(holder: Holder, ceiling: number): Holder {
-  const { context } = holder
-  if (highestStamp(context) <= ceiling) return holder
-  const vector = new Map([...context.vector].map(([actor, entry]) => [actor, entry.stamp > ceiling ? { ...entry, stamp: 1 } : entry]))
-  return { ...holder, context: { vector, loose: context.loose } }
-}
-
 /**
  * Adds events, in any order, to `context` and stamps their actors.
  *
@@ -125,11 +109,6 @@ export function withDots(context: CausalContext, dots: readonly Dot[], stamp: nu
 /** `context` and one more event. */
 export function withDot(context: CausalContext, dot: Dot, stamp?: number): CausalContext {
   return withDots(context, [dot], stamp)
-}
-
-/** A caller's context after its own put. `stamp` comes from the coordinator: one derived from `context` alone would count as old. */
-export function afterPut(context: CausalContext, dot: Dot, stamp: number, actorsMax: number = contextActorsMax): CausalContext {
-  return truncated(withDots(context, [dot], stamp), [dot], actorsMax)
 }
 
 /**

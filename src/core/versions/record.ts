@@ -19,13 +19,11 @@
  */
 import { compareBytes } from '../bytes.ts'
 import type { CausalContext } from './causal-context.ts'
-import { afterPut, covers, emptyContext, equalContexts, joinContexts, nextStamp, truncated, withDots } from './causal-context.ts'
+import { covers, emptyContext, equalContexts, joinContexts, truncated } from './causal-context.ts'
 import type { Dot } from './dot.ts'
 import { compareDots } from './dot.ts'
-import { assert } from '../errors.ts'
-import { withoutValue, type RequestId } from '../identifiers.ts'
+import type { RequestId } from '../identifiers.ts'
 import { contextActorsMax, seenWritesMax, supersededWritesMax } from '../limits.ts'
-import { appended, filtered, mapped } from '../short-list.ts'
 
 /** The size of a value that is not in memory: it has a row of its own on the disk, or another peer has it. */
 export interface ValueSize {
@@ -99,43 +97,6 @@ export function seenOf({ context, siblings }: StoredRecord, earlier: Seen = noth
   return { context: joinContexts(context, earlier.context), writes: namesOf(siblings, earlier.writes).slice(0, seenWritesMax) }
 }
 
-/** Adds a caller's own write to what it had seen. */
-export function seenAfterPut({ context, writes }: Seen, { request, dot }: SupersededWrite, stamp: number): Seen {
-  const others = writes.filter(write => write.request !== request)
-  return { context: afterPut(context, dot, stamp), writes: [{ request, dot }, ...others].slice(0, seenWritesMax) }
-}
-
-/** The record after a write by someone who had seen `context`: that of {@link deltaOf}, merged in. */
-export function putSibling<Value extends ValueSize>(
-  record: StoredRecord<Value>,
-  context: CausalContext,
-  write: Omit<NewWrite<Value>, 'clusterMs'> & { readonly clusterMs?: number }
-): StoredRecord<Value> {
-  return mergeRecords(record, deltaOf(record, { context, writes: nothingSuperseded }, { ...write, clusterMs: write.clusterMs ?? 0 }))
-}
-
-/**
- * One write as a delta record: the new sibling, and the part of `record` that its writer had seen. Merged into any copy of the key, it
- * drops the siblings that the context covers, and other dots of the same requests and their predecessors. The new sibling lists the dropped
- * writes and those that its writer saw elsewhere. Its dot must be new to the record and to the context.
- */
-export function deltaOf<Value extends ValueSize>(
-  record: StoredRecord,
-  { context, writes }: Seen,
-  write: NewWrite<Value>
-): StoredRecord<Value> {
-  const { dot, request, wallTime, clusterMs, value, expiresAtMs = 0 } = write
-  assert(!covers(record.context, dot) && !covers(context, dot), 'a write event was minted twice')
-  const dropped = supersededBy(record.siblings, context, writes)
-  const seen = appended(
-    mapped(dropped, held => held.dot),
-    dot
-  )
-  const superseded = filtered(namesOf(dropped, writes), earlier => earlier.request !== request)
-  const sibling = { dot, request, wallTime, clusterMs, value, superseded, ...expiring(expiresAtMs) }
-  return { context: withDots(context, seen, nextStamp(record.context, context)), siblings: [sibling] }
-}
-
 /** Merges two records and truncates the context. Returns `a` or `b` itself if it equals the result. */
 export function mergeRecords<Value extends ValueSize>(a: StoredRecord<Value>, b: StoredRecord<Value>): StoredRecord<Value> {
   return mergeWithin(a, b, contextActorsMax)
@@ -185,13 +146,6 @@ export interface EarlierWrite<Value extends ValueSize = ValueSize> {
   readonly current: Sibling<Value> | undefined
 }
 
-/** Like {@link writeOf}, for a request whose value is unknown. */
-export function writeOfAnyValue<Value extends ValueSize>(record: StoredRecord<Value>, request: RequestId): EarlierWrite<Value> | undefined {
-  const writes = record.siblings.flatMap(sibling => [sibling, ...sibling.superseded])
-  const found = writes.find(write => withoutValue(write.request) === withoutValue(request))
-  return found === undefined ? undefined : writeOf(record, found.request)
-}
-
 /** The write that `request` made in this record, even if since superseded. Keeps a retry from being written again. */
 export function writeOf<Value extends ValueSize>(record: StoredRecord<Value>, request: RequestId): EarlierWrite<Value> | undefined {
   const own = record.siblings.find(sibling => sibling.request === request)
@@ -231,19 +185,8 @@ export function valueBytes(record: StoredRecord): number {
   return bytes
 }
 
-function supersededBy<Value extends ValueSize>(
-  siblings: readonly Sibling<Value>[],
-  context: CausalContext,
-  writes: readonly SupersededWrite[]
-): readonly Sibling<Value>[] {
-  const seen = filtered(siblings, held => covers(context, held.dot) || writes.some(({ request }) => request === held.request))
-  if (seen.length === 0 || seen.length === siblings.length) return seen
-  const requests = requestsUpTo(seen, byRequest(siblings))
-  return siblings.filter(held => requests.has(held.request))
-}
-
 /** The requests of `siblings` and those that their writers had seen, directly or through others that are held. */
-function requestsUpTo(siblings: readonly Sibling[], held: ReadonlyMap<RequestId, readonly Sibling[]>): ReadonlySet<RequestId> {
+export function requestsUpTo(siblings: readonly Sibling[], held: ReadonlyMap<RequestId, readonly Sibling[]>): ReadonlySet<RequestId> {
   const seen = new Set(siblings.map(({ request }) => request))
   for (const request of seen) {
     for (const { superseded } of held.get(request) ?? []) for (const earlier of superseded) seen.add(earlier.request)
@@ -251,7 +194,7 @@ function requestsUpTo(siblings: readonly Sibling[], held: ReadonlyMap<RequestId,
   return seen
 }
 
-function byRequest<Value extends ValueSize>(siblings: readonly Sibling<Value>[]): ReadonlyMap<RequestId, readonly Sibling<Value>[]> {
+export function byRequest<Value extends ValueSize>(siblings: readonly Sibling<Value>[]): ReadonlyMap<RequestId, readonly Sibling<Value>[]> {
   const held = new Map<RequestId, Sibling<Value>[]>()
   for (const sibling of siblings) {
     const others = held.get(sibling.request)
@@ -262,7 +205,7 @@ function byRequest<Value extends ValueSize>(siblings: readonly Sibling<Value>[])
 }
 
 /** Lists these siblings' writes, then the writes they superseded and `others`, each latest first. */
-function namesOf(siblings: readonly Sibling[], others: readonly SupersededWrite[] = nothingSuperseded): readonly SupersededWrite[] {
+export function namesOf(siblings: readonly Sibling[], others: readonly SupersededWrite[] = nothingSuperseded): readonly SupersededWrite[] {
   if (siblings.length === 0) return others
   const latestFirst = siblings.toSorted((one, other) => other.wallTime - one.wallTime)
   const names = new Map(latestFirst.map(({ request, dot }) => [request, { request, dot }]))

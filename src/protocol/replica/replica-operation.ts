@@ -1,13 +1,12 @@
 /** The two ways in which a write changes a row: the coordinator mints a dot, and other replicas merge the record. */
 import { toMapKey } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { covers, mayFollow, stampOf, withDot, withDots, type CausalContext, withStampsUpTo } from '../../core/versions/causal-context.ts'
+import { covers, stampOf, withDot, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import { actorOf, withoutValue, writerOf, type PeerId, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
 import { keysMaxDefault, recordBytesMax, rememberedRequestsMax, siblingsMax, tombstoneSiblingsMax } from '../../core/limits.ts'
 import {
-  deltaOf,
   emptyRecord,
   expiring,
   maximalSiblings,
@@ -21,6 +20,7 @@ import {
   type ValueSize,
   type WholeRecord
 } from '../../core/versions/record.ts'
+import { deltaOf, mayFollow, withStampsUpTo } from '../../core/versions/puts.ts'
 import { mergeHeld } from '../../core/versions/record-parts.ts'
 import { bytesAtHand, isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
 import type { Prng } from '../../core/prng.ts'

@@ -2,10 +2,11 @@
 import { toMapKey } from '../../core/bytes.ts'
 import type { RequestId } from '../../core/identifiers.ts'
 import { seenWritesMax } from '../../core/limits.ts'
-import { afterPut, covers, joinContexts } from '../../core/versions/causal-context.ts'
+import { covers, joinContexts } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
-import { deltaOf, expiring, mergeRecords, writeOf, type Seen, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { expiring, mergeRecords, writeOf, type Seen, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { deltaOf, afterPut } from '../../core/versions/puts.ts'
 import { isProvisional, provisionalDot, unknownDot } from './provisional.ts'
 
 /**

@@ -1,8 +1,8 @@
 /** Recognises the retries that `core/request-names.ts` alone cannot, because it takes the key's record to see them. */
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { requestOf, writerOf, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
+import { requestOf, withoutValue, writerOf, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
 import { folded, isRetryId, retryIdOf } from '../../core/request-names.ts'
-import { writeOf, writeOfAnyValue, type EarlierWrite, type WholeRecord } from '../../core/versions/record.ts'
+import { writeOf, type EarlierWrite, type WholeRecord } from '../../core/versions/record.ts'
 
 interface Writers {
   ofReplica(replica: ReplicaId): unknown
@@ -30,6 +30,13 @@ export function earlierUpdate(record: WholeRecord, id: RequestId, members: Write
   // An id that ends in zeros is the stored id of an empty value as it is, so such a write says nothing of other ids with these first digits.
   const isInDoubt = !mayBeUnfolded(id, members) || writeOf(record, requestOf(id, undefined)) !== undefined
   return known ?? (isInDoubt ? undefined : writeOfAnyValue(record, id))
+}
+
+/** Like {@link writeOf}, for a request whose value is unknown. */
+function writeOfAnyValue(record: WholeRecord, request: RequestId): EarlierWrite<Uint8Array> | undefined {
+  const writes = record.siblings.flatMap(sibling => [sibling, ...sibling.superseded])
+  const found = writes.find(write => withoutValue(write.request) === withoutValue(request))
+  return found === undefined ? undefined : writeOf(record, found.request)
 }
 
 /** Names the write of a failed update or delete by its retry id. Only a put can show by its value that an id is a stored one. */

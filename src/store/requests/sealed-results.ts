@@ -1,6 +1,7 @@
 /** The results of a running peer. Each has a context that is sealed for its key, so that a caller cannot forge one or use it for another. */
 import { sealContext } from '../../core/versions/context-seal.ts'
-import { seenAfterPut, seenOf, type Seen, type WholeRecord } from '../../core/versions/record.ts'
+import { seenOf, type Seen, type WholeRecord } from '../../core/versions/record.ts'
+import { seenAfterPut } from '../../core/versions/puts.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import type { GetResult, PutResult, RangeChange, RangeEntry, WatchChange } from '../api/requests.ts'
 import type { Run } from '../engine/run.ts'

@@ -2,7 +2,7 @@
 import { isStoreError } from '../../core/errors.ts'
 import { startPeer } from '../service/start.ts'
 import type { Platform } from '../runtime/platform.ts'
-import { lastRunRow } from './last-run.ts'
+import { lastRunRow } from './last-run-row.ts'
 import { LeaderSession } from './leader-session.ts'
 import type { Mirror, Route } from './route.ts'
 import type { DirectLink } from '../service/direct-link.ts'

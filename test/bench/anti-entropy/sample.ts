@@ -2,7 +2,8 @@
 import { emptyContext } from '../../../src/core/versions/causal-context.ts'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import { actorOf, type ReplicaId, type RequestId } from '../../../src/core/identifiers.ts'
-import { emptyRecord, putSibling, type StoredRecord } from '../../../src/core/versions/record.ts'
+import { emptyRecord, type StoredRecord } from '../../../src/core/versions/record.ts'
+import { putSibling } from '../../../src/core/versions/puts.ts'
 import type { LocalRow } from '../../../src/protocol/machine/storage-layout.ts'
 
 export const partitions = 1024

@@ -223,7 +223,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'forged-stamps-kept',
     breaks: 'forged stamps push honest actors out of a context for good',
-    file: 'core/versions/causal-context.ts',
+    file: 'core/versions/puts.ts',
     find: 'highestStamp(context) <= ceiling',
     replace: 'ceiling > 0',
     foundBy: 'simulated/simulation/lies.test.ts'
@@ -366,14 +366,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'put-ignores-context',
     breaks: 'a put does not supersede what its context has seen',
-    file: 'core/versions/record.ts',
+    file: 'core/versions/puts.ts',
     find: 'withDots(context, seen,',
     replace: 'withDots(emptyContext, seen.slice(-1),'
   },
   {
     name: 'put-erases-unseen',
     breaks: 'a put supersedes what the coordinator has seen, not what the caller has',
-    file: 'core/versions/record.ts',
+    file: 'core/versions/puts.ts',
     find: 'const dropped = supersededBy(record.siblings, context, writes)',
     replace: 'const dropped = supersededBy(record.siblings, record.context, writes)'
   },

@@ -7,12 +7,12 @@ import {
   emptyContext,
   equalContexts,
   joinContexts,
-  mayFollow,
   nextStamp,
   truncated,
   withDot,
   withDots
 } from '../../../src/core/versions/causal-context.ts'
+import { mayFollow } from '../../../src/core/versions/puts.ts'
 import type { Dot } from '../../../src/core/versions/dot.ts'
 import { compareDots, formatDot } from '../../../src/core/versions/dot.ts'
 import type { Actor, ReplicaId } from '../../../src/core/identifiers.ts'

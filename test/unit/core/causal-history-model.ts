@@ -6,13 +6,14 @@
  */
 import * as fc from 'fast-check'
 import type { CausalContext } from '../../../src/core/versions/causal-context.ts'
-import { afterPut, emptyContext, mayFollow, stampOf } from '../../../src/core/versions/causal-context.ts'
+import { emptyContext, stampOf } from '../../../src/core/versions/causal-context.ts'
 import type { ReplicaId, RequestId } from '../../../src/core/identifiers.ts'
 import { actorOf } from '../../../src/core/identifiers.ts'
 import { contextActorsMax } from '../../../src/core/limits.ts'
 import type { Dot } from '../../../src/core/versions/dot.ts'
 import type { StoredRecord } from '../../../src/core/versions/record.ts'
-import { deltaOf, emptyRecord, maximalSiblings, mergeWithin } from '../../../src/core/versions/record.ts'
+import { emptyRecord, maximalSiblings, mergeWithin } from '../../../src/core/versions/record.ts'
+import { deltaOf, afterPut, mayFollow } from '../../../src/core/versions/puts.ts'
 
 /** A write event: its place in the order in which the test made them. */
 export type Event = number

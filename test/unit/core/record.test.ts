@@ -8,15 +8,14 @@ import { supersededWritesMax } from '../../../src/core/limits.ts'
 import type { Sibling, StoredRecord } from '../../../src/core/versions/record.ts'
 import {
   compareRecords,
-  deltaOf,
   emptyRecord,
   isDeleted,
   maximalSiblings,
   mergeRecords,
-  putSibling,
   recordExpiryMs,
   writeOf
 } from '../../../src/core/versions/record.ts'
+import { deltaOf, putSibling } from '../../../src/core/versions/puts.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
 import { withValues } from '../../../src/core/versions/record-values.ts'
 import { encodeRecord } from '../../../src/core/versions/record-writing.ts'
