@@ -105,6 +105,10 @@ export const rangeLimitMax = 10_000
 export const editedEntriesMax = 10_000
 /** Actors of one device that a counter, set or map keeps apart. Each start of a page or process that edits it is one. Older ones are added up. */
 export const deviceActorsMax = 64
+/** Bytes in which a value of a data type notes its latest edits that named a `requestId`: about 60. Repeated edits have as much again. */
+export const attemptNotesBytesMax = 8192
+/** The same for edits of counters that named no `requestId`, unless their calls are known to have succeeded: about 20. */
+export const unnamedAttemptNotesBytesMax = 2048
 /** Bytes of a visitor's name and state; more is refused with `ERR_VALUE_TOO_LARGE`. */
 export const presenceBytesMax = 1024
 /** Visitors of one room. A further one sees the others, but is not shown until some leave, and its room has the error `ERR_OVERLOADED`. */

@@ -20,6 +20,8 @@ export interface Habits {
   readonly faults: readonly DeviceFaultKind[]
   /** True if tombstones are reaped, and devices are away for longer than that takes. */
   readonly forgets: boolean
+  /** True if the app takes many updates from a queue of jobs, each with a request id. A restored device does its latest jobs again. */
+  readonly hasJobs?: boolean
 }
 
 const allFields: readonly Field[] = ['registers', 'count', 'amount', 'tags', 'goods']
@@ -37,11 +39,13 @@ const themes: readonly Habits[] = [
   { ...usual, lists: ['carts', 'notes'], sharedIds: 5, deletesPerCent: 25, faults: ['device-away', 'night'], forgets: true }
 ]
 
+const withJobs: Habits = { ...usual, sharedIds: 1, faults: ['device-restored', 'device-restored', 'lost-answers'], hasJobs: true }
+
 const tags = ['new', 'sale']
 const goods = ['eggs', 'milk']
 
 export function drawHabits(random: Prng): Habits {
-  return oneOf(random, themes)
+  return random.fork('jobs').below(10) === 0 ? withJobs : oneOf(random, themes)
 }
 
 /** The change that the edit with this number makes. It always alters the value, since an `update` states only what it changed. */

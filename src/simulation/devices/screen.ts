@@ -181,7 +181,7 @@ export class Screen {
 
   #mayReappear(edit: Edit): boolean {
     const replacers = this.#scene.edits.at(edit).filter(other => replaces(other) && other.madeAtMs >= edit.calledAtMs)
-    return this.#isShaky(edit) || replacers.some(other => this.#isShaky(other)) || this.#checks.mayReturn(edit)
+    return this.#isShaky(edit) || replacers.some(other => this.#isShaky(other))
   }
 
   /** True for an edit that this device may show and then take back: its own that did not go through, or one that a server has lost. */

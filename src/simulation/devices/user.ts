@@ -24,6 +24,8 @@ export class User {
   readonly #random: Prng
   /** Calls with a request id that the app has noted, until they are answered. */
   readonly #noted = new Map<Edit, Call>()
+  /** Calls with a request id that come from a queue of jobs. That queue is not on the device, so only its progress is restored. */
+  readonly #jobs = new Map<Edit, Call>()
 
   constructor(scene: Scene, checks: EditChecks, device: Device, random: Prng) {
     this.#scene = scene
@@ -35,6 +37,7 @@ export class User {
     // The app's notes are on the same disk.
     device.onRestore = savedAtMs => {
       for (const edit of this.#noted.keys()) if (edit.calledAtMs > savedAtMs) this.#forget(edit)
+      for (const [edit, call] of this.#jobs) if (edit.calledAtMs > savedAtMs && edit.fate !== 'void') this.#noted.set(edit, call)
     }
   }
 
@@ -75,7 +78,8 @@ export class User {
   #update(page: Page, place: Place): void {
     const edit = this.#begin(place, 'update')
     const random = this.#random.fork(edit.mark)
-    const isNoted = place.list === 'carts' && random.below(8) === 0
+    const { hasJobs = false } = this.#scene.profile.habits
+    const isNoted = place.list === 'carts' && random.below(hasJobs ? 2 : 8) === 0
     const requestId = isNoted ? toHex(Uint8Array.from({ length: 16 }, () => random.below(256))) : undefined
     const field = place.list === 'carts' ? oneOf(random, this.#scene.profile.habits.fields) : 'registers'
     const mayCreate = !isNoted && random.below(4) > 0
@@ -97,6 +101,7 @@ export class User {
       return calling.lists[place.list].update(place.id, change, requestId === undefined ? undefined : { requestId })
     }
     if (isNoted) this.#noted.set(edit, call)
+    if (isNoted && hasJobs) this.#jobs.set(edit, call)
     this.#call(page, edit, call, !isNoted)
   }
 

@@ -1,6 +1,6 @@
 /** The checks of one value of an entry, wherever it is seen: on a screen, in the function of an `update`, or at the owners in the end. */
 import type { Value } from './app.ts'
-import { keyOf, namesOf, newestOf, receivedAtMs, replaces, type Edit, type Place } from './edits.ts'
+import { keyOf, namesOf, newestOf, replaces, type Edit, type Place } from './edits.ts'
 import { unexplained } from './merged-value.ts'
 import type { Scene } from './scene.ts'
 
@@ -38,7 +38,7 @@ export class ValueChecks {
     if (isOverdue(edits, scene.nowMs)) scene.found('OVERDUE', `the owners end with ${namesOf(edits)}`, place, edits)
     for (const edit of newestOf(edits)) {
       const by = scene.edits.at(place).find(other => replaces(other) && other.saw.has(edit) && this.#isBinding(other))
-      if (by !== undefined && !this.mayReturn(edit))
+      if (by !== undefined)
         scene.found('UNDELETED', `the owners end with #${edit.number}, which the ${by.kind} #${by.number} had seen`, place, [edit, by])
     }
   }
@@ -53,17 +53,6 @@ export class ValueChecks {
     const scene = this.#scene
     // An edit that failed was shown on its own device until then, so it counts here too.
     return edit.expiresAtMs <= scene.nowMs + 1 || scene.edits.replacersOf(edit).some(other => other.fate !== 'void')
-  }
-
-  /**
-   * True for the one story in which a deleted value may come back by itself. Its device never heard that the write had arrived, and sends
-   * it again when the owners may have forgotten the delete. Neither side can tell that from a write that is new.
-   */
-  mayReturn(edit: Edit): boolean {
-    const scene = this.#scene
-    const isUnanswered = Math.min(edit.confirmedAtMs, scene.nowMs) - receivedAtMs(edit) > scene.profile.graceMs / 2
-    if (isUnanswered) scene.count('excused: an unanswered write came back')
-    return isUnanswered
   }
 
   #isBinding(edit: Edit): boolean {

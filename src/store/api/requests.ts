@@ -86,8 +86,6 @@ export interface SiblingInfo {
   readonly requestId: string
   /** The write event, `actor:counter`. */
   readonly dot: string
-  /** True if another of the values was made to a second attempt of this write. Only an update that was retried elsewhere has one. */
-  readonly isRepeated?: boolean
 }
 
 /** Who answered: see {@link GetResult.from}. */

@@ -5,7 +5,9 @@
  * function runs once. What others have written meanwhile is merged with the result, like any concurrent write.
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
+import { withoutValue } from '../../core/identifiers.ts'
 import { RecentMap } from '../../core/recent-map.ts'
+import { folded } from '../../core/request-names.ts'
 import { hybridTime, wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import type { DeleteResult, PutResult, SiblingInfo, WriteOptions } from '../api/requests.ts'
@@ -74,10 +76,15 @@ export class Editor {
   async write<Value>(key: Key, format: Format<Value>, change: Change<Value>, options: unknown): Promise<PutResult> {
     const edit = new Edit(keyBytes(key))
     const request = this.#request('update', options, change.isPut ? 'put' : 'update')
+    const name = request.requestId && withoutValue(folded(request.requestId))
     // A put may be made several times: for the screen, as a draft, and for the owners. It is one edit, so it has one writer.
     let writer: Writer | undefined
     const bytesAfter = (siblings: Siblings): Uint8Array =>
-      format.write(siblings, change.valueAfter(siblings), (writer ??= this.#actors.writer(key, this.#link.clock.wallMs(), change.isPut)))
+      format.write(
+        siblings,
+        change.valueAfter(siblings),
+        (writer ??= this.#actors.writer(key, this.#link.clock.wallMs(), change.isPut, name))
+      )
     const make = (base: Siblings): Made => {
       const bytes = bytesAfter(base)
       const same = format.statesChanges && base.find(({ value }) => value === bytes)
@@ -103,6 +110,9 @@ export class Editor {
 
     let rounds = 0
     const back = async ({ siblings, plan, isDraft }: UpdateRound): Promise<PlannedWrite> => {
+      // The value has an earlier attempt, which may not have reached its quorum. So it is written again as it is.
+      if (name !== undefined && writer === undefined && format.contains(siblings, name))
+        return { ...plan, value: format.merge(siblings), isMergedByReaders: true }
       if (isDraft === true) return { ...plan, value: bytesAfter(siblings) }
       // After a concurrent write the result is among the siblings of the next round, so those are only merged.
       if (rounds++ > 0) return { ...plan, value: format.merge(siblings) }
@@ -119,7 +129,9 @@ export class Editor {
     // An edit that is made already gains nothing by waiting for a connection, and a reload meanwhile would lose it.
     const patience = made !== undefined ? 'never' : change.isPut ? 'if-known' : 'always'
     const call = (): Promise<PutResult> => this.#link.call('update', { signal: request.signal, back }, edit.key, patience, request)
-    return this.#during(edit, request, () => this.#clearings.inTurn(edit.key, call))
+    const result = await this.#during(edit, request, () => this.#clearings.inTurn(edit.key, call))
+    writer?.answered()
+    return result
   }
 
   /** Checks or encodes the value of a write. If that fails, the sync state tells. */

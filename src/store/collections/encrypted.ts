@@ -101,7 +101,8 @@ function encryptedFormat<Value>(format: Format<Value>, keyring: Keyring, { peer,
     merge: siblings => {
       const merged = format.merge(siblings.map(opened))
       return merged && sealed(merged)
-    }
+    },
+    contains: (siblings, request) => format.statesChanges === true && format.contains(siblings.map(opened), request)
   }
 }
 

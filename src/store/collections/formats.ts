@@ -1,13 +1,13 @@
 /** The two ways from siblings to one value and back: a data type, or the application's codec and merge. */
 import { toHex } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import type { Actor } from '../../core/identifiers.ts'
+import { withoutValue, type Actor, type RequestId } from '../../core/identifiers.ts'
 import type { CodecCollectionOptions, DataTypeCollectionOptions, Encrypted, Item } from '../api/collections.ts'
 import type { SiblingInfo } from '../api/requests.ts'
+import { hasAttempt, writtenBy } from './data-types/attempts.ts'
 import { decodeStore, encodeStore, sortedJson, type DotStore } from './data-types/dot-store.ts'
 import { edited } from './data-types/edit.ts'
 import { mergeStores } from './data-types/merge.ts'
-import { withoutRepeats } from './data-types/repeats.ts'
 import { retired } from './data-types/retirement.ts'
 import { upgraded } from './data-types/upgrades.ts'
 import { isProvisional } from '../outbox/provisional.ts'
@@ -28,6 +28,8 @@ export interface Format<Value> {
   write(siblings: readonly SiblingInfo[], value: Value, writer: Writer): Uint8Array
   /** The bytes that replace the siblings with their merge. Throws if one cannot be read. */
   merge(siblings: readonly SiblingInfo[]): Uint8Array | undefined
+  /** True if the siblings say that they contain the request with this name. Only a data type can tell. Throws if one cannot be read. */
+  contains(siblings: readonly SiblingInfo[], request: string): boolean
   /** True for a data type. A codec may give a sibling's own bytes too, after the application has changed them in place. */
   readonly statesChanges?: true
   /** Only in an encrypted format. The same salt and bytes give the same result. */
@@ -59,17 +61,16 @@ export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
 export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }: DataTypeCollectionOptions<Value>): Format<Value> {
   const of = plain(type)
   const merged = (siblings: readonly SiblingInfo[]): DotStore | undefined => {
-    const writes = siblings.filter(({ value }) => value !== undefined)
-    const stores = writes.map(({ value }) => decodeStore(value as Uint8Array))
-    return stores.length === 0 ? undefined : mergeStores(withoutRepeats(stores, writes))
+    const stores = storesOf(siblings)
+    return stores.length === 0 ? undefined : mergeStores(stores)
   }
   const valueOf = (store: DotStore): Value =>
     store.version < version && upgrade !== undefined ? upgrade(of.read(store.root), store.version) : of.read(store.root)
   return {
     statesChanges: true,
     read: siblings =>
-      readEach(siblings, decodeStore, (stores, writes) => {
-        const value = validated(schema, valueOf(mergeStores(withoutRepeats(stores, writes))), 'ERR_VALUE_MALFORMED')
+      readEach(siblings, storeOf, stores => {
+        const value = validated(schema, valueOf(mergeStores(stores)), 'ERR_VALUE_MALFORMED')
         return { value, values: stores.length === 1 ? [value] : stores.map(store => valueOf(mergeStores([store]))) }
       }),
     write: (siblings, given, writer) => {
@@ -87,8 +88,17 @@ export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }
     merge: siblings => {
       const store = merged(siblings)
       return store && encodeStore(store)
-    }
+    },
+    contains: (siblings, request) => storesOf(siblings).some(store => hasAttempt(store, request))
   }
+}
+
+function storesOf(siblings: readonly SiblingInfo[]): readonly DotStore[] {
+  return siblings.flatMap(sibling => (sibling.value === undefined ? [] : storeOf(sibling.value, sibling)))
+}
+
+function storeOf(bytes: Uint8Array, { requestId }: SiblingInfo): DotStore {
+  return writtenBy(withoutValue(requestId as RequestId), decodeStore(bytes))
 }
 
 /** False for a write that is still in the outbox, or only in this tab. The text of a dot begins with its actor. */
@@ -132,20 +142,21 @@ export function codecFormat<Value>(options: CodecCollectionOptions<Value>): Form
       const { value, error } = read(siblings)
       if (error !== undefined) throw error
       return value === undefined ? undefined : ownBytes(codec.encode(value))
-    }
+    },
+    contains: () => false
   }
 }
 
 function readEach<Part, Value>(
   siblings: readonly SiblingInfo[],
-  decode: (bytes: Uint8Array) => Part,
+  decode: (bytes: Uint8Array, sibling: SiblingInfo) => Part,
   merge: (parts: readonly Part[], writes: readonly SiblingInfo[]) => Omit<Decoded<Value>, 'error'>
 ): Decoded<Value> {
   const parts = new Map<SiblingInfo, Part>()
   let error: StoreError | undefined
   for (const sibling of siblings) {
     try {
-      if (sibling.value !== undefined) parts.set(sibling, decode(sibling.value))
+      if (sibling.value !== undefined) parts.set(sibling, decode(sibling.value, sibling))
     } catch (cause) {
       error = unreadable(cause)
     }

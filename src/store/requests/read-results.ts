@@ -1,7 +1,7 @@
 /** A record as callers see it. A page loads this file before the engine. */
 import { formatDot } from '../../core/versions/dot.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
-import { withoutValue, writerOf, type ReplicaId } from '../../core/identifiers.ts'
+import { writerOf, type ReplicaId } from '../../core/identifiers.ts'
 import { maximalSiblings, type Sibling, type WholeRecord } from '../../core/versions/record.ts'
 import type { Context } from '../api/keys.ts'
 import type { GetResult, RangeEntry, SiblingInfo, WatchChange } from '../api/requests.ts'
@@ -15,15 +15,7 @@ interface Writers {
 
 /** The siblings that callers see, deletes included. Values are copies. */
 function siblingInfos(record: WholeRecord, view: Writers): readonly SiblingInfo[] {
-  const all = maximalSiblings(record)
-  if (all.length < 2) return all.map(sibling => siblingInfo(sibling, view))
-  const built = new Set(all.flatMap(builtOn))
-  return all.map(sibling => ({ ...siblingInfo(sibling, view), ...(built.has(withoutValue(sibling.request)) && { isRepeated: true }) }))
-}
-
-/** The other requests that a value was made to, whatever their bytes were. */
-function builtOn({ request, value, superseded }: Sibling): readonly string[] {
-  return value === undefined ? [] : superseded.map(write => withoutValue(write.request)).filter(name => name !== withoutValue(request))
+  return maximalSiblings(record).map(sibling => siblingInfo(sibling, view))
 }
 
 function siblingInfo({ dot, request, value, wallTime, expiresAtMs }: Sibling<Uint8Array>, view: Writers): SiblingInfo {

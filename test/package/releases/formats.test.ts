@@ -41,14 +41,20 @@ const numberIn = (text: Buffer): number => Number(/^dynamesh \D+(\d+)\n/.exec(te
 const isOfKind = (prefix: Uint8Array, { key }: StorageRow): boolean => key[0] === prefix[0]
 const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
-/** The stored text of each entry, without the ids and times that differ from run to run. */
+/**
+ * The stored text of each entry, without the ids and times that differ from run to run. The note on the latest attempts is left out too:
+ * the release keeps it without reading it, as `test/unit/store/data-types/released-pages.test.ts` shows.
+ */
 async function entriesOf(peer: Peer): Promise<Stored['entries']> {
   const entries: Record<string, readonly string[]> = {}
   for (const stored of writtenOnce)
     for (const id of Object.keys(stored.entries)) {
       const { texts } = await peer.get([collectionOf({ library, peer }, stored).list, id], { r: 1 })
       entries[`${stored.name} ${id}`] = texts.map((text = '') =>
-        text.replaceAll(/"([\da-f]{16}|[\w-]{6}\.[\w-]{12})"/g, 'ID').replaceAll(/(?<=,)(\d{13}|0)(?=,")/g, 'TIME')
+        text
+          .replace(/,\["@",.*(?=]]]$)/, '')
+          .replaceAll(/"([\da-f]{16}|[\w-]{6}\.[\w-]{12})"/g, 'ID')
+          .replaceAll(/(?<=,)(\d{13}|0)(?=,")/g, 'TIME')
       )
     }
   return entries

@@ -1,6 +1,9 @@
 /** Planted bugs in how a tab makes and shows an edit. */
 import type { PlantedBug } from './planted-bugs.ts'
 
+const attempts = 'unit/store/data-types/attempts.test.ts'
+const requestIds = 'simulated/scenarios/request-ids.test.ts'
+
 export const editBugs: readonly PlantedBug[] = [
   {
     name: 'edit-made-to-kept-screen',
@@ -49,5 +52,53 @@ export const editBugs: readonly PlantedBug[] = [
     find: 'draft.onTopOf(reading.record)',
     replace: 'reading.record',
     foundBy: 'simulated/scenarios/restored-drafts.test.ts'
+  },
+  {
+    name: 'repeats-add-up',
+    breaks: 'an update that a restored device repeats counts twice',
+    file: 'store/collections/data-types/attempts.ts',
+    find: 'if (steps.length > 1) root',
+    replace: 'if (steps.length > 99) root',
+    devices: true
+  },
+  {
+    name: 'repeat-made-to-its-attempt',
+    breaks: 'an update is made again to a value that has it',
+    file: 'store/collections/editor.ts',
+    find: '&& format.contains(siblings, name))',
+    replace: '&& format.contains([], name))',
+    foundBy: requestIds
+  },
+  {
+    name: 'first-attempt-without-request',
+    breaks: 'an update counts twice if its id comes from the error of its first attempt',
+    file: 'store/collections/data-types/attempts.ts',
+    find: "request === '' || !notes.some(isOwn)",
+    replace: "request !== '' || !notes.some(isOwn)",
+    foundBy: requestIds
+  },
+  {
+    name: 'attempt-in-doubt-forgotten',
+    breaks: 'the next edit drops the note of one that may yet be repeated',
+    file: 'store/collections/data-types/actors.ts',
+    find: 'this.#answered.get(actor + counter) === true',
+    replace: 'this.#answered.get(actor + counter) !== undefined || counter > 0',
+    foundBy: requestIds
+  },
+  {
+    name: 'removed-attempt-stands',
+    breaks: 'an attempt is undone for one that has gone with its key',
+    file: 'store/collections/data-types/attempts.ts',
+    find: 'isHeld(step) || isSummed(undoing(step))',
+    replace: 'isHeld(step) || !isSummed(undoing(step))',
+    foundBy: attempts
+  },
+  {
+    name: 'undoing-in-every-snapshot',
+    breaks: 'the count that undoes an attempt stays when the other attempt is removed',
+    file: 'store/collections/data-types/attempts.ts',
+    find: "child.children.has('?') ?",
+    replace: "child.children.has('??') ?",
+    foundBy: attempts
   }
 ]

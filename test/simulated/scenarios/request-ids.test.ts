@@ -5,7 +5,7 @@ import type { StoreError } from '../../../src/core/errors.ts'
 import { requestOf, type RequestId } from '../../../src/core/identifiers.ts'
 import { supersededWritesMax } from '../../../src/core/limits.ts'
 import { retryIdOf } from '../../../src/core/request-names.ts'
-import { counter, encrypted, json, record, text, type Peer, type UpdateChange } from '../../../src/entry/public.ts'
+import { counter, encrypted, flag, json, record, text, type Peer, type UpdateChange } from '../../../src/entry/public.ts'
 import { ada, ben, clusterOf, cutOff, cyd } from '../../setup/cast.ts'
 
 const start = '0123456789abcdef01234567'
@@ -71,6 +71,27 @@ test('an update with an id of its own counts once after more writes than its key
     expect(await textsOf(peer, 'n')).toEqual([`${supersededWritesMax + 6}`])
   })
 })
+
+test.each([false, true])(
+  'a value that has an edit does not take it again, though its key has forgotten it (encrypted: %s)',
+  async isEncrypted => {
+    const cluster = await clusterOf(1)
+    const type = record({ done: flag(), title: text() })
+    const of = isEncrypted ? encrypted(type, [{ id: 'a', key: new Uint8Array(32).fill(7) }]) : type
+    const toggle = (peer: Peer) =>
+      peer
+        .collection('tasks', { of })
+        .update('t', task => ({ title: '', ...task, done: task?.done !== true }), { requestId: `${start}00000001` })
+    await cluster.ask(ada, async peer => {
+      await toggle(peer)
+      for (let more = 0; more < supersededWritesMax + 5; more++)
+        await peer.collection('tasks', { of }).update('t', task => task && { ...task, title: `${more}` })
+    })
+    await cluster.restart(ada)
+    await cluster.ask(ada, toggle)
+    expect((await cluster.ask(ada, peer => peer.collection('tasks', { of }).get('t'))).value?.done).toBe(true)
+  }
+)
 
 test('the error of an update has an id that begins like the stored one, which is all that a peer of 817c4ac looks at', async () => {
   const cluster = await clusterOf(3)
@@ -152,6 +173,29 @@ describe('an update that is retried through another peer, which is cut off from 
 
   test('counts once if the retry was edited further', async () => {
     expect(await postsAfter(nothing, peer => like(peer).then(() => like(peer)))).toMatchObject([{ likes: 13 }, { likes: 14 }])
+  })
+
+  test('counts once if both attempts were mixed with other edits', async () => {
+    const likeMany = async (peer: Peer): Promise<void> => {
+      for (let more = 0; more <= supersededWritesMax; more++) await like(peer)
+    }
+    const likes = 13 + supersededWritesMax
+    expect(await postsAfter(peer => like(peer, alone), likeMany)).toMatchObject([{ likes }, { likes: likes + 1 }])
+  })
+
+  test('counts once if its id comes from the error of the first attempt, and both sides go on', async () => {
+    const cluster = await clusterOf(3)
+    await cluster.ask(ada, peer => posts(peer).put('p', { likes: 10, title: 'old' }, { w: 3 }))
+    cluster.withholds = ({ message }, from) => from === ada && message.type === 'replicate'
+    const { outcome, details } = (await cluster.ask(ada, peer => like(peer, { w: 3 })).catch((error: unknown) => error)) as StoreError
+    expect(outcome).toBe('indeterminate')
+    await cutOff(cluster, ada)
+    cluster.withholds = () => false
+    await cluster.ask(ben, peer => like(peer, { requestId: details['requestId'] }))
+    for (const name of [ada, ben, ada, ben]) await cluster.ask(name, peer => like(peer, alone))
+    cluster.heal()
+    await cluster.settle()
+    expect((await cluster.ask(cyd, peer => posts(peer).get('p'))).value?.likes).toBe(15)
   })
 
   test('counts once, and loses no edit that only the first attempt has', async () => {

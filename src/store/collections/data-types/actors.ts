@@ -27,11 +27,20 @@ export interface Writer {
   readonly wallMs: number
   /** A put states the whole value. An update states only what it changes. */
   readonly isPut: boolean
+  /** The name of the request, if the caller has given an id. */
+  readonly request: string | undefined
   /** The dot for a value that has `seen` these actors, and in whose maps they have left these traces (`removals.ts`). */
   nextDot(seen: ReadonlyMap<string, number>, traceOf: (actor: string) => number): EditDot
   /** Says which trace the actor must find, if it is to go on after this edit. */
   leaves(trace: number): void
+  /** True for an edit whose call is known to have succeeded, so that nobody will repeat it. */
+  isAnswered(dot: EditDot): boolean
+  /** Says that the call of this edit has succeeded. */
+  answered(): void
 }
+
+/** What the edit of a store needs of its writer. */
+export type EditWriter = Omit<Writer, 'device' | 'answered'>
 
 /** An actor after one of its edits. */
 interface Step extends EditDot {
@@ -56,6 +65,7 @@ export class Actors {
   readonly #peer: { readonly peerId: string }
   readonly #random: Random
   readonly #lastSteps = new RecentMap<string, Step>(editedEntriesMax)
+  readonly #answered = new RecentMap<string, true>(editedEntriesMax)
 
   constructor(peer: { readonly peerId: string }, random: Random) {
     this.#peer = peer
@@ -63,7 +73,7 @@ export class Actors {
   }
 
   /** The writer for one edit of the entry with this key. */
-  writer(key: string | readonly string[], wallMs: number, isPut: boolean): Writer {
+  writer(key: string | readonly string[], wallMs: number, isPut: boolean, request?: string): Writer {
     const entry = JSON.stringify(key)
     const nowMs = Math.floor(wallMs)
     const device = toBase64Url(sha256(utf8(this.#peer.peerId))).slice(0, 6)
@@ -85,7 +95,11 @@ export class Actors {
     const leaves = (trace: number): void => {
       if (from !== undefined) this.#lastSteps.set(entry, { actor: from.actor, counter: from.counter + 1, atMs: nowMs, trace })
     }
-    return { device, wallMs: nowMs, isPut, nextDot, leaves }
+    const isAnswered = ({ actor, counter }: EditDot): boolean => this.#answered.get(actor + counter) === true
+    const answered = (): void => {
+      if (from !== undefined) this.#answered.set(from.actor + (from.counter + 1), true)
+    }
+    return { device, wallMs: nowMs, isPut, request, nextDot, leaves, isAnswered, answered }
   }
 }
 

@@ -15,6 +15,7 @@
  * | `?`     | a note in an entry of a map                | what each concurrent edit left (`snapshots.ts`)        |
  * | `!name` | a note beside an element or entry          | that it was removed after an upgrade (`removals.ts`)   |
  * | `^`     | a note at the root                         | the upgrades that were made (`upgrades.ts`)            |
+ * | `@`     | a note at the root                         | the latest edits, which may be repeated (`attempts.ts`) |
  *
  * Commit 817c4ac knows no notes. It keeps them all the same, because it takes their values for edits that it has not seen.
  */

@@ -1,12 +1,19 @@
-/** One put or update of a stored value: it gets a dot, its type writes it, and what it removed is noted. */
+/** One put or update of a stored value: it gets a dot, its type writes it, and what it removed and counted is noted. */
 import type { DataType } from '../../api/data-types.ts'
-import type { Writer } from './actors.ts'
+import type { EditWriter } from './actors.ts'
+import { withAttempt } from './attempts.ts'
 import { emptyNode, type DotStore } from './dot-store.ts'
 import { traceOf, withRemovalsNoted } from './removals.ts'
 import { upgradersOf } from './upgrades.ts'
 
 /** The store after the write. If none is `held`, the new one has this `version`. */
-export function edited<Value>(type: DataType<Value>, held: DotStore | undefined, version: number, value: Value, writer: Writer): DotStore {
+export function edited<Value>(
+  type: DataType<Value>,
+  held: DotStore | undefined,
+  version: number,
+  value: Value,
+  writer: EditWriter
+): DotStore {
   const before = held ?? { version, seen: new Map<string, number>(), root: emptyNode }
   const dot = type.needsDots ? writer.nextDot(before.seen, actor => traceOf(actor, before.root)) : { actor: '', counter: 0 }
   const upgraders = upgradersOf(before)
@@ -22,9 +29,6 @@ export function edited<Value>(type: DataType<Value>, held: DotStore | undefined,
   const root = withRemovalsNoted(before, written, upgraders)
   // With the keys that this edit has removed, so that the next edit misses them.
   if (type.needsDots) writer.leaves(traceOf(dot.actor, before.root, root))
-  return {
-    version: before.version,
-    seen: type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen,
-    root
-  }
+  const seen = type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen
+  return withAttempt(before, { version: before.version, seen, root }, dot, writer)
 }

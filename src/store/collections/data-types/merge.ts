@@ -5,9 +5,11 @@
  * - An entry of a map is the merge of what the writers of its staying edits left in it (`snapshots.ts`). So an edit that wins over a removal
  *   keeps the value that its writer saw.
  * - Counts and the values of registers are never removed, only replaced by later ones.
+ * - A counter counts a request once, however many attempts it holds (`attempts.ts`).
  */
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { hasSeen, isRetired } from './actors.ts'
+import { withRepeatsUndone } from './attempts.ts'
 import { actorsIn, byTime, childOf, emptyNode, holds, isEntry, isMember, withChildren, withEachChild, type DotStore } from './dot-store.ts'
 import { hasAllNotes, removedAtVersion, removedInside } from './removals.ts'
 import { withoutSummed } from './retirement.ts'
@@ -27,17 +29,17 @@ type Upgraders = ReadonlyMap<string, number>
 
 const nothing: ReadonlyMap<string, number> = new Map()
 
-/** Also one store may need this, because a page of commit 817c4ac merges without regard to upgrades and retired actors. */
+/** Also one store may need this, because a page of commit 817c4ac merges without regard to upgrades, retired actors and repeats. */
 export function mergeStores(given: readonly DotStore[]): DotStore {
   const mayConflict = given.length > 1 || given.some(({ root }) => root.children.has('^'))
   const stores = mayConflict ? given.map(withUpgradesRecognised) : given
   const [first] = stores
-  if (stores.length === 1 && first !== undefined && isSettled(first)) return first
+  if (stores.length === 1 && first !== undefined && isSettled(first)) return withRepeatsUndone(first)
   const seen = new Map<string, number>()
   for (const store of stores) for (const [actor, counter] of store.seen) seen.set(actor, Math.max(counter, seen.get(actor) ?? 0))
   const sides = stores.map(store => ({ node: store.root, seen: store.seen, removed: store.seen }))
   const root = mergedChildren(sides, upgradersOf(...stores))
-  return withOneUpgrade({ version: Math.max(...stores.map(({ version }) => version)), seen, root })
+  return withRepeatsUndone(withOneUpgrade({ version: Math.max(...stores.map(({ version }) => version)), seen, root }))
 }
 
 function isSettled({ root, seen }: DotStore): boolean {

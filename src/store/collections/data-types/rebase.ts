@@ -10,7 +10,14 @@ import { mergeStores } from './merge.ts'
  */
 export function rebased<Value>(type: DataType<Value>, { before, after, now }: Readonly<Record<'before' | 'after' | 'now', Value>>): Value {
   const write = (held: DotStore | undefined, value: Value, actor: string, wallMs: number): DotStore =>
-    edited(type, held, 1, value, { device: '', wallMs, isPut: false, nextDot: () => ({ actor, counter: 1 }), leaves: () => undefined })
+    edited(type, held, 1, value, {
+      wallMs,
+      isPut: false,
+      request: undefined,
+      nextDot: () => ({ actor, counter: 1 }),
+      leaves: () => undefined,
+      isAnswered: () => true
+    })
   const common = write(undefined, before, 'before', 1)
   return type.read(mergeStores([write(common, now, 'now', 2), write(common, after, 'after', 3)]).root)
 }

@@ -1,4 +1,4 @@
-/** Random histories of four devices that edit, put, merge, reload and are restored, against what their users meant. */
+/** Random histories of four devices that edit, put, merge, repeat each other's requests, reload and are restored, against what their users meant. */
 import { describe, expect, test } from 'vitest'
 import { deviceActorsMax } from '../../../../src/core/limits.ts'
 import { prng } from '../../../../src/core/prng.ts'
@@ -6,8 +6,8 @@ import { counter, map, record, set, text } from '../../../../src/store/collectio
 import { decodeStore } from '../../../../src/store/collections/data-types/dot-store.ts'
 import { dataTypeFormat, type Format } from '../../../../src/store/collections/formats.ts'
 import { long, sample } from '../../../setup/sample.ts'
-import { dayMs, seeds, shown, siblingsOf, World } from './pages.ts'
-import { changed, emptyValue, joined, nothingSaid, stated, typeOf, valueOf, type Meaning, type Shape } from './reference.ts'
+import { dayMs, requestOf, seeds, shown, siblingsOf, World } from './pages.ts'
+import { changed, changesCount, emptyValue, joined, nothingSaid, stated, typeOf, valueOf, type Meaning, type Shape } from './reference.ts'
 
 const shapes = {
   'a record': { record: { title: 'text', seen: 'counter', places: 'set' } },
@@ -24,6 +24,13 @@ type Birds = Readonly<Record<string, { readonly seen: number; readonly places: r
 interface Copy {
   readonly bytes: Uint8Array
   readonly meaning: Meaning
+  readonly requests: ReadonlySet<Request>
+}
+
+/** An update that may be repeated. Its number is also the seed of its change. */
+interface Request {
+  readonly number: number
+  readonly name: string
 }
 
 interface Story {
@@ -31,16 +38,28 @@ interface Story {
   readonly removesKeys: boolean
   /** Where days pass, each edit has a new actor, and no backup is restored. There are two devices, so that they soon retire actors. */
   readonly daysPass?: boolean
+  /** True if every second update repeats an earlier one. */
+  readonly repeats?: boolean
 }
 
 /** Plays one history, and compares every value that a device shows. Returns all copies that there were. */
-function play(shape: Shape, format: Format<unknown>, seed: number, { steps, removesKeys, daysPass = false }: Story): readonly Copy[] {
+function play(
+  shape: Shape,
+  format: Format<unknown>,
+  seed: number,
+  { steps, removesKeys, daysPass = false, repeats = false }: Story
+): readonly Copy[] {
   const world = new World(prng(seed))
   const { random } = world
   const empty = emptyValue(shape)
-  const first: Copy = { bytes: world.open('first').put(format, [], empty), meaning: stated(shape, nothingSaid, empty, true) }
+  const first: Copy = {
+    bytes: world.open('first').put(format, [], empty),
+    meaning: stated(shape, nothingSaid, empty, true),
+    requests: new Set()
+  }
   const devices = (daysPass ? ['a', 'b'] : ['a', 'b', 'c', 'd']).map(name => ({ name, page: world.open(name), copy: first, backup: first }))
   const copies = [first]
+  const made: Request[] = []
   for (let step = 0; step < steps; step++) {
     const device = world.pick(devices)
     const kind = world.pick(['update', 'update', 'update', 'update', 'put', 'merge', 'reload', 'backup', 'restore'])
@@ -60,11 +79,27 @@ function play(shape: Shape, format: Format<unknown>, seed: number, { steps, remo
     )
     const value = shown(format, siblings)
     expect(value, `seed ${seed}, step ${step}`).toEqual(valueOf(shape, meaning))
-    const next = changed(shape, value, random, removesKeys)
-    if (kind === 'put') device.copy = { bytes: device.page.put(format, siblings, next), meaning: stated(shape, meaning, next, true) }
-    else if (kind === 'update')
-      device.copy = { bytes: device.page.update(format, siblings, () => next), meaning: stated(shape, meaning, next, false) }
-    else device.copy = { bytes: format.merge(siblings) as Uint8Array, meaning }
+    const requests = new Set(met.flatMap(copy => [...copy.requests]))
+    const update = (): Copy => {
+      const earlier = repeats && made.length > 0 && random.below(2) === 0 ? world.pick(made.slice(-3)) : undefined
+      const number = earlier?.number ?? seed * steps + step
+      const next = changed(shape, value, prng(number), removesKeys)
+      // A caller may learn the id only from the error of its first attempt.
+      const isNamed = earlier !== undefined || (repeats && step % 4 > 0)
+      const name = earlier?.name ?? requestOf(`${number}`)
+      const bytes = device.page.update(format, siblings, () => next, isNamed ? { request: name } : { isInDoubt: repeats })
+      if (earlier !== undefined && requests.has(earlier)) return { bytes, meaning, requests }
+      const request = earlier ?? { number, name: isNamed ? name : requestOf(bytes) }
+      if (earlier === undefined && (isNamed || changesCount(shape, value, next))) made.push(request)
+      return { bytes, meaning: stated(shape, meaning, next, false, number), requests: requests.add(request) }
+    }
+    const put = (next: unknown): Copy => ({
+      bytes: device.page.put(format, siblings, next),
+      meaning: stated(shape, meaning, next, true),
+      requests
+    })
+    if (kind === 'put') device.copy = put(changed(shape, value, random, removesKeys))
+    else device.copy = kind === 'update' ? update() : { bytes: format.merge(siblings) as Uint8Array, meaning, requests }
     copies.push(device.copy)
   }
   return copies
@@ -79,13 +114,17 @@ describe.each(Object.entries(shapes))('%s', (_name, shape) => {
     for (const seed of seeds(sample(48))) play(shape, format, seed, { steps: 40, removesKeys: true })
   })
 
+  test('counts a request once, wherever it is repeated', () => {
+    for (const seed of seeds(sample(32))) play(shape, format, seed, { steps: 40, removesKeys: true, repeats: true })
+  })
+
   test('shows what its users meant while old actors are retired', long, () => {
     for (const seed of seeds(sample(4))) play(shape, format, seed, { steps: 300, removesKeys: false, daysPass: true })
   })
 
   test.each([false, true])('merges in any order and grouping, and twice, to the same bytes (keys are removed: %s)', removesKeys => {
     for (const seed of seeds(sample(16))) {
-      const copies = play(shape, format, seed, { steps: 20, removesKeys })
+      const copies = play(shape, format, seed, { steps: 20, removesKeys, repeats: seed % 2 === 0 })
       const world = new World(prng(seed))
       for (let round = 0; round < 5; round++) {
         const [a, b, c] = [0, 1, 2].map(() => world.pick(copies).bytes) as [Uint8Array, Uint8Array, Uint8Array]

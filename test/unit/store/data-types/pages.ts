@@ -1,4 +1,5 @@
 /** Pages that edit the bytes of one entry by the real formats, without a cluster. */
+import { createHash } from 'node:crypto'
 import type { Prng } from '../../../../src/core/prng.ts'
 import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
 import { Actors } from '../../../../src/store/collections/data-types/actors.ts'
@@ -8,7 +9,12 @@ export const dayMs = 86_400_000
 
 /** Siblings that owners have. */
 export function siblingsOf(...values: readonly (Uint8Array | undefined)[]): SiblingInfo[] {
-  return values.flatMap((value, index) => (value === undefined ? [] : [{ value, dot: 'ab', requestId: `${index}` } as SiblingInfo]))
+  return values.flatMap(value => (value === undefined ? [] : [{ value, dot: 'ab', requestId: requestOf(value) } as SiblingInfo]))
+}
+
+/** The name of the request that has stored these bytes, unless its caller chose another. */
+export function requestOf(value: Uint8Array | string): string {
+  return createHash('sha256').update(value).digest('hex').slice(0, 24)
 }
 
 /** The chance and the clock of one history. The clock moves on with every edit. */
@@ -29,18 +35,30 @@ export class World {
     const actors = new Actors({ peerId: device }, { bytes: length => Uint8Array.from({ length }, () => this.random.below(256)) })
     const write =
       (isPut: boolean): Page['put'] =>
-      (format, siblings, value) =>
-        format.write(siblings, value, actors.writer('key', (this.wallMs += 1000), isPut))
+      (format, siblings, value, { request, isInDoubt = false } = {}) => {
+        if (request !== undefined && format.contains(siblings, request)) return format.merge(siblings) as Uint8Array
+        const writer = actors.writer('key', (this.wallMs += 1000), isPut, request)
+        const bytes = format.write(siblings, value, writer)
+        if (!isInDoubt) writer.answered()
+        return bytes
+      }
     return {
       put: write(true),
-      update: (format, siblings, change) => write(false)(format, siblings, change(shown(format, siblings)))
+      update: (format, siblings, change, call) => write(false)(format, siblings, change(shown(format, siblings)), call)
     }
   }
 }
 
+export interface Call {
+  /** The name of the request id that the caller gives. */
+  readonly request?: string
+  /** True if the call fails, though its write is stored. */
+  readonly isInDoubt?: boolean
+}
+
 export interface Page {
-  put<Value>(format: Format<Value>, siblings: readonly SiblingInfo[], value: Value): Uint8Array
-  update<Value>(format: Format<Value>, siblings: readonly SiblingInfo[], change: (value: Value) => Value): Uint8Array
+  put<Value>(format: Format<Value>, siblings: readonly SiblingInfo[], value: Value, call?: Call): Uint8Array
+  update<Value>(format: Format<Value>, siblings: readonly SiblingInfo[], change: (value: Value) => Value, call?: Call): Uint8Array
 }
 
 export function shown<Value>(format: Pick<Format<Value>, 'read'>, siblings: readonly SiblingInfo[]): Value {

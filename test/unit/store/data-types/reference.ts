@@ -49,18 +49,19 @@ function keyOf(inner: Shape, map: Meaning, name: string): Meaning {
   return joined(inner, left)
 }
 
-/** A put says everything again. An update says only what differs. */
-export function stated(shape: Shape, meaning: Meaning, value: unknown, isPut: boolean): Meaning {
+/** A put says everything again. An update says only what differs. All attempts of one `request` are one statement about a count. */
+export function stated(shape: Shape, meaning: Meaning, value: unknown, isPut: boolean, request?: number): Meaning {
   const [said, takenBack, parts] = [new Map(meaning.said), new Set(meaning.takenBack), new Map(meaning.parts)]
   const before = valueOf(shape, meaning)
   const isSaid = (old: unknown, next: unknown): boolean => isPut || !isDeepStrictEqual(old, next)
   const takeBack = (name: string): void => standing(meaning).forEach(([id, each]) => each === name && takenBack.add(id))
   if (shape === 'text') {
     if (isSaid(before, value)) said.set(++lastId, value as string)
-  } else if (shape === 'counter') said.set(++lastId, Number(value) - Number(before))
-  else if (shape !== 'set' && 'record' in shape) {
+  } else if (shape === 'counter') {
+    if (value !== before) said.set(request === undefined ? ++lastId : -request, Number(value) - Number(before))
+  } else if (shape !== 'set' && 'record' in shape) {
     for (const [name, field] of Object.entries(shape.record))
-      parts.set(name, stated(field, partOf(meaning, name), (value as Fields)[name], isPut))
+      parts.set(name, stated(field, partOf(meaning, name), (value as Fields)[name], isPut, request))
   } else {
     const [old, next] = [before, value].map((each): Fields =>
       shape === 'set' ? Object.fromEntries((each as string[]).map(name => [name, true])) : (each as Fields)
@@ -69,7 +70,7 @@ export function stated(shape: Shape, meaning: Meaning, value: unknown, isPut: bo
     for (const name of Object.keys(next).filter(each => isSaid(old[each], next[each]))) {
       takeBack(name)
       said.set(++lastId, name)
-      if (shape !== 'set') parts.set(String(lastId), stated(shape.map, keyOf(shape.map, meaning, name), next[name], isPut))
+      if (shape !== 'set') parts.set(String(lastId), stated(shape.map, keyOf(shape.map, meaning, name), next[name], isPut, request))
     }
   }
   return { said, takenBack, parts }
@@ -92,7 +93,7 @@ export function emptyValue(shape: Shape): unknown {
   return valueOf(shape, nothingSaid)
 }
 
-/** The value with one random change somewhere in it. */
+/** The value with one random change somewhere in it. The same chance changes the same count by the same amount, whatever the value is. */
 export function changed(shape: Shape, value: unknown, random: Prng, removesKeys: boolean): unknown {
   const pick = <Each>(all: readonly Each[]): Each => all[random.below(all.length)] as Each
   if (shape === 'text') return `text ${++lastId}`
@@ -103,7 +104,16 @@ export function changed(shape: Shape, value: unknown, random: Prng, removesKeys:
   }
   const fields = value as Fields
   const [name, inner] = 'map' in shape ? [pick(['a', 'b']), shape.map] : pick(Object.entries(shape.record))
-  if ('map' in shape && removesKeys && name in fields && random.below(4) === 0)
+  if ('map' in shape && removesKeys && random.below(4) === 0 && name in fields)
     return Object.fromEntries(Object.entries(fields).filter(([each]) => each !== name))
   return { ...fields, [name]: changed(inner, fields[name] ?? emptyValue(inner), random, removesKeys) }
+}
+
+/** True if a count of `after` is another than it was. A key that is gone has no count. */
+export function changesCount(shape: Shape, before: unknown, after: unknown): boolean {
+  if (typeof shape === 'string') return shape === 'counter' && before !== after
+  return Object.entries(after as Fields).some(([name, value]) => {
+    const inner = 'map' in shape ? shape.map : (shape.record[name] as Shape)
+    return changesCount(inner, (before as Fields)[name] ?? emptyValue(inner), value)
+  })
 }

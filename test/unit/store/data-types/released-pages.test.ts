@@ -14,7 +14,7 @@ import * as today from '../../../../src/store/collections/data-types/data-types.
 import { dataTypeFormat, type Format } from '../../../../src/store/collections/formats.ts'
 import { projectFolder } from '../../../setup/project.ts'
 import { long, sample } from '../../../setup/sample.ts'
-import { dayMs, seeds, shown, siblingsOf, World } from './pages.ts'
+import { dayMs, requestOf, seeds, shown, siblingsOf, World } from './pages.ts'
 import { changed, emptyValue, joined, nothingSaid, stated, typeOf, valueOf, type Meaning, type Shape } from './reference.ts'
 
 type Types = typeof today
@@ -132,6 +132,20 @@ describe('beside pages of commit 817c4ac', long, () => {
     const stale = days(90, world.open('phone').put(now, [], ['first']), ['first'])
     const edited = await oldPage(world)(before, siblingsOf(stale), tags => [...tags, 'late'])
     expect(shown(before, siblingsOf(edited, days(5, stale, [])))).toEqual(['day 5', 'late'])
+  })
+
+  test('a repeated update counts once, also after an old page has merged its attempts and edited the result', async () => {
+    const world = new World(prng(1))
+    const [before, now] = [released.dataTypeFormat({ of: released.counter() }), dataTypeFormat({ of: today.counter() })]
+    const ten = world.open('first').put(now, [], 10)
+    const request = requestOf('job')
+    const attempts = siblingsOf(
+      ...['ada', 'ben'].map(name => world.open(name).update(now, siblingsOf(ten), count => count + 1, { request }))
+    )
+    const merged = now.merge(attempts)
+    expect(shown(before, siblingsOf(merged))).toBe(11)
+    for (const met of [attempts, siblingsOf(merged), siblingsOf(merged, ten)])
+      expect(shown(now, siblingsOf(await oldPage(world)(before, met, count => count + 100)))).toBe(111)
   })
 
   describe('an upgrade', () => {

@@ -1,0 +1,168 @@
+/**
+ * An edit that is repeated under its request id counts once, also where the repetition could not see the first attempt.
+ *
+ * For that, a value has a note on each of its latest *attempts*: the request, the dot, and what it added to each counter. An edit that finds
+ * its request there does nothing. Where a counter holds several attempts of one request, the one whose note has the lowest name stands, and
+ * each of the others gets a count that undoes it. Both the notes and these counts follow from the attempts alone, so every merge agrees.
+ *
+ * A caller may learn the request id only from the error of its first attempt. That attempt is made before it has an id, so its note has no
+ * request in its name, and readers put in that of the sibling. The note is dropped when the call has succeeded.
+ */
+import { toBase64Url } from '../../../core/bytes.ts'
+import { sha256 } from '../../../core/hash.ts'
+import { attemptNotesBytesMax, unnamedAttemptNotesBytesMax } from '../../../core/limits.ts'
+import type { DotNode, Dotted } from '../../api/data-types.ts'
+import { utf8 } from '../../runtime/text.ts'
+import type { EditDot, EditWriter } from './actors.ts'
+import { byTime, childOf, compare, leafOf, list, parsed, string, withChildren, type DotStore } from './dot-store.ts'
+import { withoutSummed } from './retirement.ts'
+import { snapshotsOf, withoutSnapshots, withSnapshots } from './snapshots.ts'
+
+/** What an attempt added to a counter, and the names of the nodes that lead to it. A note's value is the actor and all its additions. */
+type Addition = readonly [amount: number, ...path: string[]]
+
+/** What one attempt added to one counter. */
+interface Step extends EditDot {
+  readonly amount: number
+}
+
+/** The name of a note is `@`, the 24 digits that name its request, and the actor if the caller had named the request. */
+const requestEnd = 25
+
+/** True if the store has an attempt of the request with this name. */
+export function hasAttempt({ root }: DotStore, request: string): boolean {
+  return notesOf(root).some(note => requestOf(note) === request)
+}
+
+/** The store of a sibling that this request has written. A tab's own edit has none yet. */
+export function writtenBy(request: string, store: DotStore): DotStore {
+  const notes = notesOf(store.root)
+  if (request === '' || !notes.some(isOwn)) return store
+  return withNotes(
+    store,
+    notes.map((note): Dotted => (isOwn(note) ? [`@${request}`, note[1], note[2], note[3]] : note))
+  )
+}
+
+/** The store that the edit with this dot has made of `before`, with a note on that edit and without those that are no longer kept. */
+export function withAttempt(before: DotStore, after: DotStore, dot: EditDot, { request, wallMs, isAnswered }: EditWriter): DotStore {
+  const additions = additionsOf(dot.actor, before.root, after.root, [])
+  const isNamed = (note: Dotted): boolean => note[0].length > requestEnd
+  const notes = notesOf(before.root).filter(
+    note => isNamed(note) || !(isOwn(note) || isAnswered({ actor: actorOf(note), counter: note[1] }))
+  )
+  // A put finds its request in its own draft. Both are one attempt.
+  if (request === undefined ? additions.length > 0 : !hasAttempt(before, request)) {
+    const timeMs = Math.min(Math.max(wallMs, ...notes.map(note => note[2] + 1)), Number.MAX_SAFE_INTEGER)
+    const name = request === undefined ? '@' : `@${request} ${dot.actor}`
+    notes.push([name, Math.max(dot.counter, 1), timeMs, JSON.stringify([dot.actor, additions])])
+  }
+  // Each kind has room of its own, so that the frequent ones do not push out the rare ones.
+  const repeated = new Set(repetitionsIn(notes).flat())
+  const single = notes.filter(note => !repeated.has(note))
+  return withNotes(after, [
+    ...newest([...repeated], attemptNotesBytesMax),
+    ...newest(single.filter(isNamed), attemptNotesBytesMax),
+    ...newest(
+      single.filter(note => !isNamed(note)),
+      unnamedAttemptNotesBytesMax
+    )
+  ])
+}
+
+/** The store in which no counter counts a request more than once. */
+export function withRepeatsUndone(store: DotStore): DotStore {
+  let { root } = store
+  for (const notes of repetitionsIn(notesOf(root))) {
+    const stepsByPath = new Map<string, readonly Step[]>()
+    for (const note of notes)
+      for (const addition of list(list(parsed(note[3]), 2)[1])) {
+        const [amount, ...names] = list(addition)
+        const path = JSON.stringify(names)
+        stepsByPath.set(path, [...(stepsByPath.get(path) ?? []), { actor: actorOf(note), counter: note[1], amount: Number(amount) }])
+      }
+    for (const [path, steps] of stepsByPath) if (steps.length > 1) root = undoneAt(root, list(parsed(path)).map(string), steps)
+  }
+  return root === store.root ? store : { ...store, root }
+}
+
+/** What undoes an attempt belongs to the merge, and to no snapshot. So it goes when a removal takes the other attempt away. */
+function undoneAt(node: DotNode, [name, ...below]: readonly string[], steps: readonly Step[]): DotNode {
+  const child = childOf(node, name ?? '#')
+  const next = name === undefined ? undoneIn(child, steps) : undoneAt(child, below, steps)
+  if (next === child) return node
+  return withChildren(node, [[name ?? '#', child.children.has('?') ? withSnapshots(withoutSnapshots(next), snapshotsOf(child)) : next]])
+}
+
+function undoneIn(counter: DotNode, steps: readonly Step[]): DotNode {
+  const { values } = counter
+  const isHeld = (step: Step): boolean => values.some(([actor, last]) => actor === step.actor && last >= step.counter)
+  // The sum of retired actors has the name of their device, with which their own names begin.
+  const isSummed = (count: Dotted): boolean =>
+    !withoutSummed([...values.filter(([actor]) => count[0].startsWith(actor)), count]).includes(count)
+  const missing = steps
+    .filter(step => isHeld(step) || isSummed(undoing(step)))
+    .slice(1)
+    .map(undoing)
+    .filter(count => !isSummed(count) && !values.some(([actor]) => actor === count[0]))
+  return missing.length === 0 ? counter : leafOf(...values, ...missing)
+}
+
+/**
+ * The count that undoes a step. Its actor began with that of the step, so the two are retired together. With the counter 0, a page of commit
+ * 817c4ac rather drops it than keeps it without the step, and the next newer page makes it again.
+ */
+function undoing({ actor, counter, amount }: Step): Dotted {
+  return [actor.slice(0, -4) + toBase64Url(sha256(utf8(`${actor} ${counter}`))).slice(0, 4), 0, 0, JSON.stringify(-amount)]
+}
+
+function additionsOf(actor: string, before: DotNode, after: DotNode, path: readonly string[]): readonly Addition[] {
+  const countIn = ({ values }: DotNode): number => Number(values.find(value => value[0] === actor)?.[3] ?? 0)
+  return [...after.children].flatMap(([name, child]): readonly Addition[] => {
+    const old = childOf(before, name)
+    if (child === old) return []
+    if (name !== '#') return additionsOf(actor, old, child, [...path, name])
+    return countIn(child) === countIn(old) ? [] : [[countIn(child) - countIn(old), ...path]]
+  })
+}
+
+/** The notes of each request that has several, in the order of their names. */
+function repetitionsIn(notes: readonly Dotted[]): readonly (readonly Dotted[])[] {
+  const byRequest = new Map<string, readonly Dotted[]>()
+  for (const note of notes.toSorted((a, b) => compare(a[0], b[0])))
+    byRequest.set(requestOf(note), [...(byRequest.get(requestOf(note)) ?? []), note])
+  return [...byRequest.values()].filter(attempts => attempts.length > 1)
+}
+
+/** The latest notes, up to the one that fills the room. */
+function newest(notes: readonly Dotted[], bytesMax: number): readonly Dotted[] {
+  let bytes = 0
+  return notes
+    .toSorted((a, b) => byTime(b, a))
+    .filter(note => {
+      const hasRoom = bytes < bytesMax
+      bytes += JSON.stringify(note).length
+      return hasRoom
+    })
+}
+
+function notesOf(root: DotNode): readonly Dotted[] {
+  return childOf(root, '@').values
+}
+
+function withNotes(store: DotStore, notes: readonly Dotted[]): DotStore {
+  return notes.length + notesOf(store.root).length === 0 ? store : { ...store, root: withChildren(store.root, [['@', leafOf(...notes)]]) }
+}
+
+/** True for the note of the write that has stored this value, while it lacks its request. */
+function isOwn([name]: Dotted): boolean {
+  return name === '@'
+}
+
+function requestOf([name]: Dotted): string {
+  return name.slice(1, requestEnd)
+}
+
+function actorOf(note: Dotted): string {
+  return string(list(parsed(note[3]), 2)[0])
+}

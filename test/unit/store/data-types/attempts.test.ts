@@ -1,0 +1,63 @@
+/** The notes by which a value knows its latest edits: what they cost, and how long they last. `histories.test.ts` has random repetitions. */
+import { expect, test } from 'vitest'
+import { attemptNotesBytesMax, deviceActorsMax } from '../../../../src/core/limits.ts'
+import { prng } from '../../../../src/core/prng.ts'
+import { counter, map } from '../../../../src/store/collections/data-types/data-types.ts'
+import { dataTypeFormat } from '../../../../src/store/collections/formats.ts'
+import { long } from '../../../setup/sample.ts'
+import { requestOf, seeds, shown, siblingsOf, World, type Call, type Page } from './pages.ts'
+
+const likes = dataTypeFormat({ of: counter() })
+const request = requestOf('job')
+
+function add(page: Page, amount: number, met: readonly Uint8Array[], call?: Call): Uint8Array {
+  return page.update(likes, siblingsOf(...met), count => count + amount, call)
+}
+
+function start(): { world: World; ada: Page; ben: Page; zero: Uint8Array } {
+  const world = new World(prng(1))
+  return { world, ada: world.open('ada'), ben: world.open('ben'), zero: world.open('first').put(likes, [], 0) }
+}
+
+test('attempts that added different amounts count as one of them, and a repeated put states its value once', () => {
+  const { ada, ben, zero } = start()
+  expect([3, 5]).toContain(shown(likes, siblingsOf(add(ada, 3, [zero], { request }), add(ben, 5, [zero], { request }))))
+  expect(shown(likes, siblingsOf(...[ada, ben].map(page => page.put(likes, siblingsOf(zero), 7, { request }))))).toBe(7)
+})
+
+test('an attempt counts again when a removal takes the other one away', () => {
+  const carts = dataTypeFormat({ of: map(counter()) })
+  const world = new World(prng(1))
+  const attempts = ['ada', 'ben'].map(name => world.open(name).update(carts, [], () => ({ eggs: 6 }), { request }))
+  const merged = carts.merge(siblingsOf(...attempts))
+  expect(shown(carts, siblingsOf(merged))).toEqual({ eggs: 6 })
+  for (const attempt of attempts)
+    expect(shown(carts, siblingsOf(merged, world.open('cyd').put(carts, siblingsOf(attempt), {})))).toEqual({ eggs: 6 })
+})
+
+test('edits that succeed leave one note, and push out none of an edit that is in doubt', () => {
+  const { ada, ben, zero } = start()
+  const inDoubt = add(ada, 1, [zero], { isInDoubt: true })
+  const later = seeds(500).reduce(bytes => add(ada, 1, [bytes]), inDoubt)
+  expect(later.length).toBeLessThan(inDoubt.length + 150)
+  expect(shown(likes, siblingsOf(later, add(ben, 1, [zero], { request: requestOf(inDoubt) })))).toBe(501)
+})
+
+test('a value knows its last 60 requests, in bounded room', () => {
+  const { ada, zero } = start()
+  const last = seeds(300).reduce((bytes, job) => add(ada, 1, [bytes], { request: requestOf(`${job}`) }), zero)
+  expect(last.length).toBeLessThan(attemptNotesBytesMax + 400)
+  expect(seeds(60).filter(back => !likes.contains(siblingsOf(last), requestOf(`${301 - back}`)))).toEqual([])
+})
+
+test('a repeat stays undone when its notes are forgotten and its actors retired, and the value stops growing', long, () => {
+  const { world, zero } = start()
+  const values = [zero]
+  for (const job of seeds(3 * deviceActorsMax)) {
+    const attempts = ['ada', 'ben'].map(name => add(world.open(name), 1, values.slice(-1), { request: requestOf(`${job}`) }))
+    values.push(add(world.open(job % 2 === 0 ? 'ada' : 'ben'), 1, attempts))
+  }
+  const [early, last] = [values[2 * deviceActorsMax], values.at(-1)] as [Uint8Array, Uint8Array]
+  expect(last.length).toBeLessThan(early.length + 200)
+  for (const stale of [undefined, values[10], early]) expect(shown(likes, siblingsOf(last, stale))).toBe(6 * deviceActorsMax)
+})
