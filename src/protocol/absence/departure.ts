@@ -29,7 +29,9 @@ export class Departure extends Machine<AbsenceParts> {
   #isHeard = false
   #resume: (() => void) | undefined
 
-  begin(): void {
+  /** `heirs` are the other members at the time when this peer was asked to leave. */
+  begin(heirs: readonly PeerId[]): void {
+    for (const heir of heirs) this.#heirs.add(heir)
     if (!this.isUnderWay && this.parts.membership.status !== 'left') spawn(this.#leave())
   }
 

@@ -1,6 +1,7 @@
 /** The departure shared by all callers of `leave`. It runs once, and a caller can stop waiting without cancelling it. */
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
+import { otherMembers } from '../../protocol/partition/routing.ts'
 import type { Run } from '../engine/run.ts'
 
 export interface Departure {
@@ -10,8 +11,13 @@ export interface Departure {
   close(): void
 }
 
-/** Begins to leave. */
-export function depart({ driver, events, options, ringPeer }: Run): Departure {
+/** The members that would get this peer's copies now. */
+export function heirsOf({ ringPeer }: Run): readonly PeerId[] {
+  return otherMembers(ringPeer)
+}
+
+/** Begins to leave. `heirs` are from the time of the call, which may have waited for the outbox while they were evicted. */
+export function depart({ driver, events, options, ringPeer }: Run, heirs: readonly PeerId[] = []): Departure {
   const isWaitedFor = (peer: PeerId): boolean => peer !== ringPeer.self && ringPeer.isDurable(peer) && !ringPeer.isReachable(peer)
   const peers = ringPeer.ring().members.flatMap(({ peerId }) => (isWaitedFor(peerId) ? [peerId] : []))
   // A client has nothing to hand over.
@@ -23,7 +29,7 @@ export function depart({ driver, events, options, ringPeer }: Run): Departure {
   const over = new AbortController()
   void promise.finally(() => over.abort()).catch(() => undefined)
   events.addEventListener('member:left', event => (event.detail.self ? resolve() : undefined), { signal: over.signal })
-  driver.begin(() => ringPeer.departure.begin(), reject)
+  driver.begin(() => ringPeer.departure.begin(heirs), reject)
   return {
     left: signal => (signal === undefined ? promise : unlessAborted(promise, signal)),
     close: () => reject(new StoreError('ERR_CLOSED', 'The peer was stopped before it had left; started again, it is a member as before.'))

@@ -3,7 +3,7 @@ import { StoreError } from '../../core/errors.ts'
 import type { PeerStatus } from '../api/status.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import { SyncStates } from '../outbox/sync-state.ts'
-import { depart, type Departure } from '../cluster/departure.ts'
+import { depart, heirsOf, type Departure } from '../cluster/departure.ts'
 import type { ForgetResult } from '../api/device.ts'
 import { forgetDevice, type Forgetting } from '../device/forget.ts'
 import { Persistence } from '../device/persistence.ts'
@@ -148,8 +148,9 @@ export class Lifecycle {
   async leave(signal: AbortSignal | undefined): Promise<void> {
     this.mustRun()
     if (signal?.aborted === true) throw new StoreError('ERR_ABORTED', 'Leaving was given up before it began.', { cause: signal.reason })
+    const heirs = heirsOf(this.run)
     if (this.outbox.entries.at.waiting.size > 0) await this.#deliver(signal)
-    this.#departure ??= depart(this.run)
+    this.#departure ??= depart(this.run, heirs)
     await this.#departure.left(signal)
     await this.stop()
   }

@@ -748,6 +748,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     foundBy: 'simulated/scenarios/last-copies.test.ts'
   },
   {
+    name: 'heirs-noted-late',
+    breaks: 'a peer leaves with the only copies when its heirs are evicted while it waits for its outbox',
+    file: 'store/service/lifecycle.ts',
+    find: 'depart(this.run, heirs)',
+    replace: 'depart(this.run, heirs.slice(0, 0))',
+    foundBy: 'simulated/scenarios/last-copies.test.ts'
+  },
+  {
     name: 'refused-copy-counts-as-given',
     breaks: 'a missing copy that its target did not store gets no hint',
     file: 'protocol/handoff/delivery.ts',

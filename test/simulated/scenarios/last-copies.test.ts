@@ -35,3 +35,21 @@ test('a coordinator that is not an owner keeps a hint for every owner, even a re
     )
   ).toEqual(new Set(owners))
 })
+
+test('a tab whose heir is evicted while its leave waits for the outbox stays until that heir has its writes', async () => {
+  const cluster = await clusterOf(1)
+  const tab = await addTab(cluster, 1)
+  cluster.withholds = (_effect, from) => from === tab
+  void cluster.peer(tab).call(peer => peer.put('unsent', null, 'v'))
+  await cluster.run(50)
+  cluster.peer(tab).leave()
+  await cluster.run(50)
+  cluster.partition([tab], [ada])
+  cluster.withholds = () => false
+  cluster.peer(tab).evict(ada)
+  await cluster.run(60_000)
+  expect(cluster.departed.has(tab)).toBe(false)
+  cluster.heal()
+  expect(await cluster.runUntil(() => cluster.departed.has(tab))).toBe(true)
+  expect(cluster.keys(ada)).toEqual(['unsent'])
+})
