@@ -5,7 +5,7 @@ import { withoutValue, type Actor, type RequestId } from '../../core/identifiers
 import type { CodecCollectionOptions, DataTypeCollectionOptions, Encrypted, Item } from '../api/collections.ts'
 import type { SiblingInfo } from '../api/requests.ts'
 import { hasAttempt, writtenBy } from './data-types/attempts.ts'
-import { decodeStore, encodeStore, sortedJson, type DotStore } from './data-types/dot-store.ts'
+import { decodeStore, encodeStore, isSameJson, sortedJson, type DotStore } from './data-types/dot-store.ts'
 import { edited } from './data-types/edit.ts'
 import { mergeStores } from './data-types/merge.ts'
 import { retired } from './data-types/retirement.ts'
@@ -79,7 +79,7 @@ export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }
       if (held !== undefined && held.version > version) validated(schema, valueOf(held), 'ERR_VALUE_MALFORMED')
       const [only, second] = siblings.flatMap(sibling => sibling.value ?? [])
       const mayStay = only !== undefined && second === undefined && !writer.isPut
-      if (mayStay && held !== undefined && held.version >= version && sortedJson(valueOf(held)) === sortedJson(value)) return only
+      if (mayStay && held !== undefined && held.version >= version && isSameJson(valueOf(held), value)) return only
       if (held !== undefined && held.version < version)
         held = upgrade === undefined ? { ...held, version } : upgraded(of, held, valueOf(held), version)
       const store = edited(of, held, version, value, writer)

@@ -14,7 +14,7 @@ import { attemptNotesBytesMax, unnamedAttemptNotesBytesMax } from '../../../core
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { utf8 } from '../../runtime/text.ts'
 import type { EditDot, EditWriter } from './actors.ts'
-import { byTime, childOf, compare, leafOf, list, parsed, string, withChildren, type DotStore } from './dot-store.ts'
+import { byTime, childOf, compare, emptyNode, leafOf, list, parsed, string, withChildren, type DotStore } from './dot-store.ts'
 import { withoutSummed } from './retirement.ts'
 import { snapshotsOf, withoutSnapshots, withSnapshots } from './snapshots.ts'
 
@@ -24,6 +24,7 @@ type Addition = readonly [amount: number, ...path: string[]]
 /** What one attempt added to one counter. */
 interface Step extends EditDot {
   readonly amount: number
+  readonly path: readonly string[]
 }
 
 /** The name of a note is `@`, the 24 digits that name its request, and the actor if the caller had named the request. */
@@ -38,6 +39,12 @@ export function hasAttempt({ root }: DotStore, request: string): boolean {
 export function writtenBy(request: string, store: DotStore): DotStore {
   const notes = notesOf(store.root)
   if (request === '' || !notes.some(isOwn)) return store
+  // A page of commit 817c4ac passes on the note of the write before its own, also when it repeats a request.
+  if (hasAttempt(store, request))
+    return withNotes(
+      store,
+      notes.filter(note => !isOwn(note))
+    )
   return withNotes(
     store,
     notes.map((note): Dotted => (isOwn(note) ? [`@${request}`, note[1], note[2], note[3]] : note))
@@ -58,7 +65,7 @@ export function withAttempt(before: DotStore, after: DotStore, dot: EditDot, { r
     notes.push([name, Math.max(dot.counter, 1), timeMs, JSON.stringify([dot.actor, additions])])
   }
   // Each kind has room of its own, so that the frequent ones do not push out the rare ones.
-  const repeated = new Set(repetitionsIn(notes).flat())
+  const repeated = new Set(groupsOf(notes, requestOf).flatMap(([, attempts]) => attempts))
   const single = notes.filter(note => !repeated.has(note))
   return withNotes(after, [
     ...newest([...repeated], attemptNotesBytesMax),
@@ -72,26 +79,20 @@ export function withAttempt(before: DotStore, after: DotStore, dot: EditDot, { r
 
 /** The store in which no counter counts a request more than once. */
 export function withRepeatsUndone(store: DotStore): DotStore {
-  let { root } = store
-  for (const notes of repetitionsIn(notesOf(root))) {
-    const stepsByPath = new Map<string, readonly Step[]>()
-    for (const note of notes)
-      for (const addition of list(list(parsed(note[3]), 2)[1])) {
-        const [amount, ...names] = list(addition)
-        const path = JSON.stringify(names)
-        stepsByPath.set(path, [...(stepsByPath.get(path) ?? []), { actor: actorOf(note), counter: note[1], amount: Number(amount) }])
-      }
-    for (const [path, steps] of stepsByPath) if (steps.length > 1) root = undoneAt(root, list(parsed(path)).map(string), steps)
-  }
+  const inOrder = notesOf(store.root).toSorted((a, b) => compare(a[0], b[0]))
+  const root = groupsOf(inOrder, requestOf).reduce((node, [, notes]) => undoneBelow(node, notes.flatMap(stepsOf), 0), store.root)
   return root === store.root ? store : { ...store, root }
 }
 
 /** What undoes an attempt belongs to the merge, and to no snapshot. So it goes when a removal takes the other attempt away. */
-function undoneAt(node: DotNode, [name, ...below]: readonly string[], steps: readonly Step[]): DotNode {
-  const child = childOf(node, name ?? '#')
-  const next = name === undefined ? undoneIn(child, steps) : undoneAt(child, below, steps)
-  if (next === child) return node
-  return withChildren(node, [[name ?? '#', child.children.has('?') ? withSnapshots(withoutSnapshots(next), snapshotsOf(child)) : next]])
+function undoneBelow(node: DotNode, steps: readonly Step[], depth: number): DotNode {
+  const changed = groupsOf(steps, ({ path }) => path[depth] ?? '#').flatMap(([name, below]) => {
+    const child = childOf(node, name)
+    const next = name === '#' ? undoneIn(child, below) : child === emptyNode ? child : undoneBelow(child, below, depth + 1)
+    if (next === child) return []
+    return [[name, child.children.has('?') ? withSnapshots(withoutSnapshots(next), snapshotsOf(child)) : next] as const]
+  })
+  return changed.length === 0 ? node : withChildren(node, changed)
 }
 
 function undoneIn(counter: DotNode, steps: readonly Step[]): DotNode {
@@ -126,23 +127,31 @@ function additionsOf(actor: string, before: DotNode, after: DotNode, path: reado
   })
 }
 
-/** The notes of each request that has several, in the order of their names. */
-function repetitionsIn(notes: readonly Dotted[]): readonly (readonly Dotted[])[] {
-  const byRequest = new Map<string, readonly Dotted[]>()
-  for (const note of notes.toSorted((a, b) => compare(a[0], b[0])))
-    byRequest.set(requestOf(note), [...(byRequest.get(requestOf(note)) ?? []), note])
-  return [...byRequest.values()].filter(attempts => attempts.length > 1)
+function stepsOf(note: Dotted): readonly Step[] {
+  const [actor, additions] = list(parsed(note[3]), 2)
+  return list(additions).map(addition => {
+    const [amount, ...path] = list(addition)
+    return { actor: string(actor), counter: note[1], amount: Number(amount), path: path.map(string) }
+  })
 }
 
-/** The latest notes, up to the one that fills the room. */
+/** The items that share their key with others, in their order. */
+function groupsOf<Item>(items: readonly Item[], keyOf: (item: Item) => string): readonly (readonly [string, readonly Item[]])[] {
+  const groups = new Map<string, Item[]>()
+  for (const item of items) if (groups.get(keyOf(item))?.push(item) === undefined) groups.set(keyOf(item), [item])
+  return [...groups].filter(([, group]) => group.length > 1)
+}
+
+/** The latest notes that fit into the room. The very latest stays in any case. */
 function newest(notes: readonly Dotted[], bytesMax: number): readonly Dotted[] {
-  let bytes = 0
+  let room = bytesMax
   return notes
     .toSorted((a, b) => byTime(b, a))
-    .filter(note => {
-      const hasRoom = bytes < bytesMax
-      bytes += JSON.stringify(note).length
-      return hasRoom
+    .filter((note, index) => {
+      const bytes = JSON.stringify(note).length
+      if (bytes > room) return index === 0
+      room -= bytes
+      return true
     })
 }
 

@@ -8,7 +8,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../../core/errors.ts'
 import type { OnlyJson } from '../../api/json.ts'
 import { kindOf } from '../../runtime/text.ts'
-import { childOf, compare, emptyNode, latest, leafOf, parsed, sortedJson, withChildren } from './dot-store.ts'
+import { childOf, compare, emptyNode, isSameJson, latest, leafOf, parsed, withChildren } from './dot-store.ts'
 import { editOfEntry } from './removals.ts'
 import type { DotNode, Edit, DataType, ValueOf } from '../../api/data-types.ts'
 import { issuesOf } from './schema.ts'
@@ -62,7 +62,7 @@ function registerOf<Value>(fallback: Value, expected: string, fits: (value: unkn
     read,
     write: (node, value, edit) => {
       need(fits(value), expected, value, edit)
-      const isChanged = sortedJson(value) !== sortedJson(read(node))
+      const isChanged = !isSameJson(value, read(node))
       if (!isChanged && !edit.isNew && edit.kind !== 'put') return node
       const dot = edit.registerActor === undefined ? edit : { actor: edit.registerActor, counter: Number(edit.kind === 'upgrade') }
       const afterMs = Math.min((latest(childOf(node, '=').values)?.[2] ?? 0) + 1, Number.MAX_SAFE_INTEGER)
@@ -173,11 +173,12 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
         const held = entryOf(node, name)
         const isNew = held === emptyNode
         const inner = { ...edit, isNew, registerActor: undefined }
-        if (!isNew && edit.kind !== 'put' && sortedJson(type.read(held)) === sortedJson(value)) return [`/${name}`, held]
+        if (!isNew && edit.kind !== 'put' && isSameJson(type.read(held), value)) return [`/${name}`, held]
         if (!isNew && edit.kind === 'upgrade') return [`/${name}`, type.write(held, value, inner)]
         return [`/${name}`, { ...type.write(renewed(withoutSnapshots(held), edit), value, inner), values: [editOfEntry(held, edit)] }]
       })
-      return withChildren(node, [...namesIn(node, '/').map(name => [`/${name}`, emptyNode] as const), ...written])
+      const removed = namesIn(node, '/').filter(name => !Object.hasOwn(entries, name))
+      return withChildren(node, [...removed.map(name => [`/${name}`, emptyNode] as const), ...written])
     }
   }
 }

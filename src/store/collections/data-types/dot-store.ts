@@ -32,6 +32,9 @@ export interface DotStore {
   readonly root: DotNode
 }
 
+/** The store that was last read or written. One edit needs its value several times, and decoding a large one takes most of its time. */
+let last: { readonly text: string; readonly store: DotStore } | undefined
+
 export const emptyNode: DotNode = { values: [], children: new Map() }
 
 export function childOf(node: DotNode, name: string): DotNode {
@@ -40,13 +43,20 @@ export function childOf(node: DotNode, name: string): DotNode {
 
 /** Replaces children. An empty one is removed. */
 export function withChildren(node: DotNode, changed: readonly (readonly [string, DotNode])[]): DotNode {
-  const children = [...new Map([...node.children, ...changed])].filter(([, child]) => child.values.length + child.children.size > 0)
-  return { values: node.values, children: new Map(children.sort(([a], [b]) => compare(a, b))) }
+  const children = new Map(node.children)
+  for (const [name, child] of changed) {
+    if (child.values.length + child.children.size === 0) children.delete(name)
+    else children.set(name, child)
+  }
+  // A new name has gone to the end. Sorting is what takes the time, in a large map and in each node that is read.
+  const names = [...children.keys()]
+  const isInOrder = names.every((name, index) => index === 0 || name > (names[index - 1] as string))
+  return { values: node.values, children: isInOrder ? children : new Map([...children].sort(([a], [b]) => compare(a, b))) }
 }
 
 /** The value that wins in a register. */
 export function latest(values: readonly Dotted[]): Dotted | undefined {
-  return values.toSorted(byTime).at(-1)
+  return sorted(values).at(-1)
 }
 
 /** Replaces each child with what `change` makes of it. */
@@ -83,23 +93,32 @@ export function byTime(a: Dotted, b: Dotted): number {
   return a[2] - b[2] || compare(a[3], b[3]) || compare(a[0], b[0]) || a[1] - b[1]
 }
 
+function sorted(values: readonly Dotted[]): readonly Dotted[] {
+  return values.length < 2 ? values : values.toSorted(byTime)
+}
+
 export function compare<Value extends string | number>(a: Value, b: Value): number {
   return Number(a > b) - Number(a < b)
 }
 
 /** JSON: `[version, [[actor, counter]…], node]`, where a node is `[values, [[name, node]…]]`. Equal stores are equal bytes. */
-export function encodeStore({ version, seen, root }: DotStore): Uint8Array {
-  return utf8(JSON.stringify([version, [...seen].sort(([a], [b]) => compare(a, b)), plainOf(root)]))
+export function encodeStore(store: DotStore): Uint8Array {
+  last = { text: JSON.stringify([store.version, [...store.seen].sort(([a], [b]) => compare(a, b)), plainOf(store.root)]), store }
+  return utf8(last.text)
 }
 
 export function plainOf({ values, children }: DotNode): unknown {
-  return [values.toSorted(byTime), [...children].map(([name, child]) => [name, plainOf(child)])]
+  return [sorted(values), [...children].map(([name, child]) => [name, plainOf(child)])]
 }
 
 /** @throws `ERR_VALUE_MALFORMED` */
 export function decodeStore(bytes: Uint8Array): DotStore {
-  const [version, seen, root] = list(parsed(textOf(bytes) ?? ''), 3)
-  return { version: count(version), seen: new Map(pairs(seen, count)), root: nodeOf(root) }
+  const text = textOf(bytes) ?? ''
+  if (last?.text !== text) {
+    const [version, seen, root] = list(parsed(text), 3)
+    last = { text, store: { version: count(version), seen: new Map(pairs(seen, count)), root: nodeOf(root) } }
+  }
+  return last.store
 }
 
 export function nodeOf(plain: unknown, depth = 0): DotNode {
@@ -109,23 +128,34 @@ export function nodeOf(plain: unknown, depth = 0): DotNode {
     const [actor, counter, timeMs, json] = list(value, 4)
     return [string(actor), count(counter), count(timeMs), string(json)]
   })
-  for (const value of values) parsed(value[3])
-  return withChildren(
-    { ...emptyNode, values },
-    pairs(children, child => nodeOf(child, depth + 1))
-  )
+  for (const value of values) if (value[3] !== '0') parsed(value[3])
+  const below = pairs(children, child => nodeOf(child, depth + 1))
+  const node = { values, children: emptyNode.children }
+  return below.length === 0 ? node : withChildren(node, below)
 }
 
 export function pairs<Value>(plain: unknown, read: (value: unknown) => Value): readonly (readonly [string, Value])[] {
-  return list(plain)
-    .map(pair => list(pair, 2))
-    .map(([name, value]) => [string(name), read(value)])
+  return list(plain).map(each => {
+    const pair = list(each, 2)
+    return [string(pair[0]), read(pair[1])]
+  })
 }
 
 /** JSON in which the order of an object's properties does not count. */
 export function sortedJson(value: unknown): string {
   return JSON.stringify(value, (_name, part: unknown) =>
     kindOf(part) === 'an object' ? Object.fromEntries(Object.entries(part as object).sort(([a], [b]) => compare(a, b))) : part
+  )
+}
+
+/** True if both have the same {@link sortedJson}, which would take several times as long to make. */
+export function isSameJson(a: unknown, b: unknown): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b
+  const own = (parts: object, name: string): unknown => (Object.hasOwn(parts, name) ? Reflect.get(parts, name) : undefined)
+  return (
+    Array.isArray(a) === Array.isArray(b) &&
+    Object.keys(a).every(name => isSameJson(own(a, name), own(b, name))) &&
+    Object.keys(b).every(name => Object.hasOwn(a, name) || own(b, name) === undefined)
   )
 }
 

@@ -48,7 +48,7 @@ export function traceOf(actor: string, ...roots: readonly DotNode[]): number {
         if (counter !== undefined) lastEdits.set(entry, Math.max(counter, lastEdits.get(entry) ?? 0))
       }
       if (child.children.size === 0) continue
-      const below = path + JSON.stringify(name)
+      const below = `${path}${name.length} ${name}`
       visit(child, below, isEntry(name) ? below : entry)
     }
   }
