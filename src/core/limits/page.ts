@@ -105,6 +105,8 @@ export const rangeLimitMax = 10_000
 export const editedEntriesMax = 10_000
 /** Actors of one device that a counter, set or map keeps apart. Each start of a page or process that edits it is one. Older ones are added up. */
 export const deviceActorsMax = 64
+/** The same while `refused()` lists a write. Its edit counts only if it is retried before its actor is added up. */
+export const deviceActorsBesideRefusedMax = 512
 /** Bytes in which a value of a data type notes its latest edits that named a `requestId`: about 60. Repeated edits have as much again. */
 export const attemptNotesBytesMax = 8192
 /** The same for edits of counters that named no `requestId`, unless their calls are known to have succeeded: about 20. */

@@ -83,7 +83,7 @@ export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }
       if (held !== undefined && held.version < version)
         held = upgrade === undefined ? { ...held, version } : upgraded(of, held, valueOf(held), version)
       const store = edited(of, held, version, value, writer)
-      return encodeStore(siblings.every(isAtOwners) ? retired(store, writer.device, writer.wallMs) : store)
+      return encodeStore(siblings.every(isAtOwners) ? retired(store, writer) : store)
     },
     merge: siblings => {
       const store = merged(siblings)

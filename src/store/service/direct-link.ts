@@ -55,6 +55,10 @@ export class DirectLink implements Link {
     return this.run.protocol.peerId
   }
 
+  get hasRefused(): boolean {
+    return this.#peer.outbox.entries.at.refused.size > 0
+  }
+
   get replicaId(): string {
     return this.run.protocol.replicaId
   }

@@ -33,6 +33,8 @@ export interface Link {
   // These answer at once. In a follower they may be a second old.
   readonly peerId: string
   readonly replicaId: string
+  /** True while `refused()` lists a write. */
+  readonly hasRefused: boolean
   status(): PeerStatus
   members(): readonly MemberInfo[]
   metrics(): Readonly<Record<string, number>>

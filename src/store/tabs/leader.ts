@@ -135,6 +135,9 @@ function mirrorOf(link: DirectLink): Mirror {
     get replicaId() {
       return link.replicaId
     },
+    get hasRefused() {
+      return link.hasRefused
+    },
     get status() {
       return link.status()
     },

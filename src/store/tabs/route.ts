@@ -14,6 +14,7 @@ export interface Mirror {
   readonly members: readonly MemberInfo[]
   readonly metrics: Readonly<Record<string, number>>
   readonly sync: SyncState
+  readonly hasRefused: boolean
   /** The inputs of the ring function, which are far smaller than its result. */
   readonly rings: { readonly options: RingOptions; readonly next: readonly RingMember[]; readonly serving: readonly RingMember[] }
 }

@@ -42,6 +42,10 @@ export class TabLink implements Link {
     return this.#tab.mirror.peerId
   }
 
+  get hasRefused(): boolean {
+    return this.#tab.mirror.hasRefused
+  }
+
   get replicaId(): string {
     return this.#tab.mirror.replicaId
   }

@@ -54,11 +54,19 @@ export const editBugs: readonly PlantedBug[] = [
     foundBy: 'simulated/scenarios/restored-drafts.test.ts'
   },
   {
+    name: 'retired-beside-refused',
+    breaks: 'a refused edit is lost if it is retried after many starts',
+    file: 'store/service/direct-link.ts',
+    find: 'entries.at.refused.size > 0',
+    replace: 'entries.at.refused.size < 0',
+    foundBy: 'simulated/scenarios/refused-writes.test.ts'
+  },
+  {
     name: 'repeats-add-up',
     breaks: 'an update that a restored device repeats counts twice',
     file: 'store/collections/data-types/attempts.ts',
-    find: 'if (steps.length > 1) root',
-    replace: 'if (steps.length > 99) root',
+    find: 'group.length > 1',
+    replace: 'group.length > 99',
     devices: true
   },
   {

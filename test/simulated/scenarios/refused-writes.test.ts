@@ -2,12 +2,13 @@
 import { expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
+import { deviceActorsMax } from '../../../src/core/limits.ts'
 import { nothingSeen } from '../../../src/core/versions/record.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import type { PeerEvents } from '../../../src/store/api/events.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import type { RefusedWrite } from '../../../src/store/api/sync.ts'
-import { counter } from '../../../src/store/collections/data-types/data-types.ts'
+import { counter, set } from '../../../src/store/collections/data-types/data-types.ts'
 import { runOf } from '../../../src/store/service/direct-link.ts'
 import { ada, addTab, aRequest, clusterOf, cutOff } from '../../setup/cast.ts'
 import { long } from '../../setup/sample.ts'
@@ -182,6 +183,29 @@ test('a write beyond keysMax is refused until it is retried, and a full disk is 
   })
   await cluster.run(1000)
   expect(refused.snapshot()).toMatchObject([{ item: 'u:2' }])
+})
+
+test('a refused edit counts when it is retried after its device has edited the entry in many later starts', async () => {
+  const cluster = await guardedCluster(0)
+  const server = cluster.admit(() => ({ role: 'operator' }), { keysMax: 1 })
+  await cluster.comeUp()
+  const client = await cluster.client({ grants: [{ prefix: 'shared', read: true, write: true }] })
+  const tags = (peer: Peer) => peer.collection('shared', { of: set() })
+  await cluster.ask(client, peer => tags(peer).put('other', []))
+  await cutOff(cluster, client)
+  await cluster.ask(client, peer => tags(peer).put('post', ['refused']))
+  cluster.heal()
+  await cluster.run(10_000)
+  Object.assign(cluster.peer(server).parts.profile, { keysMax: 2 })
+  await cluster.restart(server)
+  for (let start = 0; start < deviceActorsMax + 2; start++) {
+    await cluster.restart(client)
+    await cluster.ask(client, peer => tags(peer).update('post', () => [`start ${start}`]))
+  }
+  const refused = await cluster.ask(client, async peer => peer.refused())
+  await cluster.ask(client, async () => refused.snapshot()[0]?.retry())
+  await cluster.run(1000)
+  expect((await cluster.ask(server, peer => tags(peer).get('post'))).value).toEqual(['refused', `start ${deviceActorsMax + 1}`])
 })
 
 test('the offline writes that a client of 817c4ac kept as hints are delivered, or told as refused', async () => {

@@ -9,7 +9,7 @@
  */
 import { toBase64Url } from '../../../core/bytes.ts'
 import { sha256 } from '../../../core/hash.ts'
-import { deviceActorsMax, editedEntriesMax } from '../../../core/limits.ts'
+import { deviceActorsBesideRefusedMax, deviceActorsMax, editedEntriesMax } from '../../../core/limits.ts'
 import { RecentMap } from '../../../core/recent-map.ts'
 import type { Random } from '../../../ports/random.ts'
 import type { Dotted } from '../../api/data-types.ts'
@@ -24,6 +24,8 @@ export interface EditDot {
 export interface Writer {
   /** How the names of this device's actors begin. */
   readonly device: string
+  /** How many actors of this device the value must keep apart (`retirement.ts`). */
+  readonly actorsMax: number
   readonly wallMs: number
   /** A put states the whole value. An update states only what it changes. */
   readonly isPut: boolean
@@ -40,7 +42,7 @@ export interface Writer {
 }
 
 /** What the edit of a store needs of its writer. */
-export type EditWriter = Omit<Writer, 'device' | 'answered'>
+export type EditWriter = Omit<Writer, 'device' | 'actorsMax' | 'answered'>
 
 /** An actor after one of its edits. */
 interface Step extends EditDot {
@@ -60,14 +62,20 @@ const inUse = { pauseMs: 3_600_000, newestActors: (deviceActorsMax * 2) / 3 } as
 /** The device, a full stop, the time in base 36, and four random characters. */
 const actorName = /^([\w-]{6})\.([\da-z]{1,10})[\w-]{4}$/
 
+interface ActingPeer {
+  readonly peerId: string
+  /** True while a write waits that no value of this device contains, and that may be sent again at any time. */
+  readonly hasRefused: boolean
+}
+
 /** The actors of one page or process. */
 export class Actors {
-  readonly #peer: { readonly peerId: string }
+  readonly #peer: ActingPeer
   readonly #random: Random
   readonly #lastSteps = new RecentMap<string, Step>(editedEntriesMax)
   readonly #answered = new RecentMap<string, true>(editedEntriesMax)
 
-  constructor(peer: { readonly peerId: string }, random: Random) {
+  constructor(peer: ActingPeer, random: Random) {
     this.#peer = peer
     this.#random = random
   }
@@ -99,7 +107,8 @@ export class Actors {
     const answered = (): void => {
       if (from !== undefined) this.#answered.set(from.actor + (from.counter + 1), true)
     }
-    return { device, wallMs: nowMs, isPut, request, nextDot, leaves, isAnswered, answered }
+    const actorsMax = this.#peer.hasRefused ? deviceActorsBesideRefusedMax : deviceActorsMax
+    return { device, actorsMax, wallMs: nowMs, isPut, request, nextDot, leaves, isAnswered, answered }
   }
 }
 

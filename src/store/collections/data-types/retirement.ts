@@ -5,11 +5,11 @@
  * stands for all actors of the device that began until then.
  *
  * That is true only if the device has seen them all, which a restored device has not. So it retires actors only in a value that owners
- * have, and only behind its {@link deviceActorsMax} newest ones. By then the edits of its other life have arrived.
+ * have, and only behind its newest ones. By then the edits of its other life have arrived. A refused write is missing for as long as the
+ * application leaves it waiting, so meanwhile many more actors stay apart.
  */
-import { deviceActorsMax } from '../../../core/limits.ts'
 import type { DotNode, Dotted } from '../../api/data-types.ts'
-import { beginningsOf, isRetired, originOf } from './actors.ts'
+import { beginningsOf, isRetired, originOf, type Writer } from './actors.ts'
 import { actorsIn, compare, leafOf, withEachChild, type DotStore } from './dot-store.ts'
 import { noteOfRemovals, removalsOf } from './removals.ts'
 
@@ -26,9 +26,9 @@ interface Span {
 }
 
 /** The store with the old actors of this device retired. */
-export function retired(store: DotStore, device: string, nowMs: number): DotStore {
-  const untilMs = beginningsOf(device, store.seen)[deviceActorsMax]
-  return withFewIdleNames(untilMs === undefined ? store : retiredUntil(store, device, untilMs), device, nowMs)
+export function retired(store: DotStore, { device, actorsMax, wallMs }: Writer): DotStore {
+  const untilMs = beginningsOf(device, store.seen)[actorsMax]
+  return withFewIdleNames(untilMs === undefined ? store : retiredUntil(store, device, untilMs), device, wallMs)
 }
 
 /** The counts that no sum among them contains. */

@@ -63,6 +63,7 @@ function holds<Value>(
   const write = (siblings: SiblingInfo[], value: Value, actor: string, wallMs: number) =>
     format.write(siblings, value, {
       device: 'none',
+      actorsMax: Infinity,
       wallMs,
       isPut: false,
       nextDot: seen => ({ actor, counter: (seen.get(actor) ?? 0) + 1 }),

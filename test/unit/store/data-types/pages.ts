@@ -32,7 +32,10 @@ export class World {
 
   /** Each call is a new start of the device. */
   open(device: string): Page {
-    const actors = new Actors({ peerId: device }, { bytes: length => Uint8Array.from({ length }, () => this.random.below(256)) })
+    const actors = new Actors(
+      { peerId: device, hasRefused: false },
+      { bytes: length => Uint8Array.from({ length }, () => this.random.below(256)) }
+    )
     const write =
       (isPut: boolean): Page['put'] =>
       (format, siblings, value, { request, isInDoubt = false } = {}) => {
