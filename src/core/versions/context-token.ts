@@ -12,7 +12,8 @@
  * Tokens of the first format have the same version byte, and differ in their context (`first-format.ts`). One that was read from a
  * collection's entry is bound to the plain key that the entry had then, and holds for both keys.
  */
-import { equalBytes, fromBase64Url } from '../bytes.ts'
+import { equalBytes } from '../bytes.ts'
+import { fromBase64Url } from '../from-base64.ts'
 import { encodeUtf8, Reader } from '../codec.ts'
 import { crc32 } from '../crc32.ts'
 import { isStoreError, StoreError } from '../errors.ts'

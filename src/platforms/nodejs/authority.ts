@@ -1,7 +1,8 @@
 /** The cluster's key, and the tickets that it signs. For servers: the key must never reach a browser. */
 import { ed25519Identity } from '../../adapters/identity/ed25519-identity.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
-import { fromBase64Url, toBase64Url } from '../../core/bytes.ts'
+import { toBase64Url } from '../../core/bytes.ts'
+import { fromBase64Url } from '../../core/from-base64.ts'
 import { StoreError } from '../../core/errors.ts'
 import { isKeyId } from '../../core/identifiers.ts'
 import { bareToken } from '../../core/pasted-text.ts'

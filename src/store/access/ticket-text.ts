@@ -2,7 +2,8 @@
  * A ticket as applications pass it around: base64url. That of a replica or operator is followed by a dot and the key that seals contexts.
  * This key never goes on the wire, so clients and visitors cannot forge a context that a replica would believe.
  */
-import { fromBase64Url, toBase64Url } from '../../core/bytes.ts'
+import { toBase64Url } from '../../core/bytes.ts'
+import { fromBase64Url } from '../../core/from-base64.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { readTicket, termsOf, ticketBytesMax } from '../../core/members/ticket.ts'
 import { bareToken } from '../../core/pasted-text.ts'

@@ -5,7 +5,8 @@
  * entry's key and the key id are authenticated, so a value cannot be moved. An older value of the same entry can be replayed.
  */
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
-import { concatBytes, fromBase64Url } from '../../core/bytes.ts'
+import { concatBytes } from '../../core/bytes.ts'
+import { fromBase64Url } from '../../core/from-base64.ts'
 import { StoreError } from '../../core/errors.ts'
 import { hmacSha256 } from '../../core/hash.ts'
 import type { Codec, Encrypted } from '../api/collections.ts'

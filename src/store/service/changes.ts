@@ -1,5 +1,6 @@
 /** The feed of a list as callers get it: items with sealed contexts, and cursors as text. */
-import { fromBase64Url, toBase64Url } from '../../core/bytes.ts'
+import { toBase64Url } from '../../core/bytes.ts'
+import { fromBase64Url } from '../../core/from-base64.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import { withoutOverdue } from '../../core/versions/overdue.ts'
 import type { ListChanges } from '../api/changes.ts'

@@ -1,5 +1,6 @@
 /** Results and options of a peer as plain JSON data on the control socket, and back: bytes as base64url, absent as `null` or left out. */
-import { fromBase64Url, toBase64Url } from '../../../core/bytes.ts'
+import { toBase64Url } from '../../../core/bytes.ts'
+import { fromBase64Url } from '../../../core/from-base64.ts'
 import { StoreError } from '../../../core/errors.ts'
 import type { DeleteOptions, GetResult, PutResult, SiblingInfo } from '../../../store/api/requests.ts'
 import type { KeyInfo, KeyPlacement } from '../../../store/api/status.ts'
