@@ -1,6 +1,6 @@
 /**
- * Keeps the concurrent puts of a tab with one coordinator, so that they share messages and commits. Any durable owner may coordinate.
- * Single puts follow the preference list, and so do those of durable peers, whose load must be spread.
+ * Keeps a stream of puts of a tab or a client with one coordinator, so that they share messages and commits. Any durable owner may
+ * coordinate. Single puts follow the preference list, and so do those of durable peers, whose load must be spread.
  *
  * The first coordinator to answer is preferred for one term. Then the puts are spread again, so a slow one cannot keep them.
  */
@@ -8,6 +8,7 @@ import { toMapKey } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { callsAtOnceMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
+import { lingerMsMax } from './spare-copies.ts'
 
 export const affinityMs = 500
 
@@ -18,11 +19,14 @@ interface Term {
 
 export class Affinity {
   #term: Term | undefined
+  #acknowledgedAtMs = Number.NEGATIVE_INFINITY
   /** A key stays with the coordinator of its last put. Another may not have that write yet, and could give the next one an earlier time. */
   readonly #keys = new RecentMap<string, Term>(2 * callsAtOnceMax)
 
   preferred(nowMs: number, key: Uint8Array, isConcurrent: boolean): PeerId | undefined {
-    const terms = [this.#keys.get(toMapKey(key)), isConcurrent ? this.#term : undefined]
+    // A put that follows another so closely can still share the batch of its spare copy.
+    const isInStream = isConcurrent || nowMs - this.#acknowledgedAtMs < lingerMsMax
+    const terms = [this.#keys.get(toMapKey(key)), isInStream ? this.#term : undefined]
     return terms.find(term => term !== undefined && nowMs < term.untilMs)?.peer
   }
 
@@ -32,6 +36,7 @@ export class Affinity {
 
   acknowledged(nowMs: number, key: Uint8Array, by: PeerId, sentAtMs: number): void {
     this.forwarded(nowMs, key, by)
+    this.#acknowledgedAtMs = nowMs
     // A put from the last term had a head start.
     if (this.#term === undefined || sentAtMs >= this.#term.untilMs) this.#term = { peer: by, untilMs: nowMs + affinityMs }
   }

@@ -1,6 +1,6 @@
 /**
  * A put at its caller's peer. A durable owner coordinates it itself. Any other peer forwards it to the first reachable durable peer of
- * the preference list, but a tab's concurrent puts go to one durable owner (`affinity.ts`).
+ * the preference list, but a tab's stream of puts goes to one durable owner (`affinity.ts`).
  *
  * A silent coordinator may or may not have written. The next one gets the same request id, so the write counts and is shown once.
  */

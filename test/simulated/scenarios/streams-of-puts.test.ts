@@ -126,6 +126,20 @@ describe('concurrent puts', () => {
     expect((await coordinators(cluster, 'b', 1)).size).toBeGreaterThan(1)
   })
 
+  test('and those that follow each other at once go to one owner, but not those with pauses', async () => {
+    const cluster = await withCaller(false)
+    const coordinatorsWith = async (pauseMs: number): Promise<ReadonlySet<PeerId | undefined>> => {
+      const found = new Set<PeerId | undefined>()
+      for (const key of keysOf(`after ${pauseMs} `, 8)) {
+        found.add((await cluster.put(ada, key, 'v')).coordinator)
+        await cluster.run(pauseMs)
+      }
+      return found
+    }
+    expect((await coordinatorsWith(0)).size).toBe(1)
+    expect((await coordinatorsWith(2 * lingerMsMax)).size).toBeGreaterThan(1)
+  })
+
   test('of a tab leave an owner that has become slow', async () => {
     const cluster = await withCaller(false)
     const [slow = ben] = await coordinators(cluster, 'a', 5)
@@ -139,6 +153,7 @@ describe('concurrent puts', () => {
     const cluster = await withCaller(false)
     const [preferred] = await coordinators(cluster, 'a', 5)
     const key = cluster.keyWhere(([first]) => first !== preferred)
+    await cluster.run(2 * lingerMsMax)
     const { coordinator } = await cluster.put(ada, key, 'first')
     expect(coordinator).not.toBe(preferred)
     cluster.startPut(ada, 'other', 'v', {}, () => undefined)
