@@ -5,12 +5,12 @@
  * single flipped bit and every burst of up to 32 bits, so a damaged row is noticed and fetched again from another replica instead
  * of being handed out. It is no protection against somebody who changes a row on purpose. (CRC-32C: Castagnoli et al. 1993.)
  */
+import { rawCrc } from '../../core/crc32.ts'
 
 const CHECKSUM_BYTES = 4
-const POLYNOMIAL = 0x82f63b78
 
-/** Four tables, so that a round of the loop takes four bytes at once. */
-const [TABLE0, TABLE1, TABLE2, TABLE3] = checksumTables()
+/** Raw CRC-32C. The caller applies the initial and final complement. */
+export const crc32c: (bytes: Uint8Array, initial: number) => number = rawCrc(0x82f63b78)
 
 /** The stored form of `value` under `key`, in memory that `allocate` gives. */
 export function encodeRow(key: Uint8Array, value: Uint8Array, allocate = (bytes: number): Uint8Array => new Uint8Array(bytes)): Uint8Array {
@@ -38,37 +38,5 @@ export function valueBytesOf(row: Uint8Array): number {
 }
 
 function checksumOf(key: Uint8Array, value: Uint8Array): number {
-  return ~crc32c(value, crc32c(key, 0xffff_ffff)) >>> 0
-}
-
-/** Raw CRC-32C. The caller applies the initial and final complement. */
-export function crc32c(bytes: Uint8Array, initial: number): number {
-  let crc = initial
-  let index = 0
-  for (const end = bytes.length - 3; index < end; index += 4) {
-    crc ^=
-      (bytes[index] as number) |
-      ((bytes[index + 1] as number) << 8) |
-      ((bytes[index + 2] as number) << 16) |
-      ((bytes[index + 3] as number) << 24)
-    crc =
-      (TABLE3[crc & 0xff] as number) ^
-      (TABLE2[(crc >>> 8) & 0xff] as number) ^
-      (TABLE1[(crc >>> 16) & 0xff] as number) ^
-      (TABLE0[crc >>> 24] as number)
-  }
-  for (; index < bytes.length; index++) crc = (TABLE0[(crc ^ (bytes[index] as number)) & 0xff] as number) ^ (crc >>> 8)
-  return crc
-}
-
-function checksumTables(): readonly [Int32Array, Int32Array, Int32Array, Int32Array] {
-  const first = Int32Array.from({ length: 256 }, (_, byte) => {
-    let crc = byte
-    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? POLYNOMIAL : 0)
-    return crc
-  })
-  const next = (table: Int32Array): Int32Array => table.map(crc => (first[crc & 0xff] as number) ^ (crc >>> 8))
-  const second = next(first)
-  const third = next(second)
-  return [first, second, third, next(third)]
+  return ~crc32c(value, crc32c(key, ~0)) >>> 0
 }

@@ -1,8 +1,10 @@
+import zlib from 'node:zlib'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { keyBytes, keyText, prefixEnd } from '../../../src/adapters/rows/key-text.ts'
-import { decodeRow, encodeRow, valueBytesOf } from '../../../src/adapters/rows/row-checksum.ts'
+import { crc32c, decodeRow, encodeRow, valueBytesOf } from '../../../src/adapters/rows/row-checksum.ts'
 import { compareBytes, toHex } from '../../../src/core/bytes.ts'
+import { crc32 } from '../../../src/core/crc32.ts'
 
 const bytes = fc.uint8Array({ maxLength: 70 })
 
@@ -10,6 +12,16 @@ test('the checksum is CRC-32C: the check value of "123456789"', () => {
   const digits = new TextEncoder().encode('123456789')
   expect(toHex(encodeRow(new Uint8Array(), digits).subarray(0, 4))).toBe('e3069283')
   expect(toHex(encodeRow(digits.subarray(0, 5), digits.subarray(5)).subarray(0, 4))).toBe('e3069283')
+})
+
+test('long inputs, which are read in words, get the checksums that their bytes get one by one', () => {
+  fc.assert(
+    fc.property(fc.uint8Array({ minLength: 250, maxLength: 600 }), fc.nat(9), (whole, offset) => {
+      const input = whole.subarray(offset)
+      expect(crc32c(input, ~0)).toBe(input.reduce((crc, byte) => crc32c(Uint8Array.of(byte), crc), ~0))
+      expect(crc32(input)).toBe(zlib.crc32(input))
+    })
+  )
 })
 
 test('a row gives its value back', () => {
