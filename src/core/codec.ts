@@ -32,6 +32,11 @@ export class Writer {
     return this.#length
   }
 
+  /** Bytes of the buffer, written or not. */
+  get capacity(): number {
+    return this.#buffer.length
+  }
+
   /** The written bytes, as a view that the next write may invalidate. */
   view(): Uint8Array {
     return this.#buffer.subarray(0, this.#length)
@@ -53,11 +58,6 @@ export class Writer {
   /** Forgets what was written and keeps the buffer. */
   reset(): void {
     this.#length = 0
-  }
-
-  /** Discards the bytes after `length`. */
-  truncate(length: number): void {
-    this.#length = Math.min(this.#length, length)
   }
 
   /** Appends an unsigned integer of at most 53 bits as a varint, without a tag. */

@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import type { ClassicLevel } from 'classic-level'
 import { pooledBytes } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { scanPageBytes } from '../../core/limits.ts'
+import { scanPageBytes, scratchBytesMax } from '../../core/limits.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
 import { decodeRow, encodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 
@@ -166,7 +166,7 @@ export class LevelEngine {
     for (const [key, row] of aside) batch.put(inSpace(Space.damaged, key), row)
     for (const operation of operations) {
       const key = inSpace(Space.row, operation.key)
-      if (operation.type === 'put') batch.put(key, encodeRow(operation.key, operation.value, pooled))
+      if (operation.type === 'put') batch.put(key, encodeRow(operation.key, operation.value, reused))
       else batch.del(key)
     }
     batch.put(TOTAL_KEY, encodeTotal(total))
@@ -241,13 +241,17 @@ function plain(bytes: Uint8Array | undefined): Uint8Array | undefined {
   return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
-/** Pooled memory for data that the engine copies at once. Allocating a buffer per row costs more than storing the row. */
-function pooled(bytes: number): Uint8Array {
-  return Buffer.allocUnsafe(bytes)
+let rowBuffer = new ArrayBuffer(0)
+
+/** Memory for one row at a time, which the engine copies at once. A new buffer for each row would cost more than storing the row. */
+function reused(bytes: number): Uint8Array {
+  if (bytes > scratchBytesMax) return new Uint8Array(bytes)
+  if (bytes > rowBuffer.byteLength) rowBuffer = new ArrayBuffer(Math.min(2 * bytes, scratchBytesMax))
+  return new Uint8Array(rowBuffer, 0, bytes)
 }
 
 function inSpace(space: number, key: Uint8Array): Uint8Array {
-  const spaced = pooled(1 + key.length)
+  const spaced = Buffer.allocUnsafe(1 + key.length)
   spaced[0] = space
   spaced.set(key, 1)
   return spaced
@@ -256,5 +260,5 @@ function inSpace(space: number, key: Uint8Array): Uint8Array {
 function encodeTotal(total: number): Uint8Array {
   const bytes = pooledBytes(8)
   new DataView(bytes.buffer, bytes.byteOffset).setFloat64(0, total)
-  return encodeRow(TOTAL_KEY, bytes, pooled)
+  return encodeRow(TOTAL_KEY, bytes, reused)
 }

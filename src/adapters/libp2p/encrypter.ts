@@ -1,9 +1,10 @@
 /**
  * Noise with one socket write per message. libp2p writes the length and the ciphertext separately, which under load costs more than the
- * encryption.
+ * encryption. It is also spared an exception for each chunk that arrives, and a copy of each large message.
  */
 import type { ConnectionEncrypter } from '@libp2p/interface'
 import { noise, type NoiseInit } from '@libp2p/noise'
+import { gathered } from './gathered.ts'
 import { optionalPart, optionalParts } from './private-parts.ts'
 
 type EncrypterFactory = ReturnType<typeof noise>
@@ -11,22 +12,45 @@ type Secured = Parameters<ConnectionEncrypter['secureOutbound']>[0]
 
 /** Larger messages are not worth the copy. */
 const joinedBytesMax = 128 * 1024
+/** From this size on, the copy costs more than handing the pieces to a TCP socket, which can join them itself. */
+const corkedBytesMin = 4 * 1024
 
 export function joiningNoise(init: NoiseInit): EncrypterFactory {
   const create = noise(init)
   return components => {
     const encrypter = create(components)
     const [inbound, outbound] = [encrypter.secureInbound.bind(encrypter), encrypter.secureOutbound.bind(encrypter)]
-    encrypter.secureInbound = (connection, options) => inbound(joining(connection), options).then(withoutExceptions)
-    encrypter.secureOutbound = (connection, options) => outbound(joining(connection), options).then(withoutExceptions)
+    const tuned = <Result extends { readonly connection: object }>(secured: Result): Result => {
+      avoidExceptions(secured.connection)
+      // libp2p's own cipher decrypts in place, so it needs the copy.
+      if (init.crypto !== undefined) avoidCopies(secured.connection)
+      return secured
+    }
+    encrypter.secureInbound = (connection, options) => inbound(joining(connection), options).then(tuned)
+    encrypter.secureOutbound = (connection, options) => outbound(joining(connection), options).then(tuned)
     return encrypter
   }
 }
 
-/** The same connection; a list of pieces is joined before it is written. */
+/** A TCP socket writes what it gets between these two calls at once. */
+interface Corked {
+  readonly socket: { cork(): void; uncork(): void }
+}
+
+/** The same connection; a list of pieces is written as one. */
 function joining(connection: Secured): Secured {
   const send = connection.send.bind(connection)
-  connection.send = data => send(data instanceof Uint8Array || data.byteLength > joinedBytesMax ? data : data.subarray())
+  const socket = optionalPart<Corked>(optionalParts.tcpConnection, connection)?.socket
+  connection.send = data => {
+    if (data instanceof Uint8Array || data.byteLength > joinedBytesMax) return send(data)
+    if (socket === undefined || data.byteLength < corkedBytesMin) return send(data.subarray())
+    socket.cork()
+    try {
+      return send(data)
+    } finally {
+      socket.uncork()
+    }
+  }
   return connection
 }
 
@@ -35,11 +59,22 @@ interface Decoder {
 }
 
 /** Noise finds the end of every chunk by catching an exception, stack trace included. A length that is not there yet has the same effect. */
-function withoutExceptions<Result extends { readonly connection: object }>(secured: Result): Result {
-  const stream = optionalPart<{ readonly decoder: unknown }>(optionalParts.encryptedStream, secured.connection)
+function avoidExceptions(connection: object): void {
+  const stream = optionalPart<{ readonly decoder: unknown }>(optionalParts.encryptedStream, connection)
   const decoder = optionalPart<Decoder>(optionalParts.lengthDecoder, stream?.decoder)
-  if (decoder === undefined) return secured
+  if (decoder === undefined) return
   const { lengthDecoder } = decoder
   decoder.lengthDecoder = bytes => (bytes.byteLength < 2 ? 1 : lengthDecoder(bytes))
-  return secured
+}
+
+interface Decrypter {
+  decrypt: (message: Uint8Array | Iterable<Uint8Array>) => unknown
+}
+
+/** Noise copies a message that came in pieces into a new buffer, as room for its plain text. One in a single piece is not copied. */
+function avoidCopies(connection: object): void {
+  const stream = optionalPart<Decrypter>(optionalParts.decrypter, connection)
+  if (stream === undefined) return
+  const decrypt = stream.decrypt.bind(stream)
+  stream.decrypt = message => decrypt(gathered(message))
 }

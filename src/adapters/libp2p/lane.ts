@@ -1,7 +1,7 @@
 /**
  * One long-lived stream to one peer, carrying many frames per write.
  *
- * `send` encodes a message straight into the outgoing batch; the batch leaves once per macrotask, or earlier when it is large. A stream per
+ * `send` adds a message to the outgoing batch; the batch leaves once per macrotask, or earlier when it is large. A stream per
  * message costs 57 times as much, and a write per message 7 times.
  *
  * Credit bounds memory on both sides: unacknowledged messages stay below a window (`send-window.ts`). Further messages wait here, up to a
@@ -14,6 +14,7 @@ import { pooledCopy } from '../../core/bytes.ts'
 import { Reader, Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { frameBytesMax, laneQueueBytesMax } from '../../core/limits.ts'
+import { borrowWriter, giveBack } from '../../core/scratch.ts'
 import { joinFramePieces } from './data-channel.ts'
 import { FrameDecoder } from './frame-decoder.ts'
 import { FrameKind, frameHeaderBytes } from './frame.ts'
@@ -25,7 +26,8 @@ const earlyFlushBytes = 48 * 1024
 const smallestBatchBytes = 1024
 /** A message with a longer frame travels in parts. */
 const wholeFrameBytesMax = 32 * 1024
-const partBytes = 16 * 1024
+/** A part has a quarter of the window, so it is small on a slow link. The largest still fits into one message of Noise. */
+const partBytesMax = 63 * 1024
 /** Bytes that the receiver consumes before it returns credit. */
 const creditStepBytes = windowBytesMin / 4
 /** Time after which a large message counts as slow, and the interval between its progress reports. */
@@ -54,7 +56,7 @@ export interface LaneOptions {
   readonly heard: () => void
   /** Runs a function once, after the events of this turn. */
   readonly afterTurn: (run: () => void) => void
-  /** A frame other than credit or a heartbeat arrived. Throwing resets the stream. */
+  /** A frame other than credit or a heartbeat arrived. `body` is valid during the call only. Throwing resets the stream. */
   readonly frame: (kind: number, body: Uint8Array) => void
   /** Called once when the stream ends. `error` is set only for a protocol violation by the other peer. */
   readonly closed: (error: StoreError | undefined) => void
@@ -76,8 +78,7 @@ export class Lane {
   readonly #busySinceMs = { out: Number.POSITIVE_INFINITY, in: Number.POSITIVE_INFINITY }
   #toldMs = Number.NEGATIVE_INFINITY
   /** Parts of a message whose end has not arrived. */
-  #parts: Uint8Array[] = []
-  #partsBytes = 0
+  #parts: Writer | undefined
   #takenBytes = 0
   #pings = 0
   #pongs = 0
@@ -115,23 +116,23 @@ export class Lane {
    */
   send(encode: (out: Writer) => void): boolean {
     if (this.#ended || this.queuedBytes >= laneQueueBytesMax) return false
-    const start = this.#batch.length
-    writeFrame(this.#batch, FrameKind.message, encode)
-    if (this.#batch.length - start > wholeFrameBytesMax) this.#cut(start)
+    const frame = borrowWriter()
+    writeFrame(frame, FrameKind.message, encode)
+    if (frame.length > wholeFrameBytesMax) this.#queueInParts(frame.view().subarray(frameHeaderBytes))
+    else this.#batch.raw(frame.view())
+    giveBack(frame)
     if (this.#batch.length >= earlyFlushBytes) this.#sealOrFlush()
     else this.#flushSoon()
     return true
   }
 
-  /** Makes parts of the message that begins at `start` of the batch. */
-  #cut(start: number): void {
-    const body = this.#batch.view().slice(start + frameHeaderBytes)
-    this.#batch.truncate(start)
+  #queueInParts(body: Uint8Array): void {
+    const partBytes = Math.min(Math.max(this.#window.bytes, windowBytesMin) >> 2, partBytesMax)
     for (let from = 0; from < body.length; from += partBytes) {
       const part = body.subarray(from, from + partBytes)
       const out = new Writer(part.length + frameHeaderBytes)
       writeFrame(out, from + part.length < body.length ? FrameKind.part : FrameKind.lastPart, frame => frame.raw(part))
-      this.#large.push(out.finish())
+      this.#large.push(out.view())
       this.#sealedBytes += out.length
     }
   }
@@ -279,7 +280,7 @@ export class Lane {
     const body = frame.subarray(1)
     if (kind === FrameKind.message || kind >= FrameKind.part) this.#takenBytes += frame.length + frameHeaderBytes - 1
     if (kind === FrameKind.part) this.#collect(body)
-    else if (kind === FrameKind.lastPart) this.#options.frame(FrameKind.message, this.#complete(body))
+    else if (kind === FrameKind.lastPart) this.#complete(body)
     else if (kind === FrameKind.credit) this.#credited(readCredit(body))
     else if (kind === FrameKind.ping) this.#pinged(body)
     else if (kind === FrameKind.pong) new Reader(body).finish()
@@ -292,25 +293,21 @@ export class Lane {
     this.#flushSoon()
   }
 
-  #collect(part: Uint8Array): void {
-    if (this.#partsBytes + part.length > this.#decoder.bodyBytesMax)
+  #collect(part: Uint8Array): Writer {
+    const parts = (this.#parts ??= borrowWriter())
+    if (parts.length + part.length > this.#decoder.bodyBytesMax)
       throw new StoreError('ERR_WIRE_FRAME_TOO_LARGE', `A message in parts has more than ${this.#decoder.bodyBytesMax} bytes.`)
-    this.#parts.push(part.slice())
-    this.#partsBytes += part.length
+    parts.raw(part)
     this.#moved('in')
+    return parts
   }
 
-  #complete(last: Uint8Array): Uint8Array {
-    this.#collect(last)
-    const message = new Uint8Array(this.#partsBytes)
-    let offset = 0
-    for (const part of this.#parts.splice(0)) {
-      message.set(part, offset)
-      offset += part.length
-    }
-    this.#partsBytes = 0
+  #complete(last: Uint8Array): void {
+    const message = this.#collect(last)
+    this.#parts = undefined
     this.#busySinceMs.in = Number.POSITIVE_INFINITY
-    return message
+    this.#options.frame(FrameKind.message, message.view())
+    giveBack(message)
   }
 
   #moved(direction: 'in' | 'out'): void {
@@ -344,21 +341,14 @@ export class Lane {
 
 function nothing(): void {}
 
-/** Writes one frame; its length is known, and patched in, afterwards. Leaves `out` as it was when that fails. */
+/** Writes one frame; its length is known, and patched in, afterwards. */
 function writeFrame(out: Writer, kind: number, encode: (out: Writer) => void): void {
   const start = out.uint32(0)
   out.varint(kind)
-  try {
-    encode(out)
-  } catch (error) {
-    out.truncate(start)
-    throw error
-  }
+  encode(out)
   const bodyBytes = out.length - start - frameHeaderBytes
-  if (bodyBytes > frameBytesMax) {
-    out.truncate(start)
+  if (bodyBytes > frameBytesMax)
     throw new StoreError('ERR_WIRE_FRAME_TOO_LARGE', `A message of ${bodyBytes} bytes exceeds the ${frameBytesMax} bytes of a frame.`)
-  }
   out.patchUint32(start, bodyBytes + 1)
 }
 

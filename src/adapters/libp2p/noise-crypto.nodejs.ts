@@ -18,7 +18,9 @@ import {
 } from 'node:crypto'
 import { ChaCha20Poly1305, newInstance } from '@chainsafe/as-chacha20poly1305'
 import { pureJsCrypto, type ICryptoInterface } from '@libp2p/noise'
+import { Uint8ArrayList } from 'uint8arraylist'
 import { StoreError } from '../../core/errors.ts'
+import { gathered } from './gathered.ts'
 
 type Bytes = Parameters<ICryptoInterface['chaCha20Poly1305Encrypt']>[0]
 
@@ -45,15 +47,15 @@ export const nodejsNoiseCrypto: ICryptoInterface = {
   hashSHA256: data => createHash('sha256').update(whole(data)).digest(),
   chaCha20Poly1305Encrypt: (plaintext, nonce, additional, key) => {
     if (plaintext.byteLength < nativeBytesMin)
-      return portableCipher.seal(key, nonce, whole(plaintext), additional, Buffer.allocUnsafe(plaintext.byteLength + tagBytes))
+      return portableCipher.seal(key, nonce, gathered(plaintext), additional, Buffer.allocUnsafe(plaintext.byteLength + tagBytes))
     const cipher = createCipheriv(algorithm, keyObject(key), nonce, { authTagLength: tagBytes })
     cipher.setAAD(additional, { plaintextLength: plaintext.byteLength })
-    const encrypted = cipher.update(whole(plaintext))
+    const encrypted = cipher.update(gathered(plaintext))
     cipher.final()
-    return Buffer.concat([encrypted, cipher.getAuthTag()])
+    return new Uint8ArrayList(encrypted, cipher.getAuthTag())
   },
   chaCha20Poly1305Decrypt: (ciphertext, nonce, additional, key) => {
-    const sealed = whole(ciphertext)
+    const sealed = gathered(ciphertext)
     const textBytes = sealed.length - tagBytes
     if (textBytes < nativeBytesMin) {
       const opened = portableCipher.open(key, nonce, sealed, additional, Buffer.allocUnsafe(textBytes))

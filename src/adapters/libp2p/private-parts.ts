@@ -134,6 +134,18 @@ export const optionalParts = {
     members: ['lengthDecoder'],
     purpose: 'to save an exception for each message'
   },
+  decrypter: {
+    package: '@libp2p/noise',
+    file: 'dist/src/utils.js',
+    members: ['decrypt'],
+    purpose: 'to save a copy of each large message'
+  },
+  tcpConnection: {
+    package: '@libp2p/tcp',
+    file: 'dist/src/socket-to-conn.js',
+    members: ['socket'],
+    purpose: 'to save a copy of each large message'
+  },
   webRtcStream: {
     package: '@libp2p/webrtc',
     file: 'dist/src/stream.js',

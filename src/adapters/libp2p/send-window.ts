@@ -27,6 +27,11 @@ export class SendWindow {
     this.#bytes = Math.min(windowBytesMin, bytesMax)
   }
 
+  /** The size of the window. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
   get underWayBytes(): number {
     return this.#writtenBytes - this.#takenBytes
   }

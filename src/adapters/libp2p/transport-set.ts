@@ -43,7 +43,7 @@ export interface TransportSet {
   readonly platform: 'nodejs' | 'browser'
   /** Loads the transports that work here; one that is missing is logged and left out. */
   load(needs: TransportNeeds): Promise<readonly TransportFactory[]>
-  /** Ciphers for the connections that are not encrypted by the platform. @default libp2p's own */
+  /** Ciphers for the connections that are not encrypted by the platform. They must not decrypt in place. @default libp2p's own */
   readonly noiseCrypto?: ICryptoInterface
   /** Why this platform cannot or must not dial an address. `isLocal`: the cluster was joined within this network. */
   barrier(address: ParsedAddress, isLocal: boolean): Obstacle | undefined

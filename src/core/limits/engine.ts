@@ -220,6 +220,12 @@ export const requestCreditBytes: number = 1024 * 1024
 export const bulkCreditBytes: number = 4 * 1024 * 1024
 /** Bytes that may wait to be sent to one peer in one lane; past it `send` returns false and the message is lost. */
 export const laneQueueBytesMax: number = 8 * 1024 * 1024
+
+/** Idle buffers that a process keeps for encoding and for messages that arrive in parts; further ones are left to the garbage collector. */
+export const scratchBuffersMax = 4
+
+/** Largest such buffer; a larger one is not kept. */
+export const scratchBytesMax: number = 4 * 1024 * 1024
 /** Longest hello in bytes; a longer one is malformed. (*wire*) */
 export const helloBytesMax: number = 128 * 1024
 /** Inbound connections that are not admitted yet, in total; past it the oldest of the address that has the most is ended. */

@@ -1,8 +1,8 @@
 /** Makes the rows of kept copies. A page only reads them before the engine has loaded (`kept-rows.ts`). */
 import { concatBytes } from '../../core/bytes.ts'
-import { Writer } from '../../core/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
+import { borrowWriter, finishBorrowed } from '../../core/scratch.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import { writeRecord } from '../../core/versions/record-writing.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
@@ -11,11 +11,11 @@ import { marksOf } from './kept-rows.ts'
 
 /** `undefined` if the record exceeds the storage limits. */
 export function encodeKept(usedMs: number, record: WholeRecord): Uint8Array | undefined {
-  const out = new Writer()
+  const out = borrowWriter()
   try {
     out.uint(1, Math.max(Math.floor(usedMs), 0))
     out.message(2, body => writeRecord(body, record))
-    return out.finish()
+    return finishBorrowed(out)
   } catch (error) {
     if (!isStoreError(error)) throw error
     return undefined

@@ -1,6 +1,8 @@
 import { spawn } from 'node:child_process'
 import { pureJsCrypto } from '@libp2p/noise'
+import { Uint8ArrayList } from 'uint8arraylist'
 import { describe, expect, test } from 'vitest'
+import { gathered } from '../../../src/adapters/libp2p/gathered.ts'
 import { nodejsNoiseCrypto } from '../../../src/adapters/libp2p/noise-crypto.nodejs.ts'
 import { fromHex, toHex } from '../../../src/core/bytes.ts'
 import { testRandom } from '../../setup/network-peers.ts'
@@ -22,6 +24,19 @@ describe('the native primitives of Noise', () => {
     const portable = pureJsCrypto.chaCha20Poly1305Encrypt(text, nonce, additional, key)
     expect(toHex(bytes(native))).toBe(toHex(bytes(portable)))
     expect(toHex(bytes(nodejsNoiseCrypto.chaCha20Poly1305Decrypt(portable, nonce, additional, key)))).toBe(toHex(text))
+  })
+
+  test.each([100, 60_000])('take %i bytes in pieces, and return results that later calls leave alone', length => {
+    const key = testRandom.bytes(32)
+    const texts = [testRandom.bytes(length), testRandom.bytes(length)]
+    const inPieces = (whole: Uint8Array): Uint8ArrayList => new Uint8ArrayList(whole.subarray(0, 12), whole.subarray(12))
+    const sealed = texts.map(text => nodejsNoiseCrypto.chaCha20Poly1305Encrypt(inPieces(text), nonce, additional, key))
+    const opened = sealed.map(each => {
+      // Noise offers the ciphertext's own memory for the result, and that memory is used again.
+      const message = gathered(inPieces(bytes(each)))
+      return nodejsNoiseCrypto.chaCha20Poly1305Decrypt(message, nonce, additional, key, message.subarray(0, length))
+    })
+    expect(opened.map(each => toHex(bytes(each)))).toEqual(texts.map(toHex))
   })
 
   test('refuse any altered message, and a wrong nonce, key or context', () => {

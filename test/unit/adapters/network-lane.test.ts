@@ -1,7 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { Lane, type LaneStream, type StreamData } from '../../../src/adapters/libp2p/lane.ts'
+import { Lane, type LaneOptions, type LaneStream, type StreamData } from '../../../src/adapters/libp2p/lane.ts'
+import { toHex } from '../../../src/core/bytes.ts'
+import type { Writer } from '../../../src/core/codec.ts'
 import type { StoreError } from '../../../src/core/errors.ts'
-import { laneQueueBytesMax } from '../../../src/core/limits.ts'
+import { laneQueueBytesMax, scratchBuffersMax } from '../../../src/core/limits.ts'
 import { settled } from '../../setup/virtual-clock.ts'
 
 type Listener = (event: { readonly data: StreamData }) => void
@@ -57,14 +59,14 @@ interface End {
 
 const creditBytes = 10_000
 
-function lanes(): { a: End; b: End } {
-  const [a, b] = [end(), end()]
+function lanes(options: Partial<LaneOptions> = {}): { a: End; b: End } {
+  const [a, b] = [end(options), end(options)]
   a.stream.other = b.stream
   b.stream.other = a.stream
   return { a, b }
 }
 
-function end(): End {
+function end(options: Partial<LaneOptions>): End {
   const stream = new TestStream()
   const got: number[] = []
   const ends: (StoreError | undefined)[] = []
@@ -76,7 +78,8 @@ function end(): End {
     partMoved: () => undefined,
     afterTurn: run => void setImmediate(run),
     frame: (_kind, body) => void got.push(body.length),
-    closed: error => void ends.push(error)
+    closed: error => void ends.push(error),
+    ...options
   })
   return { lane, stream, got, ends, heard }
 }
@@ -111,6 +114,40 @@ describe('a lane', () => {
     await turns(40)
     expect(b.got).toEqual([10, 100_000])
     expect(a.lane.queuedBytes).toBe(0)
+  })
+
+  test('keeps apart the large messages of more lanes than there are scratch buffers, also when one is passed on', async () => {
+    const arrived: string[] = []
+    const onward = lanes({ frame: (_kind, body) => void arrived.push(toHex(body)) })
+    const frame = (_kind: number, body: Uint8Array): void => void onward.a.lane.send(out => out.raw(body))
+    const messages = Array.from({ length: 2 * scratchBuffersMax }, (_, number) =>
+      Uint8Array.from({ length: 40_000 + 5000 * number }, (_byte, at) => (at % 251) + number)
+    )
+    for (const message of messages) lanes({ frame }).a.lane.send(out => out.raw(message))
+    while (arrived.length < messages.length) await settled()
+    expect(arrived.toSorted()).toEqual(messages.map(toHex).toSorted())
+  })
+
+  test('cuts small parts until its window has grown', async () => {
+    const { a, b } = lanes({ creditBytes: 1024 * 1024 })
+    for (let count = 1; count <= 5; count++) {
+      a.lane.send(out => out.raw(new Uint8Array(500_000)))
+      while (b.got.length < count) await settled()
+    }
+    expect([a.stream.writes[0], Math.max(...a.stream.writes)]).toEqual([16 * 1024 + 5, 63 * 1024 + 5])
+  })
+
+  test('forgets a message whose encoding fails', async () => {
+    const { a, b } = lanes()
+    const failing = (out: Writer): void => {
+      out.raw(new Uint8Array(7))
+      throw new Error('cannot be encoded')
+    }
+    a.lane.send(out => out.raw(new Uint8Array(1)))
+    expect(() => a.lane.send(failing)).toThrow('cannot be encoded')
+    a.lane.send(out => out.raw(new Uint8Array(2)))
+    await turns(3)
+    expect(b.got).toEqual([1, 2])
   })
 
   test('stops when its credit runs out, and resumes when the other end reads', async () => {

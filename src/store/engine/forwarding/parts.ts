@@ -1,6 +1,7 @@
 /** What the three roles of forwarding have in common. */
-import { Writer } from '../../../core/codec.ts'
+import type { Writer } from '../../../core/codec.ts'
 import type { PeerId } from '../../../core/identifiers.ts'
+import { borrowWriter, finishBorrowed } from '../../../core/scratch.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Admission, Lane, NetworkHandlers } from '../../../ports/network.ts'
 import type { Random } from '../../../ports/random.ts'
@@ -36,7 +37,7 @@ export function post({ network, direct }: ForwardingParts, to: PeerId, lane: Lan
 }
 
 export function encoded(encode: (out: Writer) => void): Uint8Array {
-  const out = new Writer()
+  const out = borrowWriter()
   encode(out)
-  return out.view()
+  return finishBorrowed(out)
 }
