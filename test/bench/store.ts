@@ -2,10 +2,11 @@
  * Puts and gets per second of three peers, compared with what limits them.
  *
  *     node test/bench/store.ts [--seconds 1] [--warm-up 8] [--rounds 3] [--values 100] [--in-flight 1,16,128]
- *                              [--only put,get,engine,network] [--profile folder]
+ *                              [--only client-put,put,get,engine,network,etcd-put,etcd-get] [--profile folder]
  *
  * Three peers, each a process of its own with a folder of its own; N = 3, R = W = 2; one of them writes and reads with 1, 16 and 128
- * requests in flight. A put is answered when two disks have it; all three get it. In the same run, at the same concurrency:
+ * requests in flight. A put is answered when two disks have it; all three get it. The rows `client` are those of a fourth process that
+ * owns nothing, like the caller of etcd. In the same run, at the same concurrency:
  *
  *     engine     synced writes of the embedded storage engine (classic-level), one process, all rows in flight in one batch: the disk's limit
  *     network    requests and replies over our network between two processes, 100 bytes each: the wire's limit
@@ -32,7 +33,7 @@ const { values: options } = parseArgs({
     rounds: { type: 'string', default: '3' },
     values: { type: 'string', default: '100' },
     'in-flight': { type: 'string', default: '1,16,128' },
-    only: { type: 'string', default: 'put,get,engine,network,etcd-put,etcd-get' },
+    only: { type: 'string', default: 'client-put,put,get,engine,network,etcd-put,etcd-get' },
     profile: { type: 'string' }
   }
 })
@@ -54,10 +55,12 @@ try {
 
 async function compare(durationMs: number, rounds: number, valueBytes: number): Promise<void> {
   const peers = await startPeers(folder, options.profile)
+  const writer = await peers.startClient()
   const server = await startRpcServer()
   const client = await openClient('dynamesh tcp', server.address)
   const engine = await engineLimit(join(folder, 'engine'), valueBytes)
   const contenders: Contender[] = [
+    { name: 'client-put', run: (concurrency, ms) => writer.measure({ operation: 'put', concurrency, durationMs: ms, valueBytes }) },
     { name: 'put', run: (concurrency, ms) => peers.measure({ operation: 'put', concurrency, durationMs: ms, valueBytes }) },
     { name: 'get', run: (concurrency, ms) => peers.measure({ operation: 'get', concurrency, durationMs: ms, valueBytes }) },
     { name: 'engine', run: engine.run },
@@ -79,6 +82,7 @@ async function compare(durationMs: number, rounds: number, valueBytes: number): 
   await engine.close()
   await client.close()
   await server.stop()
+  await writer.stop()
   await peers.stop()
 }
 
@@ -110,6 +114,10 @@ function print(samples: ReadonlyMap<string, Sample>, valueBytes: number): void {
       : `${(((sample(of, concurrency)?.rate ?? 0) / (sample(to, concurrency)?.rate ?? 1)) * 100).toFixed(1)} %`
   console.log(`Three peers in three processes, N = 3, R = W = 2, durable, values of ${valueBytes} bytes\n`)
   row('in flight', String)
+  row('client: puts/s', rate('client-put'))
+  row('  p50 ms', time('client-put', 'p50Ms'))
+  row('  p99 ms', time('client-put', 'p99Ms'))
+  row('  processor us, all four', time('client-put', 'cpuUs'))
   row('puts/s', rate('put'))
   row('  p50 ms', time('put', 'p50Ms'))
   row('  p99 ms', time('put', 'p99Ms'))
@@ -125,6 +133,7 @@ function print(samples: ReadonlyMap<string, Sample>, valueBytes: number): void {
   row('gets / network', ratio('get', 'network'))
   for (const call of ['put', 'get'].filter(each => samples.has(`etcd-${each} ${inFlight[0]}`))) {
     row(`etcd: ${call}s/s`, rate(`etcd-${call}`))
+    if (call === 'put') row('client: puts / etcd', ratio('client-put', 'etcd-put'))
     row(`${call}s / etcd`, ratio(call, `etcd-${call}`))
   }
 }

@@ -1,6 +1,6 @@
 /**
  * One peer of the store benchmark: `peer-process.ts <folder> [address to join by]`. Reports its address, then runs measurements on request
- * until the parent process disconnects.
+ * until the parent process disconnects. With `memory` in place of a folder it is a client, which owns nothing.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { createPeer, isStoreError, type Peer } from '../../../src/entry/nodejs.ts'
@@ -8,7 +8,13 @@ import type { Flood, Flooded, Measurement, Question } from './processes.ts'
 import { sample, type Sample } from './sample.ts'
 
 const [storage = '', address = ''] = process.argv.slice(2)
-const peer = await createPeer({ cluster: 'bench', storage, listen: ['/ip4/127.0.0.1/tcp/0'], join: address === '' ? [] : [address] })
+const peer = await createPeer({
+  cluster: 'bench',
+  storage,
+  listen: ['/ip4/127.0.0.1/tcp/0'],
+  join: address === '' ? [] : [address],
+  ...(storage === 'memory' && { weight: 0 })
+})
 process.on('message', message => void serve(peer, message as Question))
 process.once('disconnect', () => void peer.stop().then(() => process.exit(0)))
 process.send?.(peer.status().addresses[0])
@@ -44,8 +50,11 @@ function usedUs(): number {
 /** Resolves once all three peers are up and can be reached. */
 async function ready(of: Peer): Promise<string> {
   const isReady = (): boolean =>
-    of.members().filter(({ status, reachability }) => status === 'up' && reachability !== 'suspect' && reachability !== 'unknown')
-      .length === 3
+    of
+      .members()
+      .filter(
+        ({ status, reachability, weight }) => weight > 0 && status === 'up' && reachability !== 'suspect' && reachability !== 'unknown'
+      ).length === 3
   await new Promise<void>(resolve => {
     const check = (): void => (isReady() ? resolve() : undefined)
     of.addEventListener('member:up', check)

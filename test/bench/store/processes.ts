@@ -32,6 +32,8 @@ export interface Peers {
   /** Where another peer can join. */
   readonly address: string
   measure(measurement: Measurement): Promise<Sample>
+  /** Starts a fourth process that owns nothing, and measures from there. */
+  startClient(): Promise<Pick<Peers, 'measure' | 'stop'>>
   /** Runs the measurement on all peers at once. Returns their total puts or gets per second. */
   measureAll(measurement: Measurement): Promise<number>
   /** Floods all peers at once; with the processor time of all of them. */
@@ -45,8 +47,10 @@ export async function startPeers(folder: string, profile: string | undefined): P
   const execArgv = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`]
   const children: ChildProcess[] = []
   let address = ''
+  const start = (storage: string): ChildProcess =>
+    fork(script, [storage, address], { stdio: ['ignore', 'inherit', 'inherit', 'ipc'], execArgv })
   for (const name of ['a', 'b', 'c']) {
-    const child = fork(script, [join(folder, name), address], { stdio: ['ignore', 'inherit', 'inherit', 'ipc'], execArgv })
+    const child = start(join(folder, name))
     children.push(child)
     address = String(await answer(child))
   }
@@ -54,11 +58,12 @@ export async function startPeers(folder: string, profile: string | undefined): P
   await ask(measuring, 'ready')
   return {
     address,
-    measure: async measurement => {
-      const beforeUs = await cpuUs(children)
-      const measured = (await ask(measuring, measurement)) as Sample
-      const operations = (measured.rate * measurement.durationMs) / 1000
-      return { ...measured, cpuUs: ((await cpuUs(children)) - beforeUs) / operations }
+    measure: measurement => measureAt(measuring, children, measurement),
+    startClient: async () => {
+      const client = start('memory')
+      await answer(client)
+      await ask(client, 'ready')
+      return { measure: measurement => measureAt(client, [...children, client], measurement), stop: () => end(client) }
     },
     measureAll: async measurement => {
       const samples = (await Promise.all(children.map(child => ask(child, measurement)))) as readonly Sample[]
@@ -75,6 +80,13 @@ export async function startPeers(folder: string, profile: string | undefined): P
       await Promise.all(children.map(end))
     }
   }
+}
+
+async function measureAt(caller: ChildProcess, all: readonly ChildProcess[], measurement: Measurement): Promise<Sample> {
+  const beforeUs = await cpuUs(all)
+  const measured = (await ask(caller, measurement)) as Sample
+  const operations = (measured.rate * measurement.durationMs) / 1000
+  return { ...measured, cpuUs: ((await cpuUs(all)) - beforeUs) / operations }
 }
 
 /** What a process of the benchmark can be asked. */
