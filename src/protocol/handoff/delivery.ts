@@ -103,7 +103,7 @@ export class Delivery extends Machine<DeliveryParts> {
     }
     const rows = wanted.length === 0 ? [] : ((yield* this.io.read(wanted.map(({ key }) => rowKey(key)))) ?? [])
     const meanBytes = rows.reduce((sum, row) => sum + (row?.length ?? 0), 1) / Math.max(rows.length, 1)
-    this.#rowsMax = Math.min(Math.ceil(handoffBytesMax / meanBytes), this.#rowsMax * 4, transferPageRows)
+    this.#rowsMax = Math.min(Math.max(Math.floor(handoffBytesMax / meanBytes), 1), this.#rowsMax * 4, transferPageRows)
     for (const [index, each] of wanted.entries()) {
       const record = this.#smallRecord(rows[index])
       const bytes = record === undefined ? 0 : each.key.length + valueBytes(record)

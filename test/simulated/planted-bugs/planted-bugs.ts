@@ -645,7 +645,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a hint is deleted though its target could not store it',
     file: 'protocol/handoff/hinted-handoff.ts',
     find: 'new Set(reply.stored)',
-    replace: 'new Set(entries.keys())'
+    replace: 'new Set(entries.keys())',
+    foundBy: 'simulated/scenarios/hints.test.ts'
   },
   {
     name: 'hint-gone-though-copy-changed',
