@@ -186,11 +186,9 @@ describe('an update that is retried through another peer, which is cut off from 
   test('counts once if its id comes from the error of the first attempt, and both sides go on', async () => {
     const cluster = await clusterOf(3)
     await cluster.ask(ada, peer => posts(peer).put('p', { likes: 10, title: 'old' }, { w: 3 }))
-    cluster.withholds = ({ message }, from) => from === ada && message.type === 'replicate'
-    const { outcome, details } = (await cluster.ask(ada, peer => like(peer, { w: 3 })).catch((error: unknown) => error)) as StoreError
+    cluster.partition([ada], [ben, cyd])
+    const { outcome, details } = (await cluster.ask(ada, peer => like(peer, { r: 1, w: 2 })).catch((error: unknown) => error)) as StoreError
     expect(outcome).toBe('indeterminate')
-    await cutOff(cluster, ada)
-    cluster.withholds = () => false
     await cluster.ask(ben, peer => like(peer, { requestId: details['requestId'] }))
     for (const name of [ada, ben, ada, ben]) await cluster.ask(name, peer => like(peer, alone))
     cluster.heal()

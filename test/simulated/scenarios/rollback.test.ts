@@ -29,6 +29,25 @@ describe('a storage that was rolled back', () => {
     for (const peer of names) expect(cluster.copyValues(peer, 'k')).toEqual(['first', 'forgotten', 'written after'])
   })
 
+  // This is a known way to lose a write, and `docs/design/guarantees.md` lists it.
+  test('reuses a dot if it was copied after a clean stop, is put back at once, and writes before it meets a member', async () => {
+    const { cluster, names } = await trio()
+    const [ada = cluster.add(), ...others] = names
+    const key = cluster.keyWhere(([first]) => first === ada)
+    await cluster.put(ada, key, 'first', { quorum: 3 })
+    await cluster.stop(ada)
+    const copy = cluster.peer(ada).storage.snapshot()
+    cluster.start(ada)
+    await cluster.settle()
+    const forgotten = await cluster.put(ada, key, 'forgotten', { quorum: 3 })
+    await cluster.stop(ada)
+    cluster.peer(ada).storage.restore(copy)
+    cluster.partition([ada], others)
+    cluster.start(ada)
+    const written = await cluster.put(ada, key, 'written after', { quorum: 1 })
+    expect([written.status, written.dot]).toEqual(['ok', forgotten.dot])
+  })
+
   test('keeps its numbering over a clean restart', async () => {
     const { cluster, names } = await trio()
     const [ada = cluster.add()] = names

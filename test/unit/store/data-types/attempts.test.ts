@@ -35,6 +35,16 @@ test('an attempt counts again when a removal takes the other one away', () => {
     expect(shown(carts, siblingsOf(merged, world.open('cyd').put(carts, siblingsOf(attempt), {})))).toEqual({ eggs: 6 })
 })
 
+test('an edit of a thousand counters is undone in each, and its note takes the room of no other', () => {
+  const polls = dataTypeFormat({ of: map(counter()) })
+  const world = new World(prng(1))
+  const votes = Object.fromEntries(seeds(1000).map(answer => [`${answer}`, answer]))
+  const first = world.open('first').put(polls, [], {}, { request: requestOf('first') })
+  const attempts = ['ada', 'ben'].map(name => world.open(name).update(polls, siblingsOf(first), () => votes, { request }))
+  expect(shown(polls, siblingsOf(...attempts))).toEqual(votes)
+  expect(polls.contains(siblingsOf(attempts[0]), requestOf('first'))).toBe(true)
+})
+
 test('edits that succeed leave one note, and push out none of an edit that is in doubt', () => {
   const { ada, ben, zero } = start()
   const inDoubt = add(ada, 1, [zero], { isInDoubt: true })
