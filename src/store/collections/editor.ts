@@ -16,7 +16,7 @@ import { checkRequestOptions, type CheckedRequestOptions, type requestOptions } 
 import { Edit, type Edits, type Shown } from '../mirror/edits.ts'
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
 import { textOf } from '../runtime/text.ts'
-import { pause } from '../runtime/wait.ts'
+import { within } from '../runtime/wait.ts'
 import { preparing } from '../service/failing-early.ts'
 import type { Link } from '../service/link.ts'
 import { Actors, type Writer } from './data-types/actors.ts'
@@ -117,7 +117,8 @@ export class Editor {
       // After a concurrent write the result is among the siblings of the next round, so those are only merged.
       if (rounds++ > 0) return { ...plan, value: format.merge(siblings) }
       // The edit before this one may have failed just now, and the news may still be on its way.
-      if (edit.previous?.isAmong(siblings) === false) await pause(this.#link.clock, 0)
+      if (edit.failure === undefined && edit.previous?.isAmong(siblings) === false)
+        await within(this.#link.clock, 0, done => (edit.onFailure = done))
       if (edit.failure !== undefined) throw edit.failure
       const value = this.#withUnseen(format, made ?? make(siblings), siblings)
       edit.isWrittenAs(plan.requestId)

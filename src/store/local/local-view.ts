@@ -65,8 +65,8 @@ export class LocalView {
   readonly overlay: Overlay
   /** The watches that a key concerns. They outlive this run, and so they set it themselves. */
   holdersOf: (key: Uint8Array) => readonly Holder[] = () => nobody
-  /** These are called whenever more of a watched list may have become current. */
-  readonly onCurrent = new Set<() => void>()
+  /** These are called whenever more of a watched list may have become current, and with its key when the watch of a key has. */
+  readonly onCurrent = new Set<(key?: Uint8Array) => void>()
   readonly #parts: Pick<Run, 'protocol' | 'storage'>
   /** The keys that are being read from the disk. A read that an answer of owners has overtaken is made again. */
   readonly #finding = new Map<string, { readers: number; answers: number }>()

@@ -42,6 +42,8 @@ export class Edit {
   previous: Edit | undefined
   /** Why it must not be written any more. */
   failure: StoreError | undefined
+  /** Is called when it gets a `failure`. It has left the screen then, so its caller must not be kept waiting. */
+  onFailure: (() => void) | undefined
   /** The mirrors that have it. */
   readonly mirrors = new WeakSet<Mirror>()
   #request: string | undefined
@@ -144,6 +146,7 @@ export class Edits {
       if (!failed.has(each.previous)) return false
       failed.add(each)
       each.failure = followsFailure(error)
+      each.onFailure?.()
       return true
     })
   }

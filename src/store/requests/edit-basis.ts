@@ -8,7 +8,7 @@
  * The writes of a key take turns, so one that waits keeps those behind it off the disk too. If one of those is on the screen already, it
  * *hurries* the edits before it, and they take the view.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { Counts } from '../../core/counts.ts'
 import { emptyRecord } from '../../core/versions/record.ts'
 import { aborted } from '../engine/calls.ts'
@@ -133,8 +133,8 @@ export class EditBasis {
   }
 
   /** A feed leaves out which requests a value has superseded, and only those tell whether a retry has counted already. */
-  #isFresh(key: Uint8Array, { named }: CheckedRequestOptions): boolean {
-    return !named.includes('requestId') && (this.#view.isCurrent(key) || this.#outbox.isBeingEdited(key))
+  #isFresh(key: Uint8Array, { named }: CheckedRequestOptions, hasCaughtUp = false): boolean {
+    return !named.includes('requestId') && (hasCaughtUp || this.#view.isCurrent(key) || this.#outbox.isBeingEdited(key))
   }
 
   async #wasWritten(key: Uint8Array): Promise<boolean> {
@@ -146,7 +146,9 @@ export class EditBasis {
     const { connectivity } = this.#run
     const needless = Promise.withResolvers<undefined>()
     const unsubscribe = connectivity.onChange(() => (connectivity.isOffline ? needless.resolve(undefined) : undefined))
-    const endIfCurrent = (): void => (this.#isFresh(key, request) ? needless.resolve(undefined) : undefined)
+    const endIfCurrent = (caughtUp?: Uint8Array): void => {
+      if (this.#isFresh(key, request, caughtUp !== undefined && equalBytes(caughtUp, key))) needless.resolve(undefined)
+    }
     this.#view.onCurrent.add(endIfCurrent)
     try {
       return await Promise.race([this.#reads.read(key, request), needless.promise])

@@ -247,8 +247,11 @@ export class KeyWatch implements Holder {
   }
 
   #setFrom(from: Source): void {
+    const { peer, key } = this.#parts
+    const hasCaughtUp = from === 'owners' && this.#from === 'kept'
     this.#from = from
     this.#tell()
+    if (hasCaughtUp) for (const tell of peer.view.onCurrent) tell(key)
   }
 
   #endWait(): void {

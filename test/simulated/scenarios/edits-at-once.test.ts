@@ -1,6 +1,6 @@
 /** What an edit is made to, and what a live value shows of it, on a device that is 300 ms of round trip away from its server. */
 import { expect, test, vi } from 'vitest'
-import { json, text, type Peer, type UpdateOptions } from '../../../src/entry/public.ts'
+import { json, text, type Peer, type StoreError, type UpdateOptions } from '../../../src/entry/public.ts'
 import { ada, addTab, aRequest, clusterOf, cutOff } from '../../setup/cast.ts'
 import { guardedCluster } from './authority.ts'
 
@@ -155,6 +155,24 @@ test('an offline edit that is refused later leaves the screen, and is back when 
   await cluster.ask(client, async () => refused.snapshot()[0]?.retry())
   await cluster.run(5000)
   expect(shown).toEqual(['one', 'one two', 'one', 'one two'])
+})
+
+test('an edit that was made to a failed one is rejected as it leaves the screen, also while timers are throttled', async () => {
+  const cluster = await guardedCluster(1)
+  const device = await cluster.client({ grants: [{ prefix: 'notes', read: true }] })
+  const peer = await cluster.ask(device, async each => each)
+  const list = notes(peer).live()
+  list.subscribe(() => undefined)
+  await cluster.run(1000)
+  cluster.peer(device).timerGrainMs = 60_000
+  const failures: string[] = []
+  for (const word of ['one', 'two', 'three'])
+    notes(peer)
+      .update('a', (note = '') => note + word)
+      .catch(({ code }: StoreError) => failures.push(`${word} ${code}`))
+  expect(list.snapshot().entries.map(({ value }) => value)).toEqual(['onetwothree'])
+  await cluster.run(1)
+  expect([list.snapshot().entries, failures]).toEqual([[], ['one ERR_FORBIDDEN', 'two ERR_FORBIDDEN', 'three ERR_FORBIDDEN']])
 })
 
 test('the live value of an entry does not lag behind its list, so an edit is made to what both show', async () => {

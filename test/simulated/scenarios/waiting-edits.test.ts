@@ -102,6 +102,23 @@ test('updates do not hurry each other, and a put does not make the update of an 
   expect(seen).toEqual([10, 11, 3])
 })
 
+test('a put waits no longer for its own read once the screen of its entry is current, so the update behind it is made', async () => {
+  const { cluster, device } = await staleDevice()
+  const peer = await cluster.ask(device, async each => each)
+  cluster.withholds = ({ message }) => message.type === 'fetched'
+  const put = counts(peer).put('n', 100)
+  await cluster.run(100)
+  cluster.withholds = () => false
+  const entry = counts(peer).liveEntry('n')
+  entry.subscribe(() => undefined)
+  await cluster.runUntil(() => entry.snapshot().from === 'owners')
+  const added = add(peer, 'n', 1)
+  await cluster.run(10)
+  expect(entry.snapshot().value).toBe(101)
+  await cluster.ask(device, () => Promise.all([put, added]))
+  expect((await cluster.ask(ada, each => counts(each).get('n'))).values).toEqual([101])
+})
+
 test('a window that is current does not make an entry beyond its limit fit for an edit', async () => {
   const { cluster, device } = await staleDevice()
   await cluster.ask(ada, peer => Promise.all(Array.from({ length: 20 }, (_, index) => counts(peer).put(`a${index}`, 0))))
