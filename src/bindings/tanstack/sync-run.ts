@@ -35,11 +35,17 @@ export class SyncRun {
   #nextSlice: ReturnType<typeof setTimeout> | undefined
   /** A commit calls the app's listeners, which may write and so change a list. */
   #isBusy = false
+  #isStarting = true
   #isStopped = false
 
   constructor(sink: Sink, parts: RunParts) {
     this.#sink = sink
     this.#parts = parts
+    // A query that was drawn lazily starts its collection first, and listens to its status afterwards. It would stay "not ready" for ever.
+    queueMicrotask(() => {
+      this.#isStarting = false
+      this.#handOver()
+    })
   }
 
   follow(groups: Groups): void {
@@ -131,6 +137,7 @@ export class SyncRun {
       isWhole: all.every(({ isWhole }) => isWhole),
       errors: [...(names === undefined ? [] : errorsOf(undefined, names)), ...lists.flatMap(({ errors }) => errors)]
     })
+    if (this.#isStarting) return
     // One group that cannot be read stops no other, so only the list that all rows depend on can fail the collection.
     const failure = failureOf(names ?? this.#lists.get(undefined)?.given)
     const { status } = this.#sink.collection

@@ -72,6 +72,18 @@ describe('reading', () => {
     await eventually(() => expect(shown()).toEqual(['Tea: Lady Ada', 'Soap: Lady Ada']))
   })
 
+  test('a table whose rows are there at once tells that it is ready to a query that listens only after it has started the table', async () => {
+    const { ada } = await begin()
+    const second = createCollection(dynameshOptions(tasksOf(ada)))
+    onTestFinished(() => second.cleanup())
+    const statuses: string[] = []
+    second.subscribeChanges(() => undefined)
+    second.on('status:change', ({ status }) => statuses.push(status))
+    expect(second.size).toBe(2)
+    await second.preload()
+    expect(statuses).toEqual(['ready'])
+  })
+
   test('only the rows that changed are written, also over a reconnect', async () => {
     const { ada, atServer, changed, rows, titles } = await begin()
     const milk = rows.get('milk')
