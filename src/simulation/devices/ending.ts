@@ -18,6 +18,8 @@ interface Unrest {
   readonly checker: Checker
   readonly what: string
   readonly place?: Place
+  /** True for a screen that shows an edit which the servers have lost, while a lost device may still count as an owner that has it. */
+  readonly awaitsEviction?: boolean
 }
 
 const lookEveryMs = 2000
@@ -31,7 +33,8 @@ export async function checkEnding(scene: Scene, values: ValueChecks, users: read
   const untilMs = scene.nowMs + restWithinMs
   let owned: Owned | undefined
   let unrest: readonly Unrest[] = []
-  for (let looksAtRest = 0; looksAtRest < 2 && (scene.nowMs < untilMs || looksAtRest > 0);) {
+  const moreMs = (): number => (unrest.every(({ awaitsEviction }) => awaitsEviction) ? scene.cluster.evictAfterMs : 0)
+  for (let looksAtRest = 0; looksAtRest < 2 && (scene.nowMs < untilMs + moreMs() || looksAtRest > 0);) {
     for (const user of users) tidy(scene, user)
     await scene.cluster.run(looksAtRest === 0 ? lookEveryMs : staysAtRestMs)
     unrest = users.flatMap(user => (user.device.life === 'lost' ? [] : unrestOf(scene, user)))
@@ -96,13 +99,15 @@ async function readOwners({ cluster }: Scene, devices: readonly Device[]): Promi
 function differences(scene: Scene, devices: readonly Device[], owned: Owned | undefined): readonly Unrest[] {
   if (owned === undefined) return [{ checker: 'STUCK', what: 'the owners cannot be read' }]
   const found: Unrest[] = []
+  const hasLostOwner = devices.some(({ life, profile }) => life === 'lost' && profile.role === 'member')
   for (const place of lists.flatMap(list => scene.edits.placesIn(list))) {
     for (const device of devices) {
       const wanted = asText(owned.get(keyOf(place)), device.page?.version)
       for (const screen of device.screensOf(place)) {
         const shown = asText(screen.valueAt(place), device.page?.version)
-        if (screen.isCurrent && shown !== wanted)
-          found.push({ checker: 'OUTDATED', what: `${screen.name} shows ${shown}, and the owners have ${wanted}`, place })
+        if (!screen.isCurrent || shown === wanted) continue
+        const awaitsEviction = hasLostOwner && screen.editsAt(place).some(edit => scene.mayBeDestroyed(edit))
+        found.push({ checker: 'OUTDATED', what: `${screen.name} shows ${shown}, and the owners have ${wanted}`, place, awaitsEviction })
       }
     }
   }

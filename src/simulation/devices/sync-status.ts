@@ -57,7 +57,10 @@ export class SyncStatus {
     this.#state = state
     scene.note(device.name, () => `says "${state}"`)
     if (state !== 'on the server') return
-    const accepted = device.unconfirmed().filter(({ fate }) => fate === 'accepted')
+    // An earlier page may have got an edit acknowledged that its failing disk did not take. This page cannot know of it.
+    const isForgotten = ({ calledAtMs, storedAtMs }: Edit): boolean =>
+      storedAtMs === Infinity && calledAtMs < (device.page?.openedAtMs ?? 0) && scene.hadFailingDisk(device.name)
+    const accepted = device.unconfirmed().filter(edit => edit.fate === 'accepted' && !isForgotten(edit))
     this.#checks.confirmed(accepted, 'its device says "on the server"')
     if (device.life === 'to be lost') scene.cluster.time.after(0, () => this.#lose())
   }

@@ -218,6 +218,16 @@ export class Outbox implements Overlay, Dispatch {
     if (this.#drafts.delete(draft)) await this.#rows.save(draft)
   }
 
+  /** Makes an ordinary entry of a draft that no write has taken the place of, and none will. */
+  enterDraft(draft: Entry): void {
+    if (this.#stopped !== undefined || !this.#drafts.delete(draft)) return
+    draft.isDraft = false
+    draft.isAccepted = true
+    this.entries.add(draft)
+    this.#changed(draft)
+    this.#sender.wake(draft.name, false)
+  }
+
   /** Answers the retry of an update, if an entry has a write that `isMeant`. For an acknowledged one the owners know best. */
   repeat(key: Uint8Array, isMeant: (request: RequestId) => boolean, options: CheckedRequestOptions): Promise<PutOutcome> | undefined {
     for (const entry of this.entries.ofKey(key)) {

@@ -18,6 +18,7 @@ import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { LocalView } from '../local/local-view.ts'
 import type { Entry, Write } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
+import { CallerGone } from '../runtime/caller-gone.ts'
 import { atMost } from '../runtime/wait.ts'
 import type { Reading, Reads } from './reads.ts'
 
@@ -81,7 +82,9 @@ export class EditBasis {
 
   /**
    * Stores a draft of a write if `read` is slow. A put or a delete means the same whatever the owners have, so a reload need not lose it.
-   * `drafted` makes it of what the view has. A failure here is left to the real write.
+   * `drafted` makes it of what the view has. A failure to make or store it is left to the real write.
+   *
+   * @throws `ERR_FORBIDDEN`, which the real write would meet only after the wait
    */
   async draft(
     key: Uint8Array,
@@ -92,14 +95,23 @@ export class EditBasis {
     const { clock, tickets } = this.#run
     const isOver = (): boolean => true
     if (!this.#outbox.takes(key, request) || (await atMost(clock, unsavedMs, read.then(isOver, isOver))) === true) return undefined
+    const write = await this.#local(key, request)
+      .then(drafted)
+      .catch(() => undefined)
+    if (write === undefined) return undefined
+    tickets?.mustGrant('write', key)
     try {
-      tickets?.mustGrant('write', key)
-      const write = await drafted(await this.#local(key, request))
-      mustFit(write?.value?.length ?? 0)
-      return write && this.#outbox.draft(write)
+      mustFit(write.value?.length ?? 0)
+      return this.#outbox.draft(write)
     } catch {
       return undefined
     }
+  }
+
+  /** The call of a draft has ended. If that is because its tab has gone, the draft goes on, as it would had that tab run the peer. */
+  async endDraft(draft: Entry, { signal }: CheckedRequestOptions): Promise<void> {
+    if (signal?.reason instanceof CallerGone) this.#outbox.enterDraft(draft)
+    else await this.#outbox.dropDraft(draft)
   }
 
   async #unlessHurried(key: Uint8Array, request: CheckedRequestOptions, patience: Patience): Promise<Reading> {

@@ -96,7 +96,7 @@ export class Updates {
       const basis = draft === undefined ? reading : { ...reading, record: draft.onTopOf(reading.record) }
       written = await this.#round(key, basis, { ...change, decide }, request, turn, draft)
     } finally {
-      if (draft !== undefined) await this.#outbox.dropDraft(draft)
+      if (draft !== undefined) await this.#basis.endDraft(draft, request)
     }
     // A tidying write is no edit, and yet it would win over a concurrent delete. A device's write may be under way for long.
     if (isMergedByReaders && this.#outbox.takes(key, request)) return written

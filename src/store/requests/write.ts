@@ -112,7 +112,7 @@ export class Writes {
     try {
       return await this.#deleteAfter(await read, key, seen, isBlind, request, { ...origin, draft })
     } finally {
-      if (draft !== undefined) await this.#outbox.dropDraft(draft)
+      if (draft !== undefined) await this.#basis.endDraft(draft, request)
     }
   }
 

@@ -178,16 +178,22 @@ function writes(tab: Tab): Careful {
     update: ({ back }, key, patience, request) => {
       let first: Promise<PlannedWrite> | undefined
       let requestId: string | undefined
+      let draftId: string | undefined
       const decide = async (round: UpdateRound): Promise<PlannedWrite> => {
         const write = await back(round)
-        requestId ??= write.requestId
+        if (round.isDraft === true) draftId = write.requestId
+        else requestId ??= write.requestId
         return write
       }
       const attempt = (): typeof decide => {
         let rounds = 0
-        return round => (round.isDraft === true ? back(round) : rounds++ === 0 ? (first ??= decide(round)) : decide(round))
+        return round => (round.isDraft !== true && rounds++ === 0 ? (first ??= decide(round)) : decide(round))
       }
-      const updated = tab.calls.run('update', [key, patience, sent(request)], { ...waitOf(request), attempt, requestId: () => requestId })
+      const updated = tab.calls.run('update', [key, patience, sent(request)], {
+        ...waitOf(request),
+        attempt,
+        requestId: () => requestId ?? draftId
+      })
       // A function that has not run cannot be stored, so a reload would lose it.
       return patience === 'always' ? updated.finally(tab.platform.onLeaving?.(() => tab.unawaited(tab.calls.run('hurry', [key])))) : updated
     }

@@ -1,5 +1,5 @@
 /** The leader's end of its channel to one follower. A follower whose session was closed connects again and repeats its calls. */
-import { StoreError } from '../../core/errors.ts'
+import { CallerGone } from '../runtime/caller-gone.ts'
 import { Channel, reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
 import type { Route } from './route.ts'
 import { callTable, frequentEvents, type CallName } from '../service/call-table.ts'
@@ -32,8 +32,8 @@ export class LeaderSession {
   close(): void {
     this.#channel.post({ type: 'close' })
     this.#channel.close()
-    for (const call of this.#calls.values()) call.abort()
-    for (const question of this.#questions.values()) question.reject(gone())
+    for (const call of this.#calls.values()) call.abort(new CallerGone())
+    for (const question of this.#questions.values()) question.reject(new CallerGone())
     this.#closed()
   }
 
@@ -61,7 +61,7 @@ export class LeaderSession {
     const back = async (question: unknown): Promise<unknown> => {
       // A listener may call `members()`, and must see what the event announced.
       if (!isFrequent) await this.#sendMirror()
-      if (signal.aborted) throw gone()
+      if (signal.aborted) throw new CallerGone()
       const answer = { ...Promise.withResolvers(), name }
       this.#channel.post({ type: 'back', id: ++this.#lastId, call, question })
       this.#questions.set(this.#lastId, answer)
@@ -84,8 +84,4 @@ export class LeaderSession {
     })
     return this.#mirroring
   }
-}
-
-function gone(): StoreError {
-  return new StoreError('ERR_ABORTED', 'The calling tab no longer waits.')
 }

@@ -1,10 +1,12 @@
 /** Tabs that share a peer, and what happens to their calls when the leader goes away. `calls.test.ts` tries each call while it stays. */
 import { expect, test, vi } from 'vitest'
-import { createSecret, json, type Peer } from '../../../src/entry/nodejs.ts'
+import { createSecret, json, text, type Peer } from '../../../src/entry/nodejs.ts'
 import { compareVersions, libraryVersion } from '../../../src/store/tabs/channel.ts'
 import { readText } from '../../setup/project.ts'
 import { errorOf, keyTexts, nextEvent, startPeer } from '../../setup/peers.ts'
+import { until } from '../../setup/until.ts'
 import { freezers, leaving, origin, twoTabs } from './origin.ts'
+import { Outbox } from '../../../src/store/outbox/outbox.ts'
 import { Reads } from '../../../src/store/requests/reads.ts'
 import { Calls } from '../../../src/store/engine/calls.ts'
 
@@ -168,3 +170,23 @@ test.each(['leader', 'follower'])(
     expect([(await server.get('note')).texts, leaving.get(tab)?.size]).toEqual([['old and new'], 0])
   }
 )
+
+test.each(['put', 'delete'] as const)('a %s that waits for the owners is not lost when its following tab goes away', async kind => {
+  const server = await startPeer({ cluster: 'tabs', partitions: 64 })
+  const open = origin()
+  const options = { join: server.status().addresses, settleMs: 3_600_000 }
+  const [, follower] = [await open(options), await open(options)]
+  const notes = (peer: Peer) => peer.collection('notes', { of: text() })
+  await notes(follower).put('a', 'old')
+  const drafted = vi.spyOn(Outbox.prototype, 'draft')
+  const never = ({ signal }: { readonly signal: AbortSignal | undefined }): Promise<never> =>
+    new Promise((_, reject) => signal?.addEventListener('abort', () => reject(signal.reason as Error)))
+  const read = vi.spyOn(Reads.prototype, 'read').mockImplementation((_key, request) => never(request))
+  const writing = kind === 'put' ? notes(follower).put('a', 'new') : notes(follower).delete('a')
+  await until(() => drafted.mock.calls.length > 0)
+  const wake = freezers.get(follower)?.()
+  for (const spy of [drafted, read]) spy.mockRestore()
+  await until(async () => (await notes(server).get('a')).value === (kind === 'put' ? 'new' : undefined))
+  wake?.(3_600_000)
+  await expect(writing).rejects.toMatchObject({ outcome: 'indeterminate' })
+})

@@ -1,5 +1,5 @@
 /** An edit that waits for the owners must not keep a later write of its key off the disk, and neither may it be hurried without need. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { counter, type Peer } from '../../../src/entry/public.ts'
 import { ada } from '../../setup/cast.ts'
 import { guardedCluster, own } from './authority.ts'
@@ -117,6 +117,20 @@ test('a put waits no longer for its own read once the screen of its entry is cur
   expect(entry.snapshot().value).toBe(101)
   await cluster.ask(device, () => Promise.all([put, added]))
   expect((await cluster.ask(ada, each => counts(each).get('n'))).values).toEqual([101])
+})
+
+test('a put whose grant ends while it waits for the owners fails without waiting on', async () => {
+  const cluster = await guardedCluster(1)
+  let write = true
+  const device = await cluster.client(() => ({ grants: [{ prefix: 'u', read: true, write }] }))
+  const peer = await cluster.ask(device, async each => each)
+  cluster.withholds = ({ message }) => message.type === 'fetched'
+  const failed = vi.fn()
+  counts(peer).put('n', 1).catch(failed)
+  write = false
+  void peer.renewTicket()
+  await cluster.run(100)
+  expect(failed.mock.calls).toMatchObject([[{ code: 'ERR_FORBIDDEN', outcome: 'none' }]])
 })
 
 test('a window that is current does not make an entry beyond its limit fit for an edit', async () => {
