@@ -50,8 +50,11 @@ export async function startInBrowser(
     load: 'ServiceWorkerGlobalScope' in globalThis ? undefined : load,
     persist: canAskToPersist() ? async () => void (await navigator.storage.persist()) : undefined,
     onLeaving: leaving => {
-      globalThis.addEventListener('beforeunload', leaving)
-      return () => globalThis.removeEventListener('beforeunload', leaving)
+      const ended = new AbortController()
+      globalThis.addEventListener('beforeunload', leaving, { signal: ended.signal })
+      // A phone fires no `beforeunload`. It hides the page, and may end it at any time after that.
+      globalThis.addEventListener('visibilitychange', () => (document.hidden ? leaving() : undefined), { signal: ended.signal })
+      return () => ended.abort()
     },
     onLifecycle: (away, back) => {
       const ended = new AbortController()

@@ -154,16 +154,24 @@ export class Screen {
     }
   }
 
-  /** The news that an edit has failed, or was refused, may follow its disappearance by a moment. */
+  /** The news that an edit has failed, or was refused, may follow its disappearance by a moment, or by as long as a slow disk takes. */
   #judgeSoon(place: Place, edits: readonly Edit[], missing: readonly Edit[], back: readonly Edit[]): void {
     const scene = this.#scene
     const shows = `${this.name} (${this.#picture?.isCurrent === true ? 'current' : 'kept'}) shows`
-    scene.cluster.time.after(newsWithinMs, () => {
+    const judge = (): void => {
       const lost = missing.filter(edit => !this.#mayDisappear(edit))
-      if (lost.length > 0) scene.found('BACKWARDS', `${shows} ${namesOf(edits)}, and no more ${namesOf(lost)}`, place, lost)
       const undeleted = back.filter(edit => !this.#mayReappear(edit))
+      const isOpen = (edit: Edit): boolean => edit.device === this.#device && edit.fate === 'under way'
+      if (lost.length + undeleted.length > 0 && this.#hasSlowDisk() && scene.edits.at(place).some(isOpen))
+        return void scene.cluster.time.after(newsWithinMs, judge)
+      if (lost.length > 0) scene.found('BACKWARDS', `${shows} ${namesOf(edits)}, and no more ${namesOf(lost)}`, place, lost)
       if (undeleted.length > 0) scene.found('UNDELETED', `${shows} ${namesOf(undeleted)} again`, place, undeleted)
-    })
+    }
+    scene.cluster.time.after(newsWithinMs, judge)
+  }
+
+  #hasSlowDisk(): boolean {
+    return this.#scene.cluster.peer(this.#device).storage.slowness > 1
   }
 
   #mayDisappear(edit: Edit): boolean {

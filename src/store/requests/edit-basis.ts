@@ -92,14 +92,29 @@ export class EditBasis {
     read: Promise<Reading>,
     drafted: (local: Reading) => Promise<Write | undefined>
   ): Promise<Entry | undefined> {
-    const { clock, tickets } = this.#run
-    const isOver = (): boolean => true
-    if (!this.#outbox.takes(key, request) || (await atMost(clock, unsavedMs, read.then(isOver, isOver))) === true) return undefined
-    const write = await this.#local(key, request)
-      .then(drafted)
+    const write = await this.localIfSlow(key, request, read)
+      .then(local => local && drafted(local))
       .catch(() => undefined)
     if (write === undefined) return undefined
-    tickets?.mustGrant('write', key)
+    this.#run.tickets?.mustGrant('write', key)
+    return this.#stored(write)
+  }
+
+  /** What the view has, if the write goes through the outbox and `read` is slow. */
+  async localIfSlow(key: Uint8Array, request: CheckedRequestOptions, read: Promise<Reading>): Promise<Reading | undefined> {
+    const isOver = (): boolean => true
+    const isSlow = this.#outbox.takes(key, request) && (await atMost(this.#run.clock, unsavedMs, read.then(isOver, isOver))) !== true
+    return isSlow ? this.#local(key, request) : undefined
+  }
+
+  /** Enters a write ahead of its call, which then repeats it. If it cannot be entered, that call tells why. */
+  enter(write: Write): void {
+    const isKnown = this.#outbox.entries.ofKey(write.key).some(({ request, follows }) => [request, ...follows].includes(write.request))
+    const draft = isKnown || this.#run.tickets?.grants('write', write.key) === false ? undefined : this.#stored(write)
+    if (draft !== undefined) this.#outbox.enterDraft(draft)
+  }
+
+  #stored(write: Write): Entry | undefined {
     try {
       mustFit(write.value?.length ?? 0)
       return this.#outbox.draft(write)

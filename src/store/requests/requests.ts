@@ -13,7 +13,7 @@ import { Turns, type Turn, type WaitLimits } from './turns.ts'
 import type { Run } from '../engine/run.ts'
 import type { LocalView } from '../local/local-view.ts'
 import { rangeChange, readResult, writeResult } from './sealed-results.ts'
-import { Updates, type Change } from './update.ts'
+import { plannedAsWrite, Updates, type Change, type PlannedWrite } from './update.ts'
 import { Writes } from './write.ts'
 import { waitOf, type ContextToken } from '../input/call-input.ts'
 
@@ -121,8 +121,12 @@ export class Requests {
     return this.#editing(key, request, this.#turns.isTaken(key), inTurn)
   }
 
-  /** The page of a caller is about to end, so the edits of the key that have been called by now wait no longer for the owners. */
-  hurry(key: Uint8Array): Promise<void> {
+  /**
+   * The page of a caller is about to end, so the edits of the key that have been called by now wait no longer for the owners. `made` is
+   * what it has made of an offer. That is stored at once, because the page may not live to be asked for it.
+   */
+  hurry(key: Uint8Array, made: PlannedWrite | undefined): Promise<void> {
+    if (made !== undefined) this.#basis.enter(plannedAsWrite(key, made, false))
     return this.#hurrying(key, 0, { signal: undefined, timeoutMs: undefined }, async () => undefined)
   }
 

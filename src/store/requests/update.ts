@@ -39,6 +39,12 @@ export interface UpdateRound {
   readonly plan: WritePlan
   /** The owners have not answered yet. The write of this round is only stored, in case the page ends before the real round. */
   readonly isDraft?: boolean
+  /**
+   * Makes the round an *offer*, whose answer is ignored: the owners have not answered yet, and the caller keeps the round in case its page
+   * ends (`tabs/carried-updates.ts`). It is the sibling as which one of the caller's updates sees the result of the one before.
+   * That result is not written by itself, so it has no request id.
+   */
+  readonly standIn?: SiblingInfo | undefined
 }
 
 export interface PlannedWrite extends WritePlan {
@@ -53,6 +59,7 @@ export interface Change {
   readonly decide: (round: UpdateRound) => Promise<PlannedWrite>
   /** With any but `'always'`, a key that is not known yet counts as absent. */
   readonly patience: Patience
+  readonly takesOffer: boolean
 }
 
 export class Updates {
@@ -81,6 +88,8 @@ export class Updates {
     if (isPut) this.#run.tickets?.mustGrant('write', key)
     const read = this.#basis.read(key, request, change.patience)
     const draft = isPut ? await this.#basis.draft(key, request, read, local => this.#drafted(key, local, change, request)) : undefined
+    // Only the owners can tell whether an update with a request id is a retry. Without an offer, the update is merely hurried.
+    if (change.takesOffer && request.requestId === undefined) this.#offer(key, read, change, request).catch(() => undefined)
     let isMergedByReaders = false
     const decide = async (round: UpdateRound): Promise<PlannedWrite> => {
       const write = await change.decide(round)
@@ -118,8 +127,18 @@ export class Updates {
   /** The real write is made afterwards, because it must replace what the owners have. */
   async #drafted(key: Uint8Array, local: Reading, { decide }: Change, request: CheckedRequestOptions): Promise<Write> {
     const { siblings } = resultOf(this.#run, key, local)
-    const { seen, value, requestId, expiresAtMs } = await decide({ siblings, plan: this.#plan(local, siblings, request), isDraft: true })
-    return { key, seen, value, request: storedRequest(requestId, value), isUpdate: request.requestId !== undefined, expiresAtMs }
+    const write = await decide({ siblings, plan: this.#plan(local, siblings, request), isDraft: true })
+    return plannedAsWrite(key, write, request.requestId !== undefined)
+  }
+
+  async #offer(key: Uint8Array, read: Promise<Reading>, { decide }: Change, request: CheckedRequestOptions): Promise<void> {
+    const local = mustBeMet(request, 'r') ? undefined : await this.#basis.localIfSlow(key, request, read)
+    if (local?.status !== 'ok') return
+    const { siblings } = resultOf(this.#run, key, local)
+    const plan = this.#plan(local, siblings, request)
+    const planned = this.#outbox.entryOf(plannedAsWrite(key, { ...plan, value: new Uint8Array(0) }, false))
+    const [standIn] = resultOf(this.#run, key, { ...local, record: planned.onTopOf(local.record) }).siblings
+    if (standIn !== undefined) await decide({ siblings, plan, standIn: { ...standIn, requestId: '' } })
   }
 
   #plan({ record }: Reading, siblings: readonly SiblingInfo[], { requestId, expiresAtMs }: CheckedRequestOptions): WritePlan {
@@ -206,6 +225,10 @@ export class Updates {
       throw error
     }
   }
+}
+
+export function plannedAsWrite(key: Uint8Array, { seen, value, requestId, expiresAtMs }: PlannedWrite, isUpdate: boolean): Write {
+  return { key, seen, value, request: storedRequest(requestId, value), isUpdate, expiresAtMs: value === undefined ? 0 : expiresAtMs }
 }
 
 function nameOf(key: Uint8Array, id: RequestId): string {

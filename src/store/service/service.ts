@@ -57,9 +57,9 @@ export function serviceOf(peer: Lifecycle) {
       peer.requests.put(key, context, value, served(request, caller)),
     delete: (caller: Caller, key: Uint8Array, context: ContextToken, request: Request) =>
       peer.requests.delete(key, context, served(request, caller)),
-    update: (caller: AskedCaller<UpdateRound, PlannedWrite>, key: Uint8Array, patience: Patience, request: Request) =>
-      peer.requests.update(key, { decide: caller.back, patience }, served(request, caller)),
-    hurry: (_caller: Caller, key: Uint8Array) => peer.requests.hurry(key),
+    update: (caller: AskedCaller<UpdateRound, PlannedWrite>, key: Uint8Array, patience: Patience, request: Request, takesOffer?: boolean) =>
+      peer.requests.update(key, { decide: caller.back, patience, takesOffer: takesOffer === true }, served(request, caller)),
+    hurry: (_caller: Caller, key: Uint8Array, made: PlannedWrite | undefined) => peer.requests.hurry(key, made),
     watch: ({ signal }: Caller, key: Uint8Array, id: string) => {
       peer.mustRun()
       return watches.key(key, id, signal)

@@ -11,12 +11,12 @@ import { numberedRequest } from '../../core/request-names.ts'
 import type { KeyInfo } from '../api/status.ts'
 import { waitOf } from '../input/call-input.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
-import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
 import { untilAborted } from '../runtime/wait.ts'
 import { callTable, type AnswerOf, type CallerOf, type CallName, type InputOf } from '../service/call-table.ts'
 import type { Link } from '../service/link.ts'
 import type { AskedCaller } from '../service/service.ts'
 import { carriedChanges } from './carried-changes.ts'
+import { CarriedUpdates } from './carried-updates.ts'
 import type { EarlyReads } from './early-reads.ts'
 import { pulled, type Push } from './pulled.ts'
 import type { KeyPatch, RangePatch } from '../watch/patches.ts'
@@ -157,6 +157,7 @@ function reads(tab: Tab): Careful {
 }
 
 function writes(tab: Tab): Careful {
+  const updates = new CarriedUpdates(tab)
   let count = Number.parseInt(toHex(tab.platform.random.bytes(4)), 16)
   /** The tab makes the id, so that it outlives the leader. */
   const idOf = ({ requestId }: CheckedRequestOptions): RequestId =>
@@ -174,29 +175,7 @@ function writes(tab: Tab): Careful {
       const requestId = idOf(request)
       return tab.calls.run('delete', [key, context, { ...sent(request), requestId }], { ...waitOf(request), requestId: () => requestId })
     },
-    // The next leader gets the same write again: the same request id, context and value. So the change does not count twice.
-    update: ({ back }, key, patience, request) => {
-      let first: Promise<PlannedWrite> | undefined
-      let requestId: string | undefined
-      let draftId: string | undefined
-      const decide = async (round: UpdateRound): Promise<PlannedWrite> => {
-        const write = await back(round)
-        if (round.isDraft === true) draftId = write.requestId
-        else requestId ??= write.requestId
-        return write
-      }
-      const attempt = (): typeof decide => {
-        let rounds = 0
-        return round => (round.isDraft !== true && rounds++ === 0 ? (first ??= decide(round)) : decide(round))
-      }
-      const updated = tab.calls.run('update', [key, patience, sent(request)], {
-        ...waitOf(request),
-        attempt,
-        requestId: () => requestId ?? draftId
-      })
-      // A function that has not run cannot be stored, so a reload would lose it.
-      return patience === 'always' ? updated.finally(tab.platform.onLeaving?.(() => tab.unawaited(tab.calls.run('hurry', [key])))) : updated
-    }
+    update: ({ back }, key, patience, request) => updates.carry(back, key, patience, request, sent(request))
   }
 }
 

@@ -38,7 +38,7 @@ export interface TabPlatform {
   readonly load: (() => Promise<Lead>) | undefined
   /** Asks the browser to keep the site's data. `undefined` in a worker, which cannot ask. */
   readonly persist?: (() => Promise<void>) | undefined
-  /** Reports when the user begins to leave or reload the page, which can still write then. Returns a function that unsubscribes. */
+  /** Reports when the user hides the page, or begins to leave or reload it, and it can still write. Returns a function that unsubscribes. */
   readonly onLeaving?: (leaving: () => void) => () => void
   /** Reports when the page is frozen or left, and when it is back. Returns a function that ends the platform. */
   onLifecycle(away: () => void, back: () => void): () => void

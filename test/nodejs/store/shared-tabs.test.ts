@@ -1,10 +1,10 @@
 /** Tabs that share a peer, and what happens to their calls when the leader goes away. `calls.test.ts` tries each call while it stays. */
-import { expect, test, vi } from 'vitest'
-import { createSecret, json, text, type Peer } from '../../../src/entry/nodejs.ts'
+import { describe, expect, test, vi, type MockInstance } from 'vitest'
+import { counter, createSecret, json, text, type Peer } from '../../../src/entry/nodejs.ts'
 import { compareVersions, libraryVersion } from '../../../src/store/tabs/channel.ts'
 import { readText } from '../../setup/project.ts'
 import { errorOf, keyTexts, nextEvent, startPeer } from '../../setup/peers.ts'
-import { until } from '../../setup/until.ts'
+import { eventually, until } from '../../setup/until.ts'
 import { freezers, leaving, origin, twoTabs } from './origin.ts'
 import { Outbox } from '../../../src/store/outbox/outbox.ts'
 import { Reads } from '../../../src/store/requests/reads.ts'
@@ -20,6 +20,15 @@ function loseResult(field: string): Promise<void> {
       else postMessage.call(this, message)
     })
   })
+}
+
+/** Reads end only when their calls are aborted. */
+function readsNeverAnswered(): MockInstance {
+  return vi
+    .spyOn(Reads.prototype, 'read')
+    .mockImplementation(
+      (_key, { signal }) => new Promise((_, reject) => signal?.addEventListener('abort', () => reject(signal.reason as Error)))
+    )
 }
 
 test('a follower has the calls, events and errors of the leader', async () => {
@@ -179,9 +188,7 @@ test.each(['put', 'delete'] as const)('a %s that waits for the owners is not los
   const notes = (peer: Peer) => peer.collection('notes', { of: text() })
   await notes(follower).put('a', 'old')
   const drafted = vi.spyOn(Outbox.prototype, 'draft')
-  const never = ({ signal }: { readonly signal: AbortSignal | undefined }): Promise<never> =>
-    new Promise((_, reject) => signal?.addEventListener('abort', () => reject(signal.reason as Error)))
-  const read = vi.spyOn(Reads.prototype, 'read').mockImplementation((_key, request) => never(request))
+  const read = readsNeverAnswered()
   const writing = kind === 'put' ? notes(follower).put('a', 'new') : notes(follower).delete('a')
   await until(() => drafted.mock.calls.length > 0)
   const wake = freezers.get(follower)?.()
@@ -189,4 +196,45 @@ test.each(['put', 'delete'] as const)('a %s that waits for the owners is not los
   await until(async () => (await notes(server).get('a')).value === (kind === 'put' ? 'new' : undefined))
   wake?.(3_600_000)
   await expect(writing).rejects.toMatchObject({ outcome: 'indeterminate' })
+})
+
+describe('updates that wait for the owners in a following tab', () => {
+  /** Calls four updates, of which the third changes nothing, and tells the tab that its user leaves. */
+  async function left() {
+    const server = await startPeer({ cluster: 'tabs', partitions: 64 })
+    const open = origin()
+    const options = { join: server.status().addresses, settleMs: 3_600_000 }
+    const [, follower] = [await open(options), await open(options)]
+    const counts = (peer: Peer) => peer.collection('counts', { of: counter() })
+    await counts(follower).put('a', 1)
+    const read = readsNeverAnswered()
+    const posted = vi.spyOn(BroadcastChannel.prototype, 'postMessage')
+    const seen: (number | undefined)[] = []
+    const calls = [10, 100, 0, 1000].map(by => counts(follower).update('a', (n = 0) => (seen.push(n), by === 0 ? undefined : n + by)))
+    // The tab's answer to the offer.
+    await until(() => posted.mock.calls.some(([message]) => 'seen' in Object(Reflect.get(Object(message), 'result'))))
+    for (const spy of [posted, read]) spy.mockRestore()
+    expect(seen).toEqual([])
+    for (const listener of leaving.get(follower) ?? []) listener()
+    const atServer = async (): Promise<readonly number[]> => (await counts(server).get('a')).values
+    return { follower, seen, calls, atServer }
+  }
+
+  test('are stored although the tab gets no message after its user has begun to leave', async () => {
+    const { follower, seen, calls, atServer } = await left()
+    // Only the promises of this task may still run.
+    for (let turn = 0; turn < 100; turn++) await Promise.resolve()
+    const wake = freezers.get(follower)?.()
+    await eventually(async () => expect(await atServer()).toEqual([1111]))
+    wake?.(0)
+    await Promise.all(calls)
+    expect([seen, await atServer()]).toEqual([[1, 11, 111, 111], [1111]])
+  })
+
+  test('run once, count once and are answered if the user stays after all', async () => {
+    const { seen, calls, atServer } = await left()
+    const results = await Promise.all(calls)
+    expect(results.map(result => result?.durable)).toEqual([true, true, undefined, true])
+    expect([seen, await atServer()]).toEqual([[1, 11, 111, 111], [1111]])
+  })
 })

@@ -1,0 +1,100 @@
+/**
+ * Carries a tab's updates to the leader. The next leader gets the same write again: the same request id, context and value. So a change
+ * does not count twice.
+ *
+ * A function that has not run cannot be stored, and a page that is being left gets no more messages. So while an update waits for the
+ * owners, the leader *offers* the kept copy in advance. If the user leaves, the tab makes the update to that, and needs no answer.
+ */
+import { toMapKey } from '../../core/bytes.ts'
+import type { PutResult, SiblingInfo } from '../api/requests.ts'
+import { waitOf } from '../input/call-input.ts'
+import type { CheckedRequestOptions } from '../input/options.ts'
+import type { Patience } from '../requests/edit-basis.ts'
+import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
+import { textOf } from '../runtime/text.ts'
+import type { Tab } from './tab.ts'
+
+type Decide = (round: UpdateRound) => Promise<PlannedWrite>
+
+interface OpenUpdate {
+  readonly name: string
+  readonly decide: Decide
+  /** True if it may share the write of the update before it, because it waits too and has no options of its own. */
+  readonly isPlain: boolean
+  /** Its write, which every leader gets. */
+  first?: Promise<PlannedWrite>
+  offer?: UpdateRound
+}
+
+export class CarriedUpdates {
+  readonly #tab: Tab
+  /** In the order of their calls. */
+  readonly #open = new Set<OpenUpdate>()
+
+  constructor(tab: Tab) {
+    this.#tab = tab
+  }
+
+  /** `sent` is the request as it crosses to another tab. */
+  async carry(back: Decide, key: Uint8Array, patience: Patience, request: CheckedRequestOptions, sent: typeof request): Promise<PutResult> {
+    const { calls, platform } = this.#tab
+    let requestId: string | undefined
+    let draftId: string | undefined
+    const decide: Decide = async round => {
+      const write = await back(round)
+      if (round.isDraft === true) draftId = write.requestId
+      else requestId ??= write.requestId
+      return write
+    }
+    const mayWait = patience === 'always'
+    const update: OpenUpdate = { name: toMapKey(key), decide, isPlain: mayWait && request.named.length === 0 }
+    const attempt = (): Decide => {
+      let rounds = 0
+      return async round => {
+        if (round.standIn === undefined) return round.isDraft !== true && rounds++ === 0 ? (update.first ??= decide(round)) : decide(round)
+        update.offer = round
+        return { ...round.plan, value: undefined }
+      }
+    }
+    const unsubscribe = mayWait ? platform.onLeaving?.(() => this.#leave(key, update)) : undefined
+    this.#open.add(update)
+    try {
+      return await calls.run('update', [key, patience, sent, mayWait], {
+        ...waitOf(request),
+        attempt,
+        requestId: () => requestId ?? draftId
+      })
+    } finally {
+      unsubscribe?.()
+      this.#open.delete(update)
+    }
+  }
+
+  /** Makes an update to its offer, and those behind it on top. They become one write. Without an offer, the leader is asked to hurry. */
+  #leave(key: Uint8Array, head: OpenUpdate): void {
+    if (head.first !== undefined) return
+    const { offer } = head
+    let last = Promise.resolve<PlannedWrite | undefined>(undefined)
+    const told = Promise.withResolvers<PlannedWrite>()
+    const queue = [...this.#open].filter(({ name }) => name === head.name)
+    for (const update of queue.slice(queue.indexOf(head))) {
+      if (offer === undefined || (update !== head && !update.isPlain)) break
+      const before = last
+      const made = before.then(write => update.decide(write === undefined ? offer : after(write, offer)))
+      last = made.catch(() => before)
+      update.first = made.then(() => told.promise)
+      // The error of a function reaches its caller when the leader asks for the write.
+      update.first.catch(() => undefined)
+    }
+    void last.then(write => {
+      this.#tab.unawaited(this.#tab.calls.run('hurry', [key, write]))
+      if (write !== undefined) told.resolve(write)
+    })
+  }
+}
+
+/** The round of an update that follows this write. */
+function after(write: PlannedWrite, { standIn }: UpdateRound): UpdateRound {
+  const { value } = write
+  return { plan: write, siblings: [{ ...(standIn as SiblingInfo), value, text: value && textOf(value) }] }
+}
