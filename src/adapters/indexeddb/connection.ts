@@ -5,7 +5,8 @@
 import { deleteDB, openDB, unwrap, type IDBPDatabase, type IDBPTransaction } from 'idb'
 import { StoreError } from '../../core/errors.ts'
 import { readableSince, storedLabel, unknownFormatError } from '../../core/stored-format.ts'
-import { evictedError, isConnectionLost, unavailableError } from './indexeddb-error.ts'
+import { evictedError } from './evicted-error.ts'
+import { isConnectionLost, unavailableError } from './indexeddb-error.ts'
 import { abort, unwatched } from './requests.ts'
 
 /** Browsers have been seen to leave an open request unanswered for ever. */

@@ -45,11 +45,6 @@ export function unavailableError(location: string, cause: unknown): StoreError {
   return new StoreError('ERR_IDB_UNAVAILABLE', message, { details: { location, name: nameOf(cause) }, cause })
 }
 
-export function evictedError(location: string): StoreError {
-  const message = `The browser removed the storage ${location} while it was open: the site's data was cleared, or there was too little room. Opened again, it starts empty.`
-  return new StoreError('ERR_STORE_EVICTED', message, { details: { location } })
-}
-
 /** The error of a row that is damaged or cannot be read back. */
 export function damagedError(location: string, key: Uint8Array, cause?: unknown): StoreError {
   const message = `A row of the storage ${location} is damaged. Fetch it from another replica; it is kept aside when it is overwritten.`

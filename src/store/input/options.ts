@@ -185,7 +185,7 @@ function zoneOption(reader: OptionReader): string | undefined {
   return reader.text('zone', 'unnamed', nameBytesMax, typeof given === 'string' ? withoutExactMark(given) : given)
 }
 
-function beyond(address: string): string {
+export function beyond(address: string): string {
   return `${JSON.stringify(shownAddress(address))} reaches beyond this machine, and this cluster has no secret: give all its peers the same one (option secret; "npx dynamesh secret" makes one), or say open: true to let in everybody`
 }
 
@@ -252,23 +252,7 @@ export function checkJoinList(addresses: unknown): readonly string[] {
   return list
 }
 
-/**
- * Checks the addresses given to `join`. That takes libp2p, so only a running peer can do it.
- *
- * @throws `ERR_SECRET_REQUIRED` for an address beyond this machine in a cluster without a secret, `ERR_BOOTSTRAP_ADDR` when no address
- * can be used
- */
-export function checkJoin(platform: Platform, addresses: readonly string[], { isLocalOnly }: CheckedPeerOptions): SortedAddresses {
-  const reader = new OptionReader('join', undefined, [])
-  const sorted = sortAddresses(platform, addresses)
-  const outside = isLocalOnly ? sorted.usable.find(address => !platform.isLocal(address)) : undefined
-  if (outside !== undefined) reader.problem('ERR_SECRET_REQUIRED', beyond(outside))
-  if (sorted.usable.length === 0 && sorted.problems.length > 0) reader.problem('ERR_BOOTSTRAP_ADDR', noneUsable(sorted.problems))
-  reader.finish()
-  return sorted
-}
-
-function noneUsable(problems: readonly string[]): string {
+export function noneUsable(problems: readonly string[]): string {
   return `join has no usable address: ${problems.join('; ')}`
 }
 
