@@ -159,8 +159,11 @@ export class Follower extends Machine<FollowerParts> {
     for (let owner = yield* this.#nextOwner(asked, dialled); owner !== undefined; owner = yield* this.#nextOwner(asked, dialled)) {
       asked.add(owner)
       const answer = yield* this.#ask(owner, this.#cursor)
-      if (answer !== undefined && hasNewest(answer) && !answer.mayLag) return answer
-      if (answer !== undefined) answers.push(answer)
+      // Just after a start, a tab's own stale replica is the only owner there is. A server that has come since then is asked before it.
+      const first = this.#owners.inOrder(this.#preferred).find(peer => peer === owner || !asked.has(peer))
+      if (first !== undefined && this.parts.routing.isDurable(first) && !this.parts.routing.isDurable(owner)) asked.delete(owner)
+      else if (answer !== undefined && hasNewest(answer) && !answer.mayLag) return answer
+      else if (answer !== undefined) answers.push(answer)
     }
     // The owner that the newest state came from would know it, so its disk was replaced or restored. The reader may have writes that no
     // owner will ever name again.

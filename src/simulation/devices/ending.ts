@@ -3,6 +3,8 @@
  * device says "on the server", and every screen is current and shows what the owners have.
  */
 import { isStoreError } from '../../core/errors.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import type { Peer } from '../../store/api/peer.ts'
 import { sortedJson } from '../../store/collections/data-types/dot-store.ts'
 import { lists, openList, type AppVersion, type Value } from './app.ts'
 import type { Device } from './device.ts'
@@ -36,6 +38,7 @@ export async function checkEnding(scene: Scene, values: ValueChecks, users: read
   const moreMs = (): number => (unrest.every(({ awaitsEviction }) => awaitsEviction) ? scene.cluster.evictAfterMs : 0)
   for (let looksAtRest = 0; looksAtRest < 2 && (scene.nowMs < untilMs + moreMs() || looksAtRest > 0);) {
     for (const user of users) tidy(scene, user)
+    evictForgotten(scene)
     await scene.cluster.run(looksAtRest === 0 ? lookEveryMs : staysAtRestMs)
     unrest = users.flatMap(user => (user.device.life === 'lost' ? [] : unrestOf(scene, user)))
     if (unrest.length === 0 || scene.nowMs >= untilMs) {
@@ -56,6 +59,19 @@ function noteRecoverable(scene: Scene, device: Device): void {
   for (const edit of scene.edits.by(device.name)) {
     const isRecent = scene.nowMs - edit.calledAtMs < scene.profile.graceMs / 2
     edit.isRecoverable = isRecent && !edit.wasWithdrawn && device.screensOf(edit).some(({ isCurrent }) => isCurrent)
+  }
+}
+
+/** A server whose disk was rolled back may have forgotten that the only other one has left. It waits for that one until its operator evicts it. */
+function evictForgotten({ cluster }: Scene): void {
+  for (const host of cluster.running().map(({ peer }) => cluster.peer(peer))) {
+    const evict = async (peer: Peer): Promise<void> => {
+      const servers = peer.members().filter(({ durable, status }) => durable && status !== 'left' && status !== 'evicted')
+      const others = servers.filter(({ self }) => !self).map(({ peerId }) => peerId as PeerId)
+      if (others.length === servers.length || !others.every(other => cluster.departed.has(other))) return
+      await Promise.allSettled(others.map(other => peer.evict(other, { force: true })))
+    }
+    cluster.time.watch(host.call(evict))
   }
 }
 
