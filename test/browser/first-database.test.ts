@@ -1,7 +1,7 @@
 /** A database of the first format becomes one of the second, whatever happens meanwhile. Its rows are carried over as they are. */
 import { deleteDB, openDB, type IDBPDatabase } from 'idb'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { encodeRow } from '../../src/adapters/rows/row-checksum.ts'
+import { encodeRow } from '../../src/adapters/rows/row-writing.ts'
 import { collect, put } from '../../src/conformance/storage-tools.ts'
 import { indexedDbStorage } from '../../src/entry/browser-split.ts'
 import type { Logger } from '../../src/ports/logger.ts'

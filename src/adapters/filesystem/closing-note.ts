@@ -6,7 +6,8 @@
  */
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { decodeRow, encodeRow } from '../rows/row-checksum.ts'
+import { decodeRow } from '../rows/row-checksum.ts'
+import { encodeRow } from '../rows/row-writing.ts'
 import { unlessMissing } from './filesystem-error.ts'
 
 export const closingFile = 'CLOSED'

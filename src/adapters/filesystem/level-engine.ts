@@ -12,7 +12,8 @@ import { pooledBytes } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { scanPageBytes, scratchBytesMax } from '../../core/limits.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
-import { decodeRow, encodeRow, valueBytesOf } from '../rows/row-checksum.ts'
+import { decodeRow, valueBytesOf } from '../rows/row-checksum.ts'
+import { encodeRow } from '../rows/row-writing.ts'
 
 /** First byte of every key: what the row is. */
 const Space = { meta: 0, row: 1, damaged: 2 } as const

@@ -45,18 +45,6 @@ export function tabStorage(name: string, options: TabStorageOptions = {}): Stora
   return new TabStorage(name, options, { memory: thisTab, tabsMax: browserTabsMax, ownWaitMs })
 }
 
-/**
- * The storages of all tabs that ever had one of this name, from the tab with the number `first` on. Those of tabs that are open are refused
- * with `ERR_STORE_LOCKED`.
- */
-export async function storagesOfTabs(name: string, options: TabStorageOptions = {}, first = 1): Promise<readonly Storage[]> {
-  const databases = new Set((await indexedDB.databases()).map(database => database.name))
-  const numbers = Array.from({ length: browserTabsMax - first + 1 }, (_, index) => first + index)
-  return numbers
-    .map(number => indexedDbStorage(numbered(name, number), { ...options, lockWaitMs: 0 }))
-    .filter(storage => databases.has(storage.status().location))
-}
-
 /** The tab that a {@link TabStorage} is in. */
 export interface Tab {
   readonly memory: TabMemory
@@ -153,7 +141,7 @@ export class TabStorage implements Storage {
   }
 }
 
-function numbered(name: string, number: number): string {
+export function numbered(name: string, number: number): string {
   return number === 1 ? name : `${name}~${number}`
 }
 

@@ -7,22 +7,10 @@
  */
 import { rawCrc } from '../../core/crc32.ts'
 
-const CHECKSUM_BYTES = 4
+export const CHECKSUM_BYTES = 4
 
 /** Raw CRC-32C. The caller applies the initial and final complement. */
 export const crc32c: (bytes: Uint8Array, initial: number) => number = rawCrc(0x82f63b78)
-
-/** The stored form of `value` under `key`, in memory that `allocate` gives. */
-export function encodeRow(key: Uint8Array, value: Uint8Array, allocate = (bytes: number): Uint8Array => new Uint8Array(bytes)): Uint8Array {
-  const row = allocate(CHECKSUM_BYTES + value.length)
-  const checksum = checksumOf(key, value)
-  row[0] = checksum >>> 24
-  row[1] = checksum >>> 16
-  row[2] = checksum >>> 8
-  row[3] = checksum
-  row.set(value, CHECKSUM_BYTES)
-  return row
-}
 
 /** The value of a stored row as a view of it, or `undefined` when the row is damaged. */
 export function decodeRow(key: Uint8Array, row: Uint8Array): Uint8Array | undefined {
@@ -37,6 +25,6 @@ export function valueBytesOf(row: Uint8Array): number {
   return Math.max(0, row.length - CHECKSUM_BYTES)
 }
 
-function checksumOf(key: Uint8Array, value: Uint8Array): number {
+export function checksumOf(key: Uint8Array, value: Uint8Array): number {
   return ~crc32c(value, crc32c(key, ~0)) >>> 0
 }

@@ -4,7 +4,7 @@ import { ed25519Identity, ed25519Verifier } from '../../adapters/identity/ed2551
 import { checkAddress, isLocal, parseAddress } from '../../adapters/libp2p/addresses.ts'
 import { libp2pNetwork } from '../../adapters/libp2p/network.ts'
 import { browserTransports } from '../../adapters/libp2p/transports.browser.ts'
-import { storagesOfTabs } from '../../adapters/indexeddb/tab-storage.ts'
+import { storagesOfTabs } from '../../adapters/indexeddb/storages-of-tabs.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
 import type { workerClock } from '../../adapters/system/worker-clock.ts'
 import { leasedStorage } from '../../adapters/indexeddb/indexeddb-storage.ts'

@@ -14,7 +14,7 @@ import type { CompletionParts } from '../handoff/completion.ts'
 import { settledRingKey } from '../handoff/transfer.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
-import { epochLeaseKey, keyOfRow, parseValueKey, prefixes, rowKey } from '../machine/storage-layout.ts'
+import { epochLeaseKey, keyOfRow, prefixes, rowKey } from '../machine/storage-layout.ts'
 import { encodeRow } from '../machine/row-encoding.ts'
 import { parseHintKey } from '../machine/hint-keys.ts'
 import { spawn, type Task } from '../machine/task.ts'
@@ -26,6 +26,7 @@ import { ownersOf } from '../partition/routing.ts'
 import type { EpochLease } from '../replica/epoch-lease.ts'
 import type { Graves } from '../replica/graves.ts'
 import { parseTombstoneKey, tombstoneOperations } from '../replica/tombstone-index.ts'
+import { parseValueKey } from './value-key.ts'
 
 export interface DamagedRowsParts extends CompletionParts {
   readonly lease: EpochLease

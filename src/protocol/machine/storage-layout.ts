@@ -9,10 +9,10 @@
  *
  * A change of any row is a new format: see `core/stored-format.ts`.
  */
-import { concatBytes, fromHex, toHex } from '../../core/bytes.ts'
+import { concatBytes, fromHex } from '../../core/bytes.ts'
 import { encodeUtf8, Reader, Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
-import { epochMax, identifierBytes, type Actor, type PeerId } from '../../core/identifiers.ts'
+import { epochMax, type PeerId } from '../../core/identifiers.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import { readRecord } from '../../core/versions/record-codec.ts'
@@ -93,13 +93,6 @@ export function valueKey(key: Uint8Array, { actor, counter }: Dot): Uint8Array {
   return concatBytes(prefixes.value, key, hexBytes(actor), hexBytes(counter.toString(16).padStart(counterHexDigits, '0')))
 }
 
-export function parseValueKey(storageKey: Uint8Array): { readonly key: Uint8Array; readonly dot: Dot } {
-  const counterAt = storageKey.length - counterHexDigits / 2
-  const actorAt = counterAt - identifierBytes.actor
-  const actor = toHex(storageKey.subarray(actorAt, counterAt)) as Actor
-  return { key: storageKey.subarray(1, actorAt), dot: { actor, counter: Number.parseInt(toHex(storageKey.subarray(counterAt)), 16) } }
-}
-
 export function keptKey(key: Uint8Array): Uint8Array {
   return concatBytes(prefixes.kept, key)
 }
@@ -153,4 +146,4 @@ function letter(text: string): Uint8Array {
 }
 
 /** Enough for any counter. */
-const counterHexDigits = 14
+export const counterHexDigits = 14

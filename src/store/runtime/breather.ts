@@ -12,12 +12,3 @@ export function breather(clock: Clock): () => Promise<void> | undefined {
     return pause(clock, 0).then(() => void (untilMs = clock.monotonicMs() + sliceMs))
   }
 }
-
-/** Runs the steps of a generator, and pauses only where a slice is used up. So short work is done at once, before anything else can run. */
-export async function inSlices(clock: Clock, steps: Iterator<undefined>, signal: AbortSignal): Promise<void> {
-  const breathe = breather(clock)
-  while (!signal.aborted && steps.next().done !== true) {
-    const paused = breathe()
-    if (paused !== undefined) await paused
-  }
-}

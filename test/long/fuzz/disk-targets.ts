@@ -10,6 +10,7 @@ import { isTableSound, rescueTable } from '../../../src/adapters/filesystem/salv
 import { unpack, type Packed } from '../../../src/adapters/indexeddb/packed-rows.ts'
 import { pack } from '../../../src/adapters/indexeddb/row-packing.ts'
 import * as checksummed from '../../../src/adapters/rows/row-checksum.ts'
+import { encodeRow as withChecksum } from '../../../src/adapters/rows/row-writing.ts'
 import type { ReplicaId } from '../../../src/core/identifiers.ts'
 import { decodeNumber, decodeRow, encodeNumber } from '../../../src/protocol/machine/storage-layout.ts'
 import { encodeRow } from '../../../src/protocol/machine/row-encoding.ts'
@@ -53,7 +54,7 @@ async function levelFiles(): Promise<Record<'table' | 'log' | 'manifest', Buffer
   // The second opening turns the first log into a table.
   for (const run of [1, 2]) {
     const level = new ClassicLevel<Uint8Array, Uint8Array>(folder, { keyEncoding: 'view', valueEncoding: 'view', compression: false })
-    for (const name of 'abcdef') await level.put(Buffer.from(`r${name}${run}`), checksummed.encodeRow(Buffer.from(`${name}${run}`), key))
+    for (const name of 'abcdef') await level.put(Buffer.from(`r${name}${run}`), withChecksum(Buffer.from(`${name}${run}`), key))
     await level.close()
   }
   const file = (pattern: RegExp): Buffer => readFileSync(join(folder, readdirSync(folder).find(name => pattern.test(name)) ?? ''))
@@ -67,7 +68,7 @@ const partitions = new Set([0, 9, 30])
 const { peerId } = signer
 const packed: Packed = {
   rows: [
-    ['a', checksummed.encodeRow(key, key)],
+    ['a', withChecksum(key, key)],
     ['b', undefined],
     ['', replicaTicket]
   ],
@@ -126,7 +127,7 @@ export const targets: readonly Target[] = [
   {
     name: 'disk: checksum of a row',
     form: 'sealed',
-    seeds: [checksummed.encodeRow(key, replicaTicket)],
+    seeds: [withChecksum(key, replicaTicket)],
     read: bytes => checksummed.decodeRow(key, bytes)
   },
   rows('packed rows of IndexedDB', unsealedRows, [packed]),

@@ -86,6 +86,14 @@ export const viewBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'kept-copy-is-no-echo',
+    breaks: 'after a reload, an own write that is not acknowledged yet comes back beside its delete',
+    file: 'store/outbox/entries.ts',
+    find: 'entry.noteEcho(confirmed)',
+    replace: 'void confirmed',
+    foundBy
+  },
+  {
     name: 'cursor-before-its-page',
     breaks: 'a cursor is stored before all rows of its page are',
     file: 'store/local/kept-writes.ts',

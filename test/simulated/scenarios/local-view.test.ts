@@ -10,6 +10,7 @@ import type { WatchRangeOptions } from '../../../src/store/api/requests.ts'
 import { cursorKey } from '../../../src/store/local/kept-row-writing.ts'
 import { utf8 } from '../../../src/store/runtime/text.ts'
 import { ada, addTab, ben, clusterOf, cutOff, holders } from '../../setup/cast.ts'
+import { guardedCluster, own } from './authority.ts'
 
 type Notes = Pick<Collection<string>, 'put' | 'delete' | 'live' | 'liveEntry' | 'entries' | 'get'>
 
@@ -450,7 +451,8 @@ test('a key whose change cannot be read ceases to be current', async () => {
 })
 
 test('an own write that is not acknowledged yet stays away once a list has shown its delete', async () => {
-  const { cluster, device } = await withNotes(0)
+  const cluster = await guardedCluster(1)
+  const device = await cluster.client(own('notes'))
   const screen = await show(cluster, device)
   cluster.withholds = ({ message }) => message.type === 'put-result'
   await notesAt(cluster, device, notes => void notes.put('mine', 'new'))
@@ -458,4 +460,19 @@ test('an own write that is not acknowledged yet stays away once a list has shown
   await notesAt(cluster, ada, notes => notes.delete('mine'))
   await cluster.run(500)
   expect(screen.ids()).toEqual([])
+})
+
+test('such a write stays away after a reload too, when only a kept copy has shown it', async () => {
+  const cluster = await guardedCluster(1)
+  const device = await cluster.client(own('notes'))
+  await show(cluster, device)
+  cluster.withholds = ({ message }) => message.type === 'put-result'
+  await notesAt(cluster, device, notes => void notes.put('mine', 'new'))
+  await cluster.run(6000)
+  await cluster.stop(device)
+  await notesAt(cluster, ada, notes => notes.delete('mine'))
+  cluster.start(device)
+  const screen = await show(cluster, device)
+  const unsent = await cluster.ask(device, peer => peer.outbox())
+  expect([screen.ids(), unsent.map(({ state }) => state)]).toEqual([[], ['waiting']])
 })

@@ -5,7 +5,8 @@
  * aborts the process. So it gets no table with such damage, not even for a repair. Damage within a value does no harm to it, and the row's
  * own checksum detects it on read.
  */
-import { crc32c, decodeRow, encodeRow } from '../../rows/row-checksum.ts'
+import { crc32c, decodeRow } from '../../rows/row-checksum.ts'
+import { encodeRow } from '../../rows/row-writing.ts'
 import { checkedKeyOf, isRowKey } from '../level-engine.ts'
 import { FieldReader, textField } from './level-fields.ts'
 import { commitHeaderBytes, masked } from './level-log.ts'
