@@ -43,6 +43,8 @@ import { mayLag, servesFeed, type StandingParts } from './standing.ts'
 const requestBytesMax = 64 * 1024
 /** Most readers are a few changes behind. So the first look at the log is short, and so many items are loaded at a time. */
 const fewRows = 32
+/** A reader that catches up skips states. Its own unacknowledged write may be among them, so each item names this many earlier writes. */
+const skippedWritesMax = 8
 /** For so long after a restart, an owner may still lack writes that others keep for it. */
 const freshStartMs = 30_000
 
@@ -193,17 +195,20 @@ export class FeedServer extends Machine<FeedServerParts> {
     const items = new Set<KeyCopy>()
     let [place, bytes] = [start, 0]
     for (const [index, { item, number, atMs, added }] of changes.entries()) {
-      if (bytes >= feedPageBytes) return { items: packItems(prefix, [...items]), place }
+      if (bytes >= feedPageBytes) return { items: packItems(prefix, [...items], skippedWritesMax), place }
       if (item.length > 0 && !loaded.has(toMapKey(item))) {
         const next = changes.slice(index, index + fewRows).filter(change => change.item.length > 0 && !loaded.has(toMapKey(change.item)))
         if ((yield* all(next, change => this.#load(prefix, change.item, loaded))).includes(false)) return 'failed'
       }
       const copy = loaded.get(toMapKey(item))
-      if (copy !== undefined && !items.has(copy)) bytes += bytesOfItem(copy)
+      if (copy !== undefined && !items.has(copy)) bytes += bytesOfItem(copy, skippedWritesMax)
       if (copy !== undefined) items.add(copy)
       place = { sum: plus(place.sum, added), number, atMs: Math.max(Math.min(atMs, present.atMs), place.atMs) }
     }
-    return { items: packItems(prefix, [...items]), place: rows.length < feedItemsMax ? { ...place, number: present.number } : place }
+    return {
+      items: packItems(prefix, [...items], skippedWritesMax),
+      place: rows.length < feedItemsMax ? { ...place, number: present.number } : place
+    }
   }
 
   *#load(prefix: Uint8Array, item: Uint8Array, loaded: Map<string, KeyCopy>): Task<boolean> {

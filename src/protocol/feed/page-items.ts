@@ -11,11 +11,11 @@ const codec = codecOf('the items of a page', { items: list(part(1, 'KeyCopy', co
 
 export const noItems: Uint8Array = new Uint8Array(0)
 
-/** The keys lose `prefix`, which names their list. */
-export function packItems(prefix: Uint8Array, items: readonly KeyCopy[]): Uint8Array {
+/** The keys lose `prefix`, which names their list. A lone sibling names at most `namesMax` of the writes that it has superseded. */
+export function packItems(prefix: Uint8Array, items: readonly KeyCopy[], namesMax = 0): Uint8Array {
   if (items.length === 0) return noItems
   const out = new Writer()
-  codec.write(out, { items: items.map(({ key, record }) => ({ key: key.subarray(prefix.length), record: forReaders(record) })) })
+  codec.write(out, { items: items.map(({ key, record }) => ({ key: key.subarray(prefix.length), record: forReaders(record, namesMax) })) })
   return pack(out.view())
 }
 
@@ -29,15 +29,18 @@ export function unpackItems(prefix: Uint8Array, packed: Uint8Array): readonly Ke
 }
 
 /** About as many bytes as the item takes in memory, with all its values. */
-export function bytesOfItem({ key, record }: KeyCopy): number {
-  const { context, siblings } = forReaders(record)
+export function bytesOfItem({ key, record }: KeyCopy, namesMax = 0): number {
+  const { context, siblings } = forReaders(record, namesMax)
   const writes = siblings.reduce((sum, { superseded }) => sum + 2 + superseded.length, context.vector.size + context.loose.length)
   return key.length + 36 * writes + valueBytes(record)
 }
 
-/** The list of superseded writes is often larger than the value. Readers need it only to tell which of several siblings are shown. */
-function forReaders(record: StoredRecord): StoredRecord {
+/** The list of superseded writes is often larger than the value. Several siblings need theirs to tell which of them are shown. */
+function forReaders(record: StoredRecord, namesMax: number): StoredRecord {
   const [only] = record.siblings
-  if (only === undefined || record.siblings.length > 1 || only.superseded.length === 0) return record
-  return { context: record.context, siblings: [{ ...only, superseded: nothingSuperseded }] }
+  if (only === undefined || record.siblings.length > 1 || only.superseded.length <= namesMax) return record
+  return {
+    context: record.context,
+    siblings: [{ ...only, superseded: namesMax === 0 ? nothingSuperseded : only.superseded.slice(0, namesMax) }]
+  }
 }

@@ -7,7 +7,7 @@ export interface FeedItem {
   /** The whole key: list and item. */
   readonly key: Uint8Array
   /**
-   * With all its values, dots and its context, so it can be written with. A lone sibling lacks its list of superseded writes, which only
+   * With all its values, dots and its context, so it can be written with. A lone sibling may lack superseded writes, which
    * owners need: never hand such a record to a replica. It is `emptyRecord` for an item whose tombstone has been reaped.
    */
   readonly record: WholeRecord

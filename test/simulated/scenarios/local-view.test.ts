@@ -476,3 +476,15 @@ test('such a write stays away after a reload too, when only a kept copy has show
   const unsent = await cluster.ask(device, peer => peer.outbox())
   expect([screen.ids(), unsent.map(({ state }) => state)]).toEqual([[], ['waiting']])
 })
+
+test('such a write stays away too if it was deleted while the device heard nothing', async () => {
+  const cluster = await guardedCluster(1)
+  const device = await cluster.client(own('notes'))
+  const screen = await show(cluster, device)
+  cluster.withholds = ({ message }) => message.type === 'put-result' || message.type === 'list-changed'
+  await notesAt(cluster, device, notes => void notes.put('mine', 'new'))
+  await cluster.run(500)
+  await notesAt(cluster, ada, notes => Promise.all([notes.delete('mine'), notes.put('other', 'new')]))
+  await cluster.runUntil(() => screen.ids().includes('other'))
+  expect(screen.ids()).toEqual(['other'])
+})
