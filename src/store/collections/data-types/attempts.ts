@@ -9,8 +9,8 @@
  * request in its name, and readers put in that of the sibling. The note is dropped when the call has succeeded.
  */
 import { toBase64Url } from '../../../core/bytes.ts'
-import { sha256 } from '../../../core/hash.ts'
-import { attemptNotesBytesMax, unnamedAttemptNotesBytesMax } from '../../../core/limits.ts'
+import { crc32 } from '../../../core/crc32.ts'
+import { attemptNotesBytesMax, namedAttemptsMax, unnamedAttemptsMax } from '../../../core/limits.ts'
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { utf8 } from '../../runtime/text.ts'
 import type { EditDot, EditWriter } from './actors.ts'
@@ -68,11 +68,11 @@ export function withAttempt(before: DotStore, after: DotStore, dot: EditDot, { r
   const repeated = new Set(groupsOf(notes, requestOf).flatMap(([, attempts]) => attempts))
   const single = notes.filter(note => !repeated.has(note))
   return withNotes(after, [
-    ...newest([...repeated], attemptNotesBytesMax),
-    ...newest(single.filter(isNamed), attemptNotesBytesMax),
+    ...newest([...repeated], 2 * namedAttemptsMax),
+    ...newest(single.filter(isNamed), namedAttemptsMax),
     ...newest(
       single.filter(note => !isNamed(note)),
-      unnamedAttemptNotesBytesMax
+      unnamedAttemptsMax
     )
   ])
 }
@@ -114,7 +114,9 @@ function undoneIn(counter: DotNode, steps: readonly Step[]): DotNode {
  * 817c4ac rather drops it than keeps it without the step, and the next newer page makes it again.
  */
 function undoing({ actor, counter, amount }: Step): Dotted {
-  return [actor.slice(0, -4) + toBase64Url(sha256(utf8(`${actor} ${counter}`))).slice(0, 4), 0, 0, JSON.stringify(-amount)]
+  // Three bytes take the place of the actor's random ones, and differ for each of its steps.
+  const word = crc32(utf8(actor)) + counter
+  return [actor.slice(0, -4) + toBase64Url(Uint8Array.of(word >> 16, word >> 8, word)), 0, 0, JSON.stringify(-amount)]
 }
 
 function additionsOf(actor: string, before: DotNode, after: DotNode, path: readonly string[]): readonly Addition[] {
@@ -143,10 +145,11 @@ function groupsOf<Item>(items: readonly Item[], keyOf: (item: Item) => string): 
 }
 
 /** The latest notes that fit into the room. The very latest stays in any case. */
-function newest(notes: readonly Dotted[], bytesMax: number): readonly Dotted[] {
-  let room = bytesMax
+function newest(notes: readonly Dotted[], countMax: number): readonly Dotted[] {
+  let room = attemptNotesBytesMax
   return notes
     .toSorted((a, b) => byTime(b, a))
+    .slice(0, countMax)
     .filter((note, index) => {
       const bytes = JSON.stringify(note).length
       if (bytes > room) return index === 0

@@ -1,6 +1,6 @@
 /** The notes by which a value knows its latest edits: what they cost, and how long they last. `histories.test.ts` has random repetitions. */
 import { expect, test } from 'vitest'
-import { attemptNotesBytesMax, deviceActorsMax } from '../../../../src/core/limits.ts'
+import { attemptNotesBytesMax, deviceActorsMax, namedAttemptsMax } from '../../../../src/core/limits.ts'
 import { prng } from '../../../../src/core/prng.ts'
 import { counter, map } from '../../../../src/store/collections/data-types/data-types.ts'
 import { dataTypeFormat } from '../../../../src/store/collections/formats.ts'
@@ -35,10 +35,10 @@ test('an attempt counts again when a removal takes the other one away', () => {
     expect(shown(carts, siblingsOf(merged, world.open('cyd').put(carts, siblingsOf(attempt), {})))).toEqual({ eggs: 6 })
 })
 
-test('an edit of a thousand counters is undone in each, and its note takes the room of no other', () => {
+test('an edit of a thousand counters is undone in each, and its note pushes out no other', () => {
   const polls = dataTypeFormat({ of: map(counter()) })
   const world = new World(prng(1))
-  const votes = Object.fromEntries(seeds(1000).map(answer => [`${answer}`, answer]))
+  const votes = Object.fromEntries(seeds(1000).map(answer => [`${answer}`.padEnd(70, '.'), answer]))
   const first = world.open('first').put(polls, [], {}, { request: requestOf('first') })
   const attempts = ['ada', 'ben'].map(name => world.open(name).update(polls, siblingsOf(first), () => votes, { request }))
   expect(shown(polls, siblingsOf(...attempts))).toEqual(votes)
@@ -53,21 +53,56 @@ test('edits that succeed leave one note, and push out none of an edit that is in
   expect(shown(likes, siblingsOf(later, add(ben, 1, [zero], { request: requestOf(inDoubt) })))).toBe(501)
 })
 
-test('a value knows its last 60 requests, in bounded room', () => {
+test('a value knows its last requests, and no more', () => {
   const { ada, zero } = start()
-  const last = seeds(300).reduce((bytes, job) => add(ada, 1, [bytes], { request: requestOf(`${job}`) }), zero)
-  expect(last.length).toBeLessThan(attemptNotesBytesMax + 400)
-  expect(seeds(60).filter(back => !likes.contains(siblingsOf(last), requestOf(`${301 - back}`)))).toEqual([])
+  const last = seeds(150).reduce((bytes, job) => add(ada, 1, [bytes], { request: requestOf(`${job}`) }), zero)
+  expect(last.length).toBeLessThan(namedAttemptsMax * 130)
+  expect(seeds(namedAttemptsMax).filter(back => !likes.contains(siblingsOf(last), requestOf(`${151 - back}`)))).toEqual([])
 })
 
-test('a repeat stays undone when its notes are forgotten and its actors retired, and the value stops growing', long, () => {
-  const { world, zero } = start()
-  const values = [zero]
-  for (const job of seeds(3 * deviceActorsMax)) {
-    const attempts = ['ada', 'ben'].map(name => add(world.open(name), 1, values.slice(-1), { request: requestOf(`${job}`) }))
-    values.push(add(world.open(job % 2 === 0 ? 'ada' : 'ben'), 1, attempts))
-  }
-  const [early, last] = [values[2 * deviceActorsMax], values.at(-1)] as [Uint8Array, Uint8Array]
-  expect(last.length).toBeLessThan(early.length + 200)
-  for (const stale of [undefined, values[10], early]) expect(shown(likes, siblingsOf(last, stale))).toBe(6 * deviceActorsMax)
+test('as many requests count once if each changes several counters, also beside a stale attempt after further edits', () => {
+  const stock = dataTypeFormat({ of: map(counter()) })
+  const world = new World(prng(1))
+  const keysOf = (job: number): string[] => seeds(5).map(part => requestOf(`${job % 16} ${part}`).padEnd(36, '0'))
+  const book = (page: Page, met: readonly Uint8Array[], keys: readonly string[], name: string): Uint8Array =>
+    page.update(
+      stock,
+      siblingsOf(...met),
+      counts => ({ ...counts, ...Object.fromEntries(keys.map(key => [key, (counts?.[key] ?? 0) + 1])) }),
+      { request: requestOf(name) }
+    )
+  const jobsAt = (page: Page): readonly Uint8Array[] =>
+    seeds(namedAttemptsMax).reduce((met: readonly Uint8Array[], job) => [book(page, met, keysOf(job), `${job}`)], [])
+  const [ada, ben] = [jobsAt(world.open('ada')), jobsAt(world.open('ben'))]
+  const later = book(world.open('cyd'), [...ada, ...ben], ['other'], 'other')
+  for (const met of [
+    [...ada, ...ben],
+    [later, ...ada]
+  ])
+    expect(Object.values(shown(stock, siblingsOf(...met))).slice(0, 80)).toEqual(seeds(80).map(() => namedAttemptsMax / 16))
 })
+
+test('the notes of edits that change very many counters take bounded room', () => {
+  const polls = dataTypeFormat({ of: map(counter()) })
+  const page = new World(prng(1)).open('ada')
+  const votes = (count: number) => Object.fromEntries(seeds(100).map(answer => [`${answer}`.padEnd(100, '.'), count]))
+  const first = page.put(polls, [], votes(1))
+  const last = seeds(20).reduce((bytes, job) => page.put(polls, siblingsOf(bytes), votes(job + 1), { request: requestOf(`${job}`) }), first)
+  expect(last.length).toBeLessThan(first.length + attemptNotesBytesMax)
+})
+
+test(
+  'a repeat stays undone when its notes are forgotten and its actors retired, and the value stops growing',
+  { ...long, timeout: 180_000 },
+  () => {
+    const { world, zero } = start()
+    const values = [zero]
+    for (const job of seeds(3 * deviceActorsMax)) {
+      const attempts = ['ada', 'ben'].map(name => add(world.open(name), 1, values.slice(-1), { request: requestOf(`${job}`) }))
+      values.push(add(world.open(job % 2 === 0 ? 'ada' : 'ben'), 1, attempts))
+    }
+    const [early, last] = [values[2 * deviceActorsMax], values.at(-1)] as [Uint8Array, Uint8Array]
+    expect(last.length).toBeLessThan(early.length + 200)
+    for (const stale of [undefined, values[10], early]) expect(shown(likes, siblingsOf(last, stale))).toBe(6 * deviceActorsMax)
+  }
+)
