@@ -52,6 +52,8 @@ export class Outbox implements Overlay, Dispatch {
   /** True for a peer that takes its user's writes while it reaches nobody. One of weight 0 that is no client only passes them on. */
   readonly isDevice: boolean
   view: OutboxView | undefined
+  /** True once the peer has begun to stop. Its page may be ending, so nobody may hear of a failure any more. */
+  isEnding = false
   /** Called when the refused entries have changed, and when one has moved on and none is waiting any more. */
   onNews: (() => void) | undefined
   readonly #parts: SenderParts
@@ -417,8 +419,8 @@ export class Outbox implements Overlay, Dispatch {
     if (!this.entries.contains(entry) || entry.stage !== 'waiting') return
     // While only its own callers rely on a write, they learn of a full or broken server as they would without an outbox.
     const isAnswer = outcome !== undefined && outcome.status !== 'quorum' && outcome.status !== 'overloaded'
-    if (isAnswer && outcome.status !== 'forbidden' && !entry.isAccepted && this.#followersOf(entry).length === 0)
-      return this.#withdraw(entry, outcome)
+    const isReliedOn = entry.isAccepted || this.isEnding || this.#followersOf(entry).length > 0
+    if (isAnswer && outcome.status !== 'forbidden' && !isReliedOn) return this.#withdraw(entry, outcome)
     if (isAnswer)
       this.#parts.options.logger.warn('the owners cannot take a write at the moment; it is tried again', { status: outcome.status })
     for (const each of this.entries.of(entry.name)) this.#callers.letDown(each)

@@ -252,6 +252,7 @@ export class Lifecycle {
     this.#departure?.close()
     for (const changed of [...this.#started.watchers.values()].flatMap(set => [...set])) changed()
     this.#endPause()
+    this.#started.outbox.isEnding = true
     // Edits that still wait for the owners then are stored as offline edits, while there is time for that.
     const cancel = this.run.clock.schedule(drainTimeoutMs / 2, () => this.#requests.hurryAll())
     try {

@@ -133,6 +133,19 @@ test('a put whose grant ends while it waits for the owners fails without waiting
   expect(failed.mock.calls).toMatchObject([[{ code: 'ERR_FORBIDDEN', outcome: 'none' }]])
 })
 
+test('a write that a full server turns away while the peer stops is kept for the next start', async () => {
+  const { cluster, device } = await staleDevice()
+  const peer = await cluster.ask(device, async each => each)
+  cluster.peer(ada).storage.isFull = true
+  const added = add(peer, 'n', 1)
+  await cluster.stop(device)
+  expect(await added).toMatchObject({ durable: false })
+  cluster.peer(ada).storage.isFull = false
+  cluster.start(device)
+  await cluster.run(20_000)
+  expect((await cluster.ask(ada, each => counts(each).get('n'))).value).toBe(11)
+})
+
 test('a window that is current does not make an entry beyond its limit fit for an edit', async () => {
   const { cluster, device } = await staleDevice()
   await cluster.ask(ada, peer => Promise.all(Array.from({ length: 20 }, (_, index) => counts(peer).put(`a${index}`, 0))))
