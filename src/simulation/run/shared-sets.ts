@@ -1,9 +1,10 @@
 /**
  * A set that callers add to by `update`, several of them at once through one peer, and that others watch: the calls that most
  * applications are made of. Whatever happens, the set ends with every element whose update was acknowledged and with none whose update was
- * refused, and no watcher sees an element disappear. Some elements are also items of a list, which is watched in the same way.
+ * refused. No watcher sees an element disappear, unless its own peer has shown it early and then rejected its call. Some elements are also
+ * items of a list, which is watched in the same way.
  */
-import { isStoreError } from '../../core/errors.ts'
+import { isStoreError, type StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { Item } from '../../store/api/collections.ts'
@@ -40,6 +41,10 @@ export class SharedSet {
   readonly #added = new Set<string>()
   readonly #refused = new Set<string>()
   readonly #listed: string[] = []
+  /** The peer through which the call of an element was made, if it was rejected. */
+  readonly #rejectedAt = new Map<string, PeerId>()
+  /** Judged in the end, because a call may be rejected a moment after its element has gone. */
+  readonly #lostSights: { readonly peer: PeerId; readonly missing: Elements; readonly atMs: number }[] = []
   #begun = 0
   #open = 0
 
@@ -73,6 +78,10 @@ export class SharedSet {
 
   /** Checks what all owners hold in the end. */
   finalState(): void {
+    for (const { peer, missing, atMs } of this.#lostSights) {
+      const lost = missing.filter(element => this.#rejectedAt.get(element) !== peer)
+      if (lost.length > 0) this.#found(`who watches ${name}:${id} at ${peer} lost sight of ${lost.join()} at ${Math.floor(atMs)} ms`)
+    }
     for (const key of this.keys.slice(0, 1)) {
       const record = agreedRecord(this.#cluster, key)
       const elements = new Set(record === undefined ? [] : valuesOf(record).flatMap(text => JSON.parse(text) as Elements))
@@ -102,6 +111,7 @@ export class SharedSet {
       if (result !== undefined && result.acknowledged.length >= this.#profile.copiesMin) this.#added.add(element)
     } catch (error) {
       if (!isStoreError(error)) throw error
+      this.#noteRejection(peer, element, error)
       if (error.outcome === 'none') this.#refused.add(element)
     }
     this.#open -= 1
@@ -114,8 +124,14 @@ export class SharedSet {
       await this.#cluster.peer(peer).call(asked => asked.put([name, element], null, '[]'))
     } catch (error) {
       if (!isStoreError(error)) throw error
+      this.#noteRejection(peer, shownItem(element), error)
     }
     this.#open -= 1
+  }
+
+  /** The end of a peer takes nothing out of its view. */
+  #noteRejection(peer: PeerId, shown: string, { code }: StoreError): void {
+    if (code !== 'ERR_CLOSED') this.#rejectedAt.set(shown, peer)
   }
 
   /** Somebody watches the set all the time, through one peer after the other. */
@@ -135,7 +151,7 @@ export class SharedSet {
           // The owners' answer replaces a kept copy.
           const before = shown.from === 'kept' && from === 'owners' ? [] : shown.value
           const missing = before?.filter(element => !value.includes(element)) ?? []
-          if (missing.length > 0) this.#found(`who watches ${name}:${id} at ${peer} lost sight of ${missing.join()}`)
+          if (missing.length > 0) this.#lostSights.push({ peer, missing, atMs: this.#cluster.time.nowMs })
           shown = { value, from }
           if (this.isDone) return
         }
@@ -153,9 +169,13 @@ export class SharedSet {
   }
 }
 
+function shownItem(element: string | undefined): string {
+  return `the item ${element}`
+}
+
 async function* watchList(peer: Peer): AsyncIterable<Shown> {
   for await (const { entries, from } of peer.watchRange(name, { limit: 10_000 }))
-    yield { value: entries.map(({ itemText }) => `the item ${itemText}`), from }
+    yield { value: entries.map(({ itemText }) => shownItem(itemText)), from }
 }
 
 async function* watchSet(peer: Peer): AsyncIterable<Shown> {
