@@ -163,7 +163,7 @@ export class Screen {
       const undeleted = back.filter(edit => !this.#mayReappear(edit))
       const isOpen = (edit: Edit): boolean => edit.device === this.#device && edit.fate === 'under way'
       if (lost.length + undeleted.length > 0 && this.#hasSlowDisk() && scene.edits.at(place).some(isOpen))
-        return void scene.cluster.time.after(newsWithinMs, judge)
+        return scene.cluster.time.after(newsWithinMs, judge)
       if (lost.length > 0) scene.found('BACKWARDS', `${shows} ${namesOf(edits)}, and no more ${namesOf(lost)}`, place, lost)
       if (undeleted.length > 0) scene.found('UNDELETED', `${shows} ${namesOf(undeleted)} again`, place, undeleted)
     }

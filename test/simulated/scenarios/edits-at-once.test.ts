@@ -169,7 +169,7 @@ test('an edit that was made to a failed one is rejected as it leaves the screen,
   for (const word of ['one', 'two', 'three'])
     notes(peer)
       .update('a', (note = '') => note + word)
-      .catch(({ code }: StoreError) => failures.push(`${word} ${code}`))
+      .catch((error: unknown) => failures.push(`${word} ${(error as StoreError).code}`))
   expect(list.snapshot().entries.map(({ value }) => value)).toEqual(['onetwothree'])
   await cluster.run(1)
   expect([list.snapshot().entries, failures]).toEqual([[], ['one ERR_FORBIDDEN', 'two ERR_FORBIDDEN', 'three ERR_FORBIDDEN']])
