@@ -151,7 +151,10 @@ export class SharedSet {
           // The owners' answer replaces a kept copy.
           const before = shown.from === 'kept' && from === 'owners' ? [] : shown.value
           const missing = before?.filter(element => !value.includes(element)) ?? []
-          if (missing.length > 0) this.#lostSights.push({ peer, missing, atMs: this.#cluster.time.nowMs })
+          // A peer that has evicted all others is the only owner, and a watch takes back what no owner has.
+          const isOnlyOwner = (): boolean => asked.members().every(({ peerId, status }) => peerId === peer || status === 'evicted')
+          if (missing.length > 0 && !(this.#cluster.peers.length > 1 && isOnlyOwner()))
+            this.#lostSights.push({ peer, missing, atMs: this.#cluster.time.nowMs })
           shown = { value, from }
           if (this.isDone) return
         }
