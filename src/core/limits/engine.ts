@@ -66,8 +66,8 @@ export const outboxWritesMax = 100_000
 export const outboxBytesMax: number = 64 * 1024 * 1024
 /** Writes of the outbox that are being sent at the same time; further ones wait. */
 export const outboxInFlightMax = 256
-/** Bytes of the writes that are being sent, from which further ones wait. */
-export const outboxBytesInFlightMax: number = 8 * 1024 * 1024
+/** Bytes of the writes that are being sent over a fast link, from which further large ones wait. Over a slow link it is less. */
+export const outboxBytesInFlightMax: number = 4 * 1024 * 1024
 /** Acknowledged writes that a device keeps, to send them again if the owners lose them; past it the oldest is forgotten. */
 export const keptWritesMax = 4096
 /** Bytes of the keys and values of those kept writes; past it the oldest is forgotten. */

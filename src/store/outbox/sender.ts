@@ -4,7 +4,7 @@
  * Each key has one request under way, so its entries arrive in order. Different keys go side by side, and a key that fails waits by itself.
  */
 import { isStoreError } from '../../core/errors.ts'
-import { contextActorsMax, outboxBytesInFlightMax, outboxInFlightMax, timeoutMsMax } from '../../core/limits.ts'
+import { contextActorsMax, outboxInFlightMax, timeoutMsMax } from '../../core/limits.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import type { PutCall } from '../../protocol/wire/messages.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
@@ -15,13 +15,16 @@ import type { CheckedRequestOptions } from '../input/options.ts'
 import { pause } from '../runtime/wait.ts'
 import type { Entries } from './entries.ts'
 import { refusalReasons, type Entry, type RefusalReason } from './entry.ts'
+import { UploadWindow } from './upload-window.ts'
 
 /** The pause before keys that have failed are tried again. It doubles, because a full disk stays full. */
 const pauseMs = { first: 250, longest: 15_000 } as const
 /** The longest time between two looks at the rates of the ticket. */
 const slowingMsMax = 2000
-/** The slowest link that a large value is given time for. */
-const bytesPerMsMin = 2
+/** The slowest link that a large value is given time for, at its first attempt and at any. */
+const bytesPerMsMin = { first: 16, ever: 2 } as const
+/** A write up to this size needs no time on the link to speak of. So while its caller waits, it does not queue behind large ones. */
+const smallBytesMax = 4096
 /** Writes under way that make a stream. No user types into so many keys at once. */
 const streamWritesMin = 12
 /** Attempts after which owners are believed that deny a grant which the ticket here has. */
@@ -57,6 +60,9 @@ export class Sender {
   /** Keys that may have something to do. Those whose callers wait do not queue behind a week of offline work. */
   readonly #urgent = new Queue()
   readonly #backlog = new Queue()
+  /** Urgent keys whose large writes wait for room in the window. */
+  readonly #bulky = new Queue()
+  readonly #window = new UploadWindow()
   readonly #busy = new Set<string>()
   readonly #paused = new Set<string>()
   /** Failed attempts in a row, by key. */
@@ -65,7 +71,6 @@ export class Sender {
   readonly #doubted = new WeakSet<Entry>()
   readonly #pace = new WritePace()
   #cancelSlowing: (() => void) | undefined
-  #bytes = 0
   #pauseMs: number = pauseMs.first
   #cancel: (() => void) | undefined
   #isStopped = false
@@ -104,6 +109,7 @@ export class Sender {
     const { waiting, held } = this.#outbox.entries.at
     this.#urgent.clear()
     this.#backlog.clear()
+    this.#bulky.clear()
     for (const entry of [...waiting.entries.values(), ...held.entries.values()])
       (this.#outbox.optionsOf(entry) === undefined ? this.#backlog : this.#urgent).push(entry.name)
     this.#pauseMs = pauseMs.first
@@ -118,13 +124,15 @@ export class Sender {
 
   #pump(): void {
     while (!this.#isStopped && this.#parts.connectivity.isReaching) {
-      if (this.#busy.size >= outboxInFlightMax || this.#bytes >= outboxBytesInFlightMax) return
+      if (this.#busy.size >= outboxInFlightMax) return
       const waitMs = this.#pace.waitMs(this.#parts.tickets?.held?.terms, this.#parts.clock.monotonicMs())
       if (waitMs > 0) return this.#slowDown(waitMs)
-      const name = this.#urgent.shift() ?? this.#backlog.shift()
+      const { hasRoom } = this.#window
+      const name = hasRoom ? (this.#bulky.shift() ?? this.#urgent.shift() ?? this.#backlog.shift()) : this.#urgent.shift()
       if (name === undefined) return
       const entry = this.#busy.has(name) ? undefined : this.#next(name)
-      if (entry !== undefined) void this.#work(entry)
+      if (entry !== undefined && !hasRoom && entry.bytes > smallBytesMax) this.#bulky.push(name)
+      else if (entry !== undefined) void this.#work(entry)
       else if (!this.#busy.has(name)) this.#failures.delete(name)
     }
   }
@@ -155,7 +163,8 @@ export class Sender {
   async #work(entry: Entry): Promise<void> {
     const { name, bytes } = entry
     this.#busy.add(name)
-    this.#bytes += bytes
+    const sinceMs = this.#parts.clock.monotonicMs()
+    this.#window.begun(bytes)
     this.#pace.sent(entry.stage === 'waiting' ? bytes : 0)
     let isDone = false
     try {
@@ -165,7 +174,7 @@ export class Sender {
       if (entry.stage === 'waiting' && !this.#isStopped) this.#outbox.postponed(entry, undefined)
     }
     this.#busy.delete(name)
-    this.#bytes -= bytes
+    this.#window.ended(bytes, this.#parts.clock.monotonicMs() - sinceMs, isDone)
     if (isDone) {
       this.#failures.delete(name)
       const next = this.#next(name)
@@ -229,7 +238,8 @@ export class Sender {
     const { key, value, request, isUpdate, expiresAtMs, bytes } = entry
     const asked = this.#outbox.optionsOf(entry) ?? options
     // A value that is too large for the link's speed gets more time at each attempt, or it would never arrive.
-    const longerMs = Math.min(asked.timeoutMs * 2 ** (this.#failures.get(entry.name) ?? 0), asked.timeoutMs + bytes / bytesPerMsMin)
+    const firstMs = asked.timeoutMs + Math.max(bytes - smallBytesMax, 0) / bytesPerMsMin.first
+    const longerMs = Math.min(firstMs * 2 ** (this.#failures.get(entry.name) ?? 0), asked.timeoutMs + bytes / bytesPerMsMin.ever)
     const subject = { kind: 'write', signal: undefined, bytes, timeoutMs: Math.min(Math.floor(longerMs), timeoutMsMax) } as const
     metrics.count('put.started')
     const outcome = calls.run(subject, (call, failed, timeoutMs) => {

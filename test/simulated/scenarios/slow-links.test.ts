@@ -2,7 +2,8 @@ import { describe, expect, test } from 'vitest'
 import { ReplyTimes } from '../../../src/protocol/membership/reply-times.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { Uplink } from '../../../src/simulation/cluster/uplinks.ts'
-import { ada, addTab, ben, clusterOf, cyd, hintsLeft } from '../../setup/cast.ts'
+import { ada, addTab, ben, clusterOf, cutOff, cyd, hintsLeft } from '../../setup/cast.ts'
+import { guardedCluster, own } from './authority.ts'
 
 const megabyte = 'm'.repeat(1024 * 1024)
 /** In the order in which they answered. */
@@ -130,4 +131,37 @@ test('the replies of a peer that was paused for minutes do not make others wait 
   const times = new ReplyTimes()
   for (let sentAtMs = 0; sentAtMs < 300_000; sentAtMs += 3000) times.replied({ ms: 300_000, wallMs: 0 }, ada, sentAtMs)
   expect(times.dueMs(ada, 0, 0)).toBeLessThan(30_000)
+})
+
+test.each([
+  [1, 6, 700_000],
+  [1, 60, 30_000],
+  [10, 12, 1_000_000]
+])('over %i Mbit/s, a client sends its %i offline writes of %i bytes once', async (megabits, count, valueBytes) => {
+  const cluster = await guardedCluster(3)
+  const device = await cluster.client(own('u'))
+  cluster.network.lines.set(device, lineOf(megabits, 50))
+  await cutOff(cluster, device)
+  for (let number = 0; number < count; number++)
+    await cluster.ask(device, peer => peer.put(`u:${number}`, null, new Uint8Array(valueBytes)))
+  let bytes = 0
+  cluster.observer = { framed: (from, _message, length) => void (bytes += from === device ? length : 0) }
+  cluster.heal()
+  const sync = await cluster.ask(device, async peer => peer.sync())
+  const linkMs = (count * valueBytes) / (megabits * 125)
+  await cluster.runUntil(() => bytes > 0)
+  await cluster.run(1.5 * linkMs + 5000)
+  expect(sync.snapshot()).toBe('on the server')
+  expect(bytes / (count * valueBytes)).toBeCloseTo(1, 1)
+})
+
+test('a small write of a client is acknowledged while its large ones wait for a slow link', async () => {
+  const cluster = await guardedCluster(3)
+  const device = await cluster.client(own('u'))
+  cluster.network.lines.set(device, lineOf(1, 50))
+  const { durable } = await cluster.ask(device, peer => {
+    for (const name of ['u:one', 'u:two', 'u:three']) peer.put(name, null, megabyte).catch(() => undefined)
+    return peer.put('u:note', null, 'typed')
+  })
+  expect(durable).toBe(true)
 })
