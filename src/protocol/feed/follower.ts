@@ -22,6 +22,8 @@ const followMs = {
   renew: watchMsMax / 3,
   /** How long a distant owner is given to connect, before the next one is dialled. */
   dial: 2000,
+  /** How long a reader counts as current while it asks the owners again. It gets no live pages meanwhile. */
+  asking: 2000,
   /** Time until a reader without a lease asks again. */
   poll: 1000,
   /** Bounds of the pause after no owner has answered. It doubles each time. */
@@ -72,6 +74,9 @@ export class Follower extends Machine<FollowerParts> {
   owner: PeerId | undefined
   readonly #owners: FeedOwners
   readonly #timer = new Timer(this.io, () => this.#go('news'))
+  readonly #lapse = new Timer(this.io, () => this.#sayNotCurrent())
+  /** The owner of the last page, if that was current. */
+  #currentAt: PeerId | undefined
   #cursor: Cursor
   #isFromNow: boolean
   /** During a reset: the last item that the reader has. The cursor is the state in which the reset began. */
@@ -99,6 +104,7 @@ export class Follower extends Machine<FollowerParts> {
   end(): void {
     this.#hasEnded = true
     this.#timer.stop()
+    this.#lapse.stop()
   }
 
   /** The reader has dealt with the page. */
@@ -131,7 +137,9 @@ export class Follower extends Machine<FollowerParts> {
   *#run(): Task {
     for (let retryMs: number = followMs.retryMin; ;) {
       this.#mustAsk = false
+      if (this.#currentAt !== undefined) this.#lapse.after(followMs.asking)
       const answer = yield* this.#askOwners()
+      this.#lapse.stop()
       this.#noteOldOwners(answer === undefined && this.#owners.areOld(retryMs >= followMs.oldOwners))
       if (answer === undefined) {
         this.owner = undefined
@@ -256,11 +264,22 @@ export class Follower extends Machine<FollowerParts> {
 
   /** Without arguments, the page says that the reader is not current. */
   *#hand(page: Partial<FollowedPage>): Task {
+    if (this.page !== undefined) yield* wait(run => (this.#resume = { at: 'page', run }))
+    this.#offer(page)
+    yield* wait(run => (this.#resume = { at: 'page', run }))
+  }
+
+  /** The asking goes on meanwhile. The page names the last owner, because the reader has not lost that one yet. */
+  #sayNotCurrent(): void {
+    if (this.#currentAt !== undefined) this.#offer({ owner: this.#currentAt })
+  }
+
+  #offer(page: Partial<FollowedPage>): void {
     const isPartial = this.#last !== undefined
     const cursor = isPartial ? [] : this.#cursor
     this.page = { items: [], cursor, reset: false, isPartial, isCurrent: false, check: undefined, owner: this.owner, ...page }
+    this.#currentAt = this.page.isCurrent ? this.page.owner : undefined
     this.io.report({ type: 'watched-changed', name: this.following.name })
-    yield* wait(run => (this.#resume = { at: 'page', run }))
   }
 
   /** False if the time has come without news. */

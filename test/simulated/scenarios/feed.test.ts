@@ -472,3 +472,48 @@ test('a client follows a list under its grant, and gets nothing more once its ti
   const asked = { type: 'follow-list', id: 1, list: keyOf('a').subarray(0, -1), task: 'read', cursor: [], after: undefined } as const
   expect(await cluster.raw(client, ada, asked)).toMatchObject([{ status: 'forbidden' }])
 })
+
+describe('an owner that is asked again, and is slow to answer', () => {
+  /** The owner answers pings as ever, but its disk takes seconds for the change that the reader has missed. */
+  async function waiting() {
+    const { cluster, owners, reader } = await followed()
+    const { storage } = cluster.peer(owners[0])
+    const sent = (_from: PeerId, _to: PeerId, { type }: Message): void => {
+      if (type === 'follow-list') storage.slowness = 20_000
+    }
+    cluster.observer = { sent }
+    const large = 'x'.repeat(300_000)
+    await write(cluster, owners[0], { c: large }, 0)
+    expect(await cluster.runUntil(() => storage.slowness > 1)).toBe(true)
+    const recover = async (): Promise<void> => {
+      cluster.observer = {}
+      storage.slowness = 1
+      await cluster.run(60_000)
+    }
+    return { cluster, reader, large, recover }
+  }
+
+  test('leaves the reader not current until the answer comes', async () => {
+    const { cluster, reader, large, recover } = await waiting()
+    await cluster.run(1000)
+    expect(reader.isCurrent).toBe(true)
+    await cluster.run(1500)
+    expect(reader.isCurrent).toBe(false)
+    await recover()
+    expect(reader.isCurrent).toBe(true)
+    expect(reader.copy).toEqual({ a: '1', b: '2', c: large })
+  })
+
+  test('loses no page if the reader is still busy with that news', async () => {
+    const { cluster, reader, large, recover } = await waiting()
+    const { promise, resolve } = Promise.withResolvers<void>()
+    reader.busy = promise
+    await cluster.run(2500)
+    expect(reader.isCurrent).toBe(false)
+    await recover()
+    resolve()
+    await cluster.run(1000)
+    expect(reader.isCurrent).toBe(true)
+    expect(reader.copy).toEqual({ a: '1', b: '2', c: large })
+  })
+})
