@@ -15,6 +15,7 @@ import type { CheckedRequestOptions } from '../input/options.ts'
 import { pause } from '../runtime/wait.ts'
 import type { Entries } from './entries.ts'
 import { refusalReasons, type Entry, type RefusalReason } from './entry.ts'
+import { isProvisional } from './provisional.ts'
 import { UploadWindow } from './upload-window.ts'
 
 /** The pause before keys that have failed are tried again. It doubles, because a full disk stays full. */
@@ -199,6 +200,7 @@ export class Sender {
     const marked = wasSent ? undefined : this.#outbox.markSent(entry)
     if (marked !== undefined) await marked
     const outcome = await this.#put(entry, wasSent)
+    if (outcome.dot !== undefined && isProvisional(outcome.dot)) await this.#readSuccessor(entry)
     if (this.#isStopped) return true
     const { status, acknowledged, dot, mayHaveHappened } = outcome
     // A device accepts its user's write even if fewer than W peers have it.
@@ -212,6 +214,13 @@ export class Sender {
     if (isFinal) this.#outbox.refused(entry, reason, outcome)
     else this.#outbox.postponed(entry, outcome)
     return isFinal
+  }
+
+  /** An entry that the owners know only as superseded leaves the view. What has taken its place must be there first, as for an old draft. */
+  async #readSuccessor(entry: Entry): Promise<void> {
+    if (this.#isStopped || this.#outbox.optionsOf(entry) !== undefined || !this.#isGranted('read', entry)) return
+    const read = await this.#read(entry.key)
+    if (read.status === 'ok' && !this.#isStopped) this.#outbox.read(entry.key, read)
   }
 
   #mayPass(entry: Entry, reason: RefusalReason): boolean {

@@ -33,3 +33,23 @@ test.each(kinds)('a put of %s counts once beside its restored draft', async kind
   expect(await cluster.runUntil(() => sync.snapshot() === 'on the server')).toBe(true)
   expect((await cluster.ask(ada, peer => carts(peer).get('c'))).value).toEqual({ count: 46, goods: { tea: 4 } })
 })
+
+test('an entry stays in the view when the owners say that its restored draft is superseded', async () => {
+  const cluster = await guardedCluster(1)
+  const device = await cluster.client(own('u'))
+  const { storage } = cluster.peer(device)
+  cluster.network.quality = { ...cluster.network.quality, delayMinMs: 150, delayMaxMs: 150 }
+  await cluster.ask(device, async peer => void carts(peer).put('c', { count: 45, goods: {} }))
+  await cluster.run(100)
+  const backup = storage.snapshot()
+  await cluster.run(5000)
+  await cutOff(cluster, device)
+  await cluster.stop(device)
+  storage.restore(backup)
+  await cluster.restart(device)
+  const sync = await cluster.ask(device, async peer => peer.sync())
+  cluster.heal()
+  expect(await cluster.runUntil(() => sync.snapshot() === 'on the server')).toBe(true)
+  await cutOff(cluster, device)
+  expect((await cluster.ask(device, peer => carts(peer).get('c'))).value).toEqual({ count: 45, goods: {} })
+})
