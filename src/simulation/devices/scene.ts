@@ -4,7 +4,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { damagingKinds, type FaultKind } from '../faults/fault-kinds.ts'
 import type { FiredFault } from '../faults/fault-schedule.ts'
 import type { DeviceRunProfile } from './device-profile.ts'
-import { Edits, keyOf, receivedAtMs, seconds, type Edit, type Place } from './edits.ts'
+import { Edits, keyOf, receivedAtMs, replaces, seconds, type Edit, type Place } from './edits.ts'
 
 /** The checks, by the word with which their problems begin. */
 export const checkers = {
@@ -91,12 +91,18 @@ export class Scene {
   mayBeDestroyed(edit: Edit): boolean {
     const { victim } = this.faults
     const isSafe = [...edit.holders.keys()].some(holder => holder !== victim && !this.cluster.departed.has(holder))
-    if (victim === undefined || isSafe || edit.isRecoverable) return false
+    if (victim === undefined || isSafe) return false
     const arrivedAtMs = edit.holders.get(victim) ?? receivedAtMs(edit)
-    // A delete leaves no mark on a disk, so only its call and its confirmation say when it arrived.
-    const [fromMs, untilMs] = edit.kind === 'delete' ? [edit.calledAtMs, edit.confirmedAtMs] : [arrivedAtMs, arrivedAtMs]
+    const heirs = this.edits.replacersOf(edit).filter(({ device }) => device === edit.device)
+    // A delete leaves no mark on a disk, nor does a put that was replaced in the outbox. Only call and confirmation say when they arrived.
+    const isUnmarked = edit.kind === 'delete' || (replaces(edit) && edit.holders.size === 0 && heirs.length > 0)
+    const expiresAtMs = Math.min(...[edit, ...heirs].map(each => each.expiresAtMs))
+    const [fromMs, untilMs] = isUnmarked ? [edit.calledAtMs, edit.confirmedAtMs] : [arrivedAtMs, arrivedAtMs]
     return this.faults.events.some(({ kind, atMs }) => {
-      if (!damagingKinds.includes(kind) || fromMs > atMs + this.profile.longestFaultMs + aftermathMs) return false
+      const endMs = atMs + this.profile.longestFaultMs + aftermathMs
+      if (!damagingKinds.includes(kind) || fromMs > endMs) return false
+      // A server replaces an expired value with a tombstone of its own. The device lets go of its write then, and has nothing to send again.
+      if (edit.isRecoverable && expiresAtMs > endMs) return false
       // A rollback returns to the moment at which the fault began.
       return kind !== 'disk-rollback' || untilMs >= atMs
     })
