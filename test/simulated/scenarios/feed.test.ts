@@ -517,3 +517,24 @@ describe('an owner that is asked again, and is slow to answer', () => {
     expect(reader.copy).toEqual({ a: '1', b: '2', c: large })
   })
 })
+
+test('a peer that has crashed while it joined does not serve its empty copy of a list', async () => {
+  const cluster = await clusterOf(1)
+  await write(cluster, ada, { a: '1' })
+  const pages: Message[] = []
+  const { storage } = cluster.peer(ada)
+  // The only source is slow to hand over, so the newcomer is still joining when it is asked.
+  storage.slowness = 5000
+  const newcomer = cluster.add()
+  await cluster.run(1000)
+  await cluster.restart(newcomer)
+  await cluster.run(1000)
+  expect(cluster.peer(newcomer).ringPeer?.status).toBe('joining')
+  cluster.observer = { sent: (from, _to, message) => from === newcomer && message.type === 'list-page' && pages.push(message) }
+  const reader = await new FeedReader(cluster).start(newcomer, 10_000)
+  expect(pages).not.toEqual([])
+  expect(reader.pages.filter(({ reset, changes }) => reset && changes.length === 0)).toEqual([])
+  storage.slowness = 1
+  await cluster.run(60_000)
+  expect(reader.copy).toEqual({ a: '1' })
+})
