@@ -138,7 +138,10 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    * Returns a live value that says whether this device's writes are on a server: all of them, or those in `scope`. Writes are followed from
    * the first call of `sync` or `collection` on; of earlier ones, those made offline count too.
    *
-   * @example peer.sync().subscribe(state => render(state))
+   * A scope is `{ key }` or `{ list }`. After a call has failed, the state is `'refused'` until the next write begins. So to wait until
+   * everything is delivered, whatever has failed, wait for an empty `outbox()`.
+   *
+   * @example peer.sync({ list: 'photos' }).subscribe(state => render(state))
    */
   sync(scope?: SyncScope): Live<SyncState>
   /**

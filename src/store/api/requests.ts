@@ -38,8 +38,9 @@ export interface WriteOptions extends RequestOptions {
   /** Durable acknowledgements to wait for, 1..N. With fewer, the write fails with `ERR_WRITE_QUORUM`. @default the peer's `w` */
   readonly w?: number | undefined
   /**
-   * Identifies the write across retries (32 lower-case hexadecimal digits, from an error's `details.requestId`). A retry with the same
-   * value counts once; a different value is a separate write. You may make your own ids: use a new one for each write.
+   * Identifies the write across retries (32 lower-case hexadecimal digits, from an error's `details.requestId`). A `put` that is repeated
+   * with the same value counts once, and with another value it is a separate write. An `update` counts once whatever its function returns.
+   * You may make your own ids: use a new one for each write, and the same for its repetitions.
    * @default a new one
    */
   readonly requestId?: string | undefined

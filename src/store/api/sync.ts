@@ -19,7 +19,7 @@ export interface OutboxWrite {
   readonly id: string
   /** The keys that it writes. A put, an update and a delete write one key. */
   readonly keys: readonly Uint8Array[]
-  /** The value for each key, or `undefined` for a delete. */
+  /** The value for each key, or `undefined` for a delete. `readableValues` decodes that of a collection. */
   readonly values: readonly (Uint8Array | undefined)[]
   /** The list or collection of the first key, as text. It is `undefined` for a key of one part. */
   readonly list: string | undefined
@@ -44,7 +44,7 @@ export interface RefusedWrite extends OutboxWrite {
   readonly error: StoreError
   /**
    * Puts the write back into the view, and sends it again. It counts once, and stands beside whatever was written meanwhile. Resolves when
-   * that is stored. If the owners refuse it again, it is listed again.
+   * that is stored on this device. If the owners refuse it again, it is listed again.
    *
    * @example for (const write of peer.refused().snapshot()) await write.retry()
    */
