@@ -42,18 +42,13 @@ async function compare(): Promise<void> {
     for (let round = 1; round <= Number(options.rounds); round++) {
       const first = await start('--storage', join(folder, `first${round}`), '--backup', backup)
       const second = await start('--storage', join(folder, `second${round}`), '--join', first.address)
-      await Promise.all([first, second].map(({ child }) => child.kill('SIGKILL') && once(child, 'exit')))
+      for (const { child } of [first, second]) if (child.kill('SIGKILL')) await once(child, 'exit')
       ratios.push(second.rate / first.rate)
       const cells = [first.rate.toFixed(0).padStart(9), second.rate.toFixed(0).padStart(12), ratios.at(-1)?.toFixed(2).padStart(7)]
       console.log(`round ${round}`.padEnd(13), ...cells)
     }
-    console.log(
-      'median'.padEnd(36),
-      ratios
-        .toSorted((a, b) => a - b)
-        [ratios.length >> 1]?.toFixed(2)
-        .padStart(7)
-    )
+    const median = ratios.toSorted((a, b) => a - b).at(ratios.length >> 1)
+    console.log('median'.padEnd(36), median?.toFixed(2).padStart(7))
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
