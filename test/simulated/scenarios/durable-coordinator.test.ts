@@ -20,6 +20,8 @@ describe('a put', () => {
       for (const peer of cluster.peers) coordinators.push((await cluster.put(peer, `k${key}`, 'v', { quorum: 1 })).coordinator)
       const owners = cluster.owners(`k${key}`).filter(owner => servers.includes(owner))
       expect(coordinators).toEqual(cluster.peers.map(peer => (owners.includes(peer) ? peer : owners[0])))
+      // Puts that follow each other at once would keep their coordinator.
+      await cluster.run(100)
     }
   })
 
