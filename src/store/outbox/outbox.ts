@@ -354,7 +354,11 @@ export class Outbox implements Overlay, Dispatch {
     if (dot === undefined) return
     const isRepeated = wallTime === 0
     // A caller's retry may have a newer context than the attempt that was written. A write with a fresh id has only met two coordinators.
-    if (isRepeated && !wasSent && entry.hasCallersId) [entry.seen, entry.follows] = [nothingSeen, []]
+    if (isRepeated && !wasSent && entry.hasCallersId) {
+      const first = this.entries.of(entry.name).find(other => other.request === entry.request && other.receipt !== undefined)
+      entry.seen = first?.seen ?? nothingSeen
+      entry.follows = first?.follows ?? []
+    }
     const receipt = new Receipt(dot, stamp, isRepeated ? hybridTime(entry.madeAtMs, []) : wallTime)
     receipt.isRepeated = isRepeated
     const isHere = this.#parts.protocol.holds(entry.key)
