@@ -253,13 +253,16 @@ export class Outbox implements Overlay, Dispatch {
     return outcome
   }
 
-  /** A read has shown what the first attempt of a retried write has superseded. */
+  /**
+   * A read has shown what the first attempt of a retried write has superseded. If that write is superseded itself by now, it stands for all
+   * that is, so that a stale answer cannot show an older value beside it.
+   */
   readBack(key: Uint8Array, request: RequestId, record: WholeRecord): void {
     const entry = this.entries.ofKey(key).find(each => each.request === request && each.receipt !== undefined)
     const own = record.siblings.find(sibling => sibling.request === request)
-    if (entry === undefined || own === undefined) return
+    if (entry === undefined || !entry.isIn(record)) return
     const current = record.siblings.map(({ dot }) => dot)
-    entry.seen = { context: withoutDots(record.context, current), writes: own.superseded.slice(0, seenWritesMax) }
+    entry.seen = { context: withoutDots(record.context, current), writes: own?.superseded.slice(0, seenWritesMax) ?? entry.seen.writes }
     this.#rows.update(entry)
   }
 
