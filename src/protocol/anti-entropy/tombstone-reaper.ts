@@ -113,7 +113,8 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
     if (routing.ring().digest !== ring) return
     const dropped = yield* this.#acceptedByAll(ring, agreed, true)
     if (dropped.length < agreed.length) this.io.count('tombstone.interrupted')
-    yield* this.#bury(dropped, undefined)
+    // The orders may have taken seconds, and an owner that has joined meanwhile was not asked.
+    if (routing.ring().digest === ring) yield* this.#bury(dropped, undefined)
   }
 
   *#acceptedByAll(ring: string, entries: readonly ReapEntry[], isOrder: boolean): Task<readonly ReapEntry[]> {
