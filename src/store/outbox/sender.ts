@@ -200,8 +200,9 @@ export class Sender {
     const marked = wasSent ? undefined : this.#outbox.markSent(entry)
     if (marked !== undefined) await marked
     const outcome = await this.#put(entry, wasSent)
-    if (outcome.dot !== undefined && isProvisional(outcome.dot)) await this.#readSuccessor(entry)
+    const mayLeave = outcome.dot === undefined || !isProvisional(outcome.dot) || (await this.#readSuccessor(entry))
     if (this.#isStopped) return true
+    if (!mayLeave) return false
     const { status, acknowledged, dot, mayHaveHappened } = outcome
     // A device accepts its user's write even if fewer than W peers have it.
     if (status === 'ok' || (status === 'quorum' && acknowledged.length > 0 && dot !== undefined)) {
@@ -216,11 +217,15 @@ export class Sender {
     return isFinal
   }
 
-  /** An entry that the owners know only as superseded leaves the view. What has taken its place must be there first, as for an old draft. */
-  async #readSuccessor(entry: Entry): Promise<void> {
-    if (this.#isStopped || this.#outbox.optionsOf(entry) !== undefined || !this.#isGranted('read', entry)) return
+  /**
+   * An entry that the owners know only as superseded leaves the view. What has taken its place must be there first, as for an old draft.
+   * False if that could not be read.
+   */
+  async #readSuccessor(entry: Entry): Promise<boolean> {
+    if (this.#isStopped || this.#outbox.optionsOf(entry) !== undefined || !this.#isGranted('read', entry)) return true
     const read = await this.#read(entry.key)
     if (read.status === 'ok' && !this.#isStopped) this.#outbox.read(entry.key, read)
+    return read.status === 'ok' || read.status === 'too-large'
   }
 
   #mayPass(entry: Entry, reason: RefusalReason): boolean {

@@ -352,5 +352,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
   { seed: 2204, operations: 300, found: 'a strict get gave up after a second on an owner that was still being filled' },
   { seed: 3000377, operations: 300, found: 'the checker did not wait for a repair whose value came over a slow link' },
   { seed: 4000376, operations: 300, found: "the checker expected a repair with the reader's own later write" },
-  { seed: 36, operations: 300, found: 'a read was empty: the owner that had named the latest value lost it, and had superseded all others' }
+  {
+    seed: 36,
+    operations: 300,
+    found: 'a read was empty: the owner that had named the latest value lost it, and had superseded all others'
+  },
+  { seed: 108, operations: 300, found: 'the first owner reaped a tombstone after a new owner had joined, which it had not asked' },
+  { seed: 101186, operations: 300, devices: true, found: 'a superseded write left the view although its successor could not be read' }
 ]
