@@ -356,12 +356,8 @@ export class Outbox implements Overlay, Dispatch {
     const { dot, stamp, wallTime } = outcome
     if (dot === undefined) return
     const isRepeated = wallTime === 0
-    // A caller's retry may have a newer context than the attempt that was written. A write with a fresh id has only met two coordinators.
-    if (isRepeated && !wasSent && entry.hasCallersId) {
-      const first = this.entries.of(entry.name).find(other => other.request === entry.request && other.receipt !== undefined)
-      entry.seen = first?.seen ?? nothingSeen
-      entry.follows = first?.follows ?? []
-    }
+    // A write with a fresh id has only met two coordinators.
+    if (isRepeated && !wasSent && entry.hasCallersId) this.#takeSeenOfFirstAttempt(entry)
     const receipt = new Receipt(dot, stamp, isRepeated ? hybridTime(entry.madeAtMs, []) : wallTime)
     receipt.isRepeated = isRepeated
     const isHere = this.#parts.protocol.holds(entry.key)
@@ -377,6 +373,13 @@ export class Outbox implements Overlay, Dispatch {
     else if (isRepeated && this.isDevice) this.#sender.doubt(entry)
     this.#changed(entry)
     trim(this.entries, this.isDevice, this.#forget)
+  }
+
+  /** A caller's retry may have a newer context than the attempt that was written. Only an entry of that attempt knows what it had seen. */
+  #takeSeenOfFirstAttempt(retry: Entry): void {
+    const first = this.entries.of(retry.name).find(other => other.request === retry.request && other.receipt !== undefined)
+    retry.seen = first?.seen ?? nothingSeen
+    retry.follows = first?.follows ?? []
   }
 
   /** Makes an acknowledged entry held or delivered. `isHere` is true if the replica here has its key. */
