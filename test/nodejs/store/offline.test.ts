@@ -63,12 +63,13 @@ describe('a device that was cut off', () => {
   test('still has keys that it read as an owner and that other peers own now', async () => {
     const [device] = await startCluster(3, { weight: 1 })
     if (device === undefined) return
-    for (const id of ids) await lists(device).put(id, undefined, ['milk'])
+    // Each item has a list of its own. A single list lies in one partition, which this peer may happen to keep.
+    for (const id of ids) await device.put([id, 'item'], undefined, 'milk')
     const before = device.status().keys
     for (let index = 0; index < 3; index++) await startPeer({ weight: 16, join: [addressOf(device)] })
     await expect.poll(() => device.status().keys, { timeout: 20_000 }).toBeLessThan(before / 2)
     device.cutNetwork(true)
-    for (const id of ids) expect((await lists(device).get(id)).value).toEqual(['milk'])
+    for (const id of ids) expect((await device.get([id, 'item'])).texts).toEqual(['milk'])
   })
 
   test('meets an explicitly requested quorum or refuses the call', async () => {
