@@ -176,11 +176,14 @@ describe('visitors that disagree about the host', () => {
     expect(guests.map(names)).toEqual(['A,B', 'A,B'])
   })
 
-  test('see one of them go that vanishes', async () => {
+  test('see each other, and see one of them go that vanishes', async () => {
     const { cluster, guests } = await party('A', 'B', 'C')
     const [a, b, c] = guests
-    cluster.partition([hostsOf(cluster)[0]], [a.at])
+    // A partition would not do, because the visitor would reach the first host through another server.
+    const [first] = hostsOf(cluster)
+    cluster.withholds = ({ to }, from) => [to, from].includes(first) && [to, from].includes(a.at)
     await cluster.run(20_000)
+    expect(guests.map(names)).toEqual(['A,B,C', 'A,B,C', 'A,B,C'])
     cluster.crash(c.at)
     await cluster.run(7500)
     expect([names(a), names(b)]).toEqual(['A,B', 'A,B'])
