@@ -9,12 +9,13 @@
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { mendsMax } from '../../core/limits.ts'
+import { storedFormat } from '../../core/stored-format.ts'
 import type { Absence } from '../absence/absence.ts'
 import type { CompletionParts } from '../handoff/completion.ts'
 import { settledRingKey } from '../handoff/transfer.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
-import { epochLeaseKey, keyOfRow, prefixes, rowKey } from '../machine/storage-layout.ts'
+import { encodeNumber, epochLeaseKey, formatKey, keyOfRow, prefixes, rowKey } from '../machine/storage-layout.ts'
 import { encodeRow } from '../machine/row-encoding.ts'
 import { parseHintKey } from '../machine/hint-keys.ts'
 import { spawn, type Task } from '../machine/task.ts'
@@ -120,7 +121,8 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
     const { lease, absence, membership, transfer, index, graves, fixedRows } = this.parts
     if (equalBytes(key, epochLeaseKey)) return lease.renew()
     if (equalBytes(key, contactKey)) return absence.noteAgain()
-    const rows = [
+    const rows: readonly BatchOperation[] = [
+      { type: 'put', key: formatKey, value: encodeNumber(storedFormat) },
       membership.identityRow(),
       transfer.settledRow(),
       index.sums.summedRow(),
