@@ -4,7 +4,7 @@ import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { writerOf, type ReplicaId } from '../../core/identifiers.ts'
 import { maximalSiblings, type Sibling, type WholeRecord } from '../../core/versions/record.ts'
 import type { Context } from '../api/keys.ts'
-import type { GetResult, RangeEntry, SiblingInfo, WatchChange } from '../api/requests.ts'
+import type { GetResult, SiblingInfo } from '../api/requests.ts'
 import type { Reading } from './reads.ts'
 import { textOf } from '../runtime/text.ts'
 
@@ -14,7 +14,7 @@ interface Writers {
 }
 
 /** The siblings that callers see, deletes included. Values are copies. */
-function siblingInfos(record: WholeRecord, view: Writers): readonly SiblingInfo[] {
+export function siblingInfos(record: WholeRecord, view: Writers): readonly SiblingInfo[] {
   return maximalSiblings(record).map(sibling => siblingInfo(sibling, view))
 }
 
@@ -62,21 +62,7 @@ export function getResult(outcome: Shown & Pick<Reading, 'replied' | 'r' | 'n'>,
   return withContext({ values, texts, siblings, from, replied: outcome.replied, r: outcome.r, n: outcome.n }, context)
 }
 
-export function watchChange(key: Uint8Array, reading: Shown, view: Writers, context: SealedContext): WatchChange {
-  return withContext({ key: key.slice(), ...contents(reading, view) }, context)
-}
-
-/** An item of a list, without what a tab can make of its siblings by itself. */
-export function itemResult(
-  item: Uint8Array,
-  record: WholeRecord,
-  view: Writers,
-  context: SealedContext
-): Pick<RangeEntry, 'item' | 'siblings' | 'context'> {
-  return withContext({ item, siblings: siblingInfos(record, view) }, context)
-}
-
-function contents({ record, from }: Shown, view: Writers): Pick<GetResult, 'values' | 'texts' | 'siblings' | 'from'> {
+export function contents({ record, from }: Shown, view: Writers): Pick<GetResult, 'values' | 'texts' | 'siblings' | 'from'> {
   const siblings = siblingInfos(record, view)
   const live = siblings.filter(({ value }) => value !== undefined)
   return { values: live.map(({ value }) => value as Uint8Array), texts: live.map(({ text }) => text), siblings, from }

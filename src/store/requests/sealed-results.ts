@@ -11,7 +11,7 @@ import { textOf } from '../runtime/text.ts'
 import type { RangeReading } from './ranges.ts'
 import type { Reading } from './reads.ts'
 import { getError, putError, putResult } from './results.ts'
-import { getResult, itemResult, watchChange, type Shown } from './read-results.ts'
+import { contents, getResult, siblingInfos, withContext, type Shown } from './read-results.ts'
 
 type Sealer = Pick<Run, 'protocol' | 'seal'>
 
@@ -35,11 +35,17 @@ export function writeResult({ seal }: Sealer, key: Uint8Array, seen: Seen, outco
 }
 
 export function keyChange({ protocol, seal }: Sealer, key: Uint8Array, shown: Shown): WatchChange {
-  return watchChange(key, shown, protocol.members, () => sealContext(seal, key, seenOf(shown.record)))
+  return withContext({ key: key.slice(), ...contents(shown, protocol.members) }, () => sealContext(seal, key, seenOf(shown.record)))
 }
 
-export function viewItem({ protocol, seal }: Sealer, key: Uint8Array, record: WholeRecord): ReturnType<typeof itemResult> {
-  return itemResult(itemOf(key).slice(), record, protocol.members, () => sealContext(seal, key, seenOf(record)))
+/** An item of a list, without what a tab can make of its siblings by itself. */
+export function viewItem(
+  { protocol, seal }: Sealer,
+  key: Uint8Array,
+  record: WholeRecord
+): Pick<RangeEntry, 'item' | 'siblings' | 'context'> {
+  const item = { item: itemOf(key).slice(), siblings: siblingInfos(record, protocol.members) }
+  return withContext(item, () => sealContext(seal, key, seenOf(record)))
 }
 
 export function rangeChange(run: Sealer, { items, next, from, isWhole }: RangeReading): RangeChange {
