@@ -124,7 +124,7 @@ export class PublicPeer extends EventTarget implements Peer {
     return rejecting(() => {
       const bytes = keyBytes(key)
       const stored = preparing(this.#link, bytes, () => valueBytes(value))
-      const request = this.#request('put', options)
+      const request = this.#writeRequest('put', bytes, options)
       const seen = contextInput(context)
       return this.#clearings.inTurn(bytes, () => this.#link.call('put', request, bytes, seen, stored, request))
     })
@@ -133,7 +133,7 @@ export class PublicPeer extends EventTarget implements Peer {
   delete(key: KeyInput, context: ContextInput, options?: DeleteOptions): Promise<DeleteResult> {
     return rejecting(() => {
       const bytes = keyBytes(key)
-      const request = this.#request('delete', options)
+      const request = this.#writeRequest('delete', bytes, options)
       const seen = contextInput(context)
       return this.#clearings.inTurn(bytes, () => this.#link.call('delete', request, bytes, seen, request))
     })
@@ -148,7 +148,7 @@ export class PublicPeer extends EventTarget implements Peer {
       const bytes = keyBytes(key)
       if (typeof change !== 'function')
         throw new StoreError('ERR_OPTIONS', `update needs a function that makes the new value of the old ones, got ${kindOf(change)}.`)
-      const request = this.#request('update', options)
+      const request = this.#writeRequest('update', bytes, options)
       const back = async ({ siblings, plan }: UpdateRound): Promise<PlannedWrite> => {
         const values = siblings.flatMap(({ value }) => (value === undefined ? [] : [value]))
         const value = change(values, siblings)
@@ -326,6 +326,10 @@ export class PublicPeer extends EventTarget implements Peer {
   #request(kind: keyof typeof requestOptions, options: unknown): CheckedRequestOptions {
     this.#link.mustRun()
     return checkRequestOptions(this.#link.options, kind, options)
+  }
+
+  #writeRequest(kind: keyof typeof requestOptions, key: Uint8Array, options: unknown): CheckedRequestOptions {
+    return preparing(this.#link, key, () => this.#request(kind, options))
   }
 }
 

@@ -2,6 +2,7 @@
  * Real peers for tests of the store: on loopback, stopped and cleaned up after each test. Test files share a process, so a hook at the top
  * of this module would serve only the first of them.
  */
+import { rmSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -27,6 +28,11 @@ export async function temporaryFolder(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'dynamesh-test-'))
   onTestFinished(() => rm(folder, { recursive: true, force: true }))
   return folder
+}
+
+/** Deletes the folder of a running peer in one step. Otherwise the peer may notice it halfway, and make the folder again. */
+export function pullFolder(folder: string): void {
+  rmSync(folder, { recursive: true })
 }
 
 /** Peers of one cluster, all up and known to each other. Options may depend on the peer's index. */

@@ -75,7 +75,7 @@ export class Editor {
   /** Writes the value that `change` makes. */
   async write<Value>(key: Key, format: Format<Value>, change: Change<Value>, options: unknown): Promise<PutResult> {
     const edit = new Edit(keyBytes(key))
-    const request = this.#request('update', options, change.isPut ? 'put' : 'update')
+    const request = this.#request(edit, 'update', options, change.isPut ? 'put' : 'update')
     const name = request.requestId && withoutValue(folded(request.requestId))
     // A put may be made several times: for the screen, as a draft, and for the owners. It is one edit, so it has one writer.
     let writer: Writer | undefined
@@ -143,7 +143,7 @@ export class Editor {
   /** Deletes whatever an entry has. One that is fit for an edit is deleted without waiting, or the edits behind it would wait too. */
   async delete(key: Key, options: WriteOptions | undefined): Promise<DeleteResult> {
     const edit = new Edit(keyBytes(key))
-    const request = this.#request('delete', { ...options, force: true })
+    const request = this.#request(edit, 'delete', { ...options, force: true })
     const shown = this.#shown(edit, request)
     const isMade = shown !== undefined && hasValue(shown) && this.#isFit(edit, shown)
     return this.showing(key, { staying: () => [] }, options, () =>
@@ -154,7 +154,7 @@ export class Editor {
   /** Makes a call whose value does not depend on what is stored, and shows what it is expected to leave. */
   async showing<Result>(key: Key, { staying, value }: Expected, options: unknown, call: () => Promise<Result>): Promise<Result> {
     const edit = new Edit(keyBytes(key))
-    const request = this.#request(value === undefined ? 'delete' : 'put', options)
+    const request = this.#request(edit, value === undefined ? 'delete' : 'put', options)
     const shown = this.#shown(edit, request)
     // The running peer may not know an entry that shows no value. Its delete then fails, so no later edit is made to the result.
     const isSure = value !== undefined || (shown !== undefined && hasValue(shown))
@@ -180,9 +180,11 @@ export class Editor {
     return (expiresAtMs || Infinity) - this.#link.clock.wallMs()
   }
 
-  #request(kind: keyof typeof requestOptions, options: unknown, call = kind): CheckedRequestOptions {
-    this.#link.mustRun()
-    return checkRequestOptions(this.#link.options, kind, options, call)
+  #request({ key }: Edit, kind: keyof typeof requestOptions, options: unknown, call = kind): CheckedRequestOptions {
+    return preparing(this.#link, key, () => {
+      this.#link.mustRun()
+      return checkRequestOptions(this.#link.options, kind, options, call)
+    })
   }
 
   /**

@@ -2,7 +2,7 @@
 import { isStoreError } from '../../core/errors.ts'
 import type { Link } from './link.ts'
 
-/** Runs `prepare`, which makes the value of a write of `key`. */
+/** Runs `prepare`, which checks a write of `key` or makes its value. */
 export function preparing<Value>(link: Link, key: Uint8Array, prepare: () => Value): Value {
   try {
     return prepare()

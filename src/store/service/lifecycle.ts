@@ -224,7 +224,7 @@ export class Lifecycle {
   }
 
   async #reopen(): Promise<boolean> {
-    const { run, seed } = this.#started
+    const { run, seed, outbox } = this.#started
     const { events, options, clock, protocol } = run
     for (let waitMs = reopenMsMin; this.#phase === 'storage-lost'; waitMs = Math.min(waitMs * 2, reopenMsMax)) {
       try {
@@ -232,6 +232,8 @@ export class Lifecycle {
         // A storage may be lost again while it is being refilled, and is not empty then.
         this.#started = { ...started, startedEmpty: started.startedEmpty ?? this.#started.startedEmpty }
         this.#requests = this.#begin(this.#started)
+        // Writes that have gone with the storage are in no outbox now, and must not look as if they were on the server.
+        for (const { key } of outbox.entries.undelivered()) if (started.outbox.entries.ofKey(key).length === 0) this.sync.noteFailure(key)
         this.persistence.reopened()
         if (this.#isCut) this.#tellCut()
         if (this.#phase === 'storage-lost') this.#phase = 'running'

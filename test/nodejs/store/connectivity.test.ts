@@ -1,9 +1,8 @@
 /** What a peer says of its connection to the cluster. */
-import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { Peer } from '../../../src/entry/nodejs.ts'
-import { addressOf, errorOf, nextEvent, startPeer, temporaryFolder } from '../../setup/peers.ts'
+import { addressOf, errorOf, nextEvent, pullFolder, startPeer, temporaryFolder } from '../../setup/peers.ts'
 
 async function deadAddress(): Promise<string> {
   const gone = await startPeer()
@@ -43,7 +42,7 @@ test('a peer still dials an address given to join() after its storage was lost a
   peer.join(await deadAddress())
   const before = await complaintOf(peer)
   const reopened = nextEvent(peer, 'storage:reopened')
-  await rm(storage, { recursive: true })
+  pullFolder(storage)
   await errorOf(() => peer.put('k', undefined, 'v'))
   await reopened
   expect(await complaintOf(peer)).toEqual({ ...before, sync: 'refused' })

@@ -1,9 +1,18 @@
 /** How a running peer handles the loss of its storage. */
-import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { memoryStorage, StoreError, text, type Peer, type PeerEvents, type Storage } from '../../../src/entry/nodejs.ts'
-import { addressOf, errorOf, keyTexts, nextEvent, reachableMembers, startPeer, temporaryFolder, until } from '../../setup/peers.ts'
+import {
+  addressOf,
+  errorOf,
+  keyTexts,
+  nextEvent,
+  pullFolder,
+  reachableMembers,
+  startPeer,
+  temporaryFolder,
+  until
+} from '../../setup/peers.ts'
 
 /** The peer's storage events, in order. */
 function told(peer: Peer): string[] {
@@ -23,7 +32,7 @@ describe('a folder that is deleted under a running peer', () => {
     const { peerId, replicaId } = peer
     const events = told(peer)
     const [lost, reopened] = [nextEvent(peer, 'storage:lost'), nextEvent(peer, 'storage:reopened')]
-    await rm(join(folder, 'data'), { recursive: true })
+    pullFolder(join(folder, 'data'))
 
     expect(await errorOf(() => peer.put('late', undefined, 'x', { w: 2 }))).toMatchObject({
       code: 'ERR_WRITE_QUORUM',
@@ -45,7 +54,7 @@ describe('a folder that is deleted under a running peer', () => {
     const peer = await startPeer({ storage: join(folder, 'data') })
     await peer.put('k', undefined, 'gone')
     const reopened = nextEvent(peer, 'storage:reopened')
-    await rm(join(folder, 'data'), { recursive: true })
+    pullFolder(join(folder, 'data'))
     expect(await errorOf(() => peer.put('late', undefined, 'x'))).toMatchObject({ class: 'StorageError', retryable: true })
     await reopened
     expect(peer.status().state).toBe('up')
@@ -81,6 +90,51 @@ describe('a storage that goes and comes back', () => {
     await expect.poll(() => seen).toEqual(['kept', 'newer'])
     watching.abort()
     await watched
+  })
+
+  test('each write that is refused meanwhile shows in the sync state', async () => {
+    const disk = unpluggableStorage()
+    const peer = await startPeer({ storage: disk })
+    const notes = peer.collection('notes', { of: text() })
+    const lost = nextEvent(peer, 'storage:lost')
+    disk.isThere = false
+    await Promise.allSettled([peer.get('other'), lost])
+    const writes = {
+      put: () => peer.put(['notes', 'put'], undefined, 'x'),
+      update: () => peer.update(['notes', 'update'], () => 'x'),
+      delete: () => peer.delete(['notes', 'delete'], undefined, { force: true }),
+      putEntry: () => notes.put('putEntry', 'x'),
+      updateEntry: () => notes.update('updateEntry', () => 'x'),
+      deleteEntry: () => notes.delete('deleteEntry')
+    }
+    for (const [id, write] of Object.entries(writes)) {
+      const state = peer.sync({ key: ['notes', id] })
+      expect([id, state.snapshot(), (await errorOf(write)).code, state.snapshot()]).toEqual([
+        id,
+        'on the server',
+        'ERR_STORE_EVICTED',
+        'refused'
+      ])
+    }
+  })
+
+  test('an unsent write that goes with the storage is not said to be on the server, and one that stays still waits', async () => {
+    const server = await startPeer()
+    const statesAfter = async (isEmptied: boolean): Promise<string> => {
+      const disk = unpluggableStorage()
+      const device = await startPeer({ storage: disk, durable: false, join: [addressOf(server)] })
+      await until(device, () => reachableMembers(device) > 1)
+      device.cutNetwork(true)
+      await device.put('k', undefined, 'offline')
+      const [lost, reopened] = [nextEvent(device, 'storage:lost'), nextEvent(device, 'storage:reopened')]
+      disk.isThere = false
+      await Promise.allSettled([device.put('other', undefined, 'x'), lost])
+      if (isEmptied) disk.rows = memoryStorage()
+      disk.isThere = true
+      await reopened
+      return device.sync({ key: 'k' }).snapshot()
+    }
+    expect(await Promise.all([true, false].map(statesAfter))).toEqual(['refused', 'waiting for the network'])
   })
 
   test('a live list that begins meanwhile says why it has nothing, and then goes on by itself', async () => {
@@ -137,32 +191,34 @@ describe('a storage that goes and comes back', () => {
   })
 })
 
+type UnpluggableStorage = Storage & { isThere: boolean; rows: Storage }
+
 /** A storage in memory on a disk that can be taken out and put back. */
-function unpluggableStorage(): Storage & { isThere: boolean } {
-  const whole = memoryStorage()
+function unpluggableStorage(): UnpluggableStorage {
   const assertThere = (): void => {
     if (!disk.isThere) throw new StoreError('ERR_STORE_EVICTED', 'The disk is not there.', { outcome: 'indeterminate' })
   }
-  const disk: Storage & { isThere: boolean } = {
+  const disk: UnpluggableStorage = {
     isThere: true,
+    rows: memoryStorage(),
     open: async () => {
       assertThere()
-      await whole.open()
+      await disk.rows.open()
     },
-    close: () => whole.close(),
+    close: () => disk.rows.close(),
     read: async keys => {
       assertThere()
-      return whole.read(keys)
+      return disk.rows.read(keys)
     },
     write: async batch => {
       assertThere()
-      await whole.write(batch)
+      await disk.rows.write(batch)
     },
     scan: async function* (range) {
       assertThere()
-      yield* whole.scan(range)
+      yield* disk.rows.scan(range)
     },
-    status: () => whole.status()
+    status: () => disk.rows.status()
   }
   return disk
 }
