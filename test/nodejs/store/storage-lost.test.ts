@@ -119,12 +119,13 @@ describe('a storage that goes and comes back', () => {
   })
 
   test('an unsent write that goes with the storage is not said to be on the server, and one that stays still waits', async () => {
-    const server = await startPeer()
-    const statesAfter = async (isEmptied: boolean): Promise<string> => {
+    const stateAfter = async (isEmptied: boolean): Promise<string> => {
+      const server = await startPeer()
       const disk = unpluggableStorage()
       const device = await startPeer({ storage: disk, durable: false, join: [addressOf(server)] })
       await until(device, () => reachableMembers(device) > 1)
       device.cutNetwork(true)
+      await server.stop()
       await device.put('k', undefined, 'offline')
       const [lost, reopened] = [nextEvent(device, 'storage:lost'), nextEvent(device, 'storage:reopened')]
       disk.isThere = false
@@ -134,7 +135,7 @@ describe('a storage that goes and comes back', () => {
       await reopened
       return device.sync({ key: 'k' }).snapshot()
     }
-    expect(await Promise.all([true, false].map(statesAfter))).toEqual(['refused', 'waiting for the network'])
+    expect(await Promise.all([true, false].map(stateAfter))).toEqual(['refused', 'waiting for the network'])
   })
 
   test('a live list that begins meanwhile says why it has nothing, and then goes on by itself', async () => {
