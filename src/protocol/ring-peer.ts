@@ -302,7 +302,7 @@ export class RingPeer implements Routing {
       case 'cutoffs':
         return this.cutoffs.receive(from, message)
       case 'clock':
-        return message.wallMs === 0 ? this.clocks.tell(from) : this.clocks.told(from, message)
+        return message.wallMs === 0 ? this.clocks.tell(from, message.askedMs) : this.clocks.told(from, message)
       case 'visit':
         return this.rooms.visit(from, message)
       case 'transfer-done':

@@ -333,7 +333,7 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     later: fc.subarray([0, 7, 8, 255]),
     hints: fc.nat()
   }),
-  clock: fc.record({ type: fc.constant('clock'), wallMs: fc.nat() }),
+  clock: fc.record({ type: fc.constant('clock'), wallMs: fc.nat(), askedMs: fc.nat() }),
   visit: fc.record({
     type: fc.constant('visit'),
     id,

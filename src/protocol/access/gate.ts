@@ -49,7 +49,7 @@ export interface GateParts {
   readonly cutoffs: { ends(peer: PeerId, terms: TicketTerms): boolean }
   readonly quotas: { takes(client: PeerId, request: ClientRequest, nowMs: number): boolean }
   readonly recognition: { answer(from: PeerId, question: MessageOf<'recognise'>): void }
-  readonly clocks: { tell(peer: PeerId): void }
+  readonly clocks: { tell(peer: PeerId, askedMs: number): void }
   readonly absence: { pinged(from: PeerId, ping: MessageOf<'ping'>): void }
 }
 
@@ -212,7 +212,7 @@ export class Gate extends Machine<GateParts> {
     else if (message.type === 'ping') this.parts.absence.pinged(from, { ...message, timeMs: 0, missed: [] })
     else if (message.type === 'view-summary' || message.type === 'view-records') this.parts.membership.answerClient(from, message)
     else if (message.type === 'recognise') this.parts.recognition.answer(from, message)
-    else if (message.type === 'clock') this.parts.clocks.tell(from)
+    else if (message.type === 'clock') this.parts.clocks.tell(from, message.askedMs)
     else if (!this.parts.quotas.takes(from, message, this.nowMs)) {
       this.io.count('refused.ERR_OVERLOADED')
       this.io.send(from, refusalOf(message, 'overloaded'))

@@ -559,7 +559,11 @@ export const messages = {
     clients: { ...list(part(8, 'ClientStats', codecOf('the figures of a client', parts.ClientStats)), topKeysMax), since: 2 }
   }),
   /** Since version 2. A durable peer tells its wall time when a connection opens, and when asked by a time of 0: see `membership/server-clocks.ts`. */
-  clock: message(127, 'anyone', { wallMs: uint(1) }),
+  clock: message(127, 'anyone', {
+    wallMs: uint(1),
+    /** The asker's wall time, which the answer repeats. 0 if nobody has asked. */
+    askedMs: uint(2)
+  }),
   /** Since version 2. Keeps the sender's copy of a room current, and its visitors in the room. */
   visit: message(110, 'anyone', {
     /** The same in all visits about one copy. */

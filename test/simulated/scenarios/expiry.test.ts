@@ -194,6 +194,27 @@ describe('a cart that expires', () => {
     expect(await cartAt(phone)).toBeUndefined()
   })
 
+  test('is overdue in time on a phone that was frozen while it connected, and has heard nothing since', async () => {
+    const { cluster, phone, cartAt } = await withCart()
+    cluster.peer(phone).pause(20_000)
+    await cluster.restart(ada)
+    cluster.withholds = (_effect, from) => from === phone
+    await cluster.run(21_000)
+    await cutOff(cluster, phone)
+    expect(await cartAt(phone)).toEqual(['milk'])
+    await cluster.run(10_000)
+    expect(await cartAt(phone)).toBeUndefined()
+  })
+
+  test('is kept by a phone whose clock was set ahead a little while it was away for longer', async () => {
+    const { cluster, phone, cartAt } = await withCart()
+    await cutOff(cluster, phone)
+    cluster.peer(phone).clock.wallSkewMs += 20_000
+    cluster.heal()
+    await cluster.run(20_000)
+    expect(await cartAt(phone)).toEqual(['milk'])
+  })
+
   test.each([
     ['expires with it', undefined],
     ['does not bring it back into a new cart', ['tea']]

@@ -170,7 +170,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     digests: new Uint8Array(256),
     isAnswer: true
   },
-  clock: { type: 'clock', wallMs: 1_800_000_000_000 },
+  clock: { type: 'clock', wallMs: 1_800_000_000_000, askedMs: 1_799_999_999_000 },
   visit: {
     type: 'visit',
     id: 8,
