@@ -91,18 +91,15 @@ export class Scene {
   mayBeDestroyed(edit: Edit): boolean {
     const { victim } = this.faults
     const isSafe = [...edit.holders.keys()].some(holder => holder !== victim && !this.cluster.departed.has(holder))
-    if (victim === undefined || isSafe) return false
+    if (victim === undefined || isSafe || edit.isRecoverable) return false
     const arrivedAtMs = edit.holders.get(victim) ?? receivedAtMs(edit)
     const heirs = this.edits.replacersOf(edit).filter(({ device }) => device === edit.device)
     // A delete leaves no mark on a disk, nor does a put that was replaced in the outbox. Only call and confirmation say when they arrived.
     const isUnmarked = edit.kind === 'delete' || (replaces(edit) && edit.holders.size === 0 && heirs.length > 0)
-    const expiresAtMs = Math.min(...[edit, ...heirs].map(each => each.expiresAtMs))
     const [fromMs, untilMs] = isUnmarked ? [edit.calledAtMs, edit.confirmedAtMs] : [arrivedAtMs, arrivedAtMs]
     return this.faults.events.some(({ kind, atMs }) => {
       const endMs = atMs + this.profile.longestFaultMs + aftermathMs
       if (!damagingKinds.includes(kind) || fromMs > endMs) return false
-      // A server replaces an expired value with a tombstone of its own. The device lets go of its write then, and has nothing to send again.
-      if (edit.isRecoverable && expiresAtMs > endMs) return false
       // A rollback returns to the moment at which the fault began.
       return kind !== 'disk-rollback' || untilMs >= atMs
     })

@@ -153,6 +153,11 @@ export class Entry implements Write {
     return (dot !== undefined && covers(record.context, dot)) || writeOf(record, this.request) !== undefined
   }
 
+  /** True if the record has the delete of an expiry, and this write's time had come by then. */
+  hasExpiredIn({ siblings }: StoredRecord): boolean {
+    return this.expiresAtMs > 0 && siblings.some(({ value, expiresAtMs = 0 }) => value === undefined && expiresAtMs >= this.expiresAtMs)
+  }
+
   /** The write and what its writer had seen, as owners hold it. */
   recordWith({ dot, stamp, wallTime }: Receipt): WholeRecord {
     const { request, value, expiresAtMs, told } = this

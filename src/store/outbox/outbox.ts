@@ -147,6 +147,8 @@ export class Outbox implements Overlay, Dispatch {
       if (wasRepeated) this.view?.confirm(entry.key, entry.recordWith(receipt))
       return
     }
+    // No device keeps the delete of an expiry. If the owners lose that, only this write can take away again what it had replaced.
+    if (entry.isKept && entry.hasExpiredIn(record)) return
     // This device no longer has the last copy of anything. A repeated write may be of any age, so its delete may be reaped at any time.
     entry.isKept = false
     if (wasRepeated && isDeleted(record)) this.#remove(entry)

@@ -243,6 +243,26 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     expect(cluster.keys(ada)).toHaveLength(10)
   })
 
+  test('gives back a write that has expired too, so that the value which it had replaced does not return', async () => {
+    const { cluster, device } = await begin()
+    const { storage, clock } = cluster.peer(ada)
+    await cluster.ask(ada, peer => counts(peer).put('offer', 1))
+    const snapshot = storage.snapshot()
+    await cluster.ask(device, peer => counts(peer).put('offer', 2, { expiresAt: clock.wallMs() + 5000 }))
+    await cluster.run(10_000)
+    const read = async (at: PeerId) => (await cluster.ask(at, peer => counts(peer).get('offer'))).value
+    expect(await read(device)).toBeUndefined()
+    await cluster.stop(device)
+    cluster.crash(ada)
+    storage.restore(snapshot)
+    await cluster.restart(ada)
+    await cluster.restart(device)
+    await cluster.run(5000)
+    expect(await read(device)).toBeUndefined()
+    await cluster.run(30_000)
+    expect([await read(ada), await read(device)]).toEqual([undefined, undefined])
+  })
+
   test.each(['acknowledged', 'unanswered'])('does not bring back an %s write that somebody deleted long ago', async fate => {
     const scene = await begin({ tombstoneGraceMs: 60_000 })
     const { cluster, device } = scene
