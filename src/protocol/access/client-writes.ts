@@ -22,8 +22,10 @@ export interface ListPlaces {
   reserve(key: Uint8Array, itemsMax: number): Task<ListPlace>
 }
 
-/** Replaces a dot that cannot be confirmed. No replica has the id 0. */
+/** What a client gives for a write that had no dot yet. No replica has the id 0. */
 const unknownDot: Dot = { actor: '1'.padStart(24, '0') as Actor, counter: 1 }
+/** Replaces any other dot that cannot be confirmed. Readers may hold that write, and only its name tells them that it is replaced. */
+const unconfirmedDot: Dot = { actor: '2'.padStart(24, '0') as Actor, counter: 1 }
 /** In the year 2109. Later writes need room above it. */
 const wallTimeMax = 2 ** 52
 
@@ -71,5 +73,11 @@ function confirmedContext(client: PeerId, claimed: CausalContext, held: CausalCo
 
 /** A retry, or a record that travels in parts, puts these dots into contexts. */
 function confirmedWrites(writes: readonly SupersededWrite[], ...known: readonly CausalContext[]): readonly SupersededWrite[] {
-  return writes.map(write => (known.some(context => covers(context, write.dot)) ? write : { ...write, dot: unknownDot }))
+  const isKnown = (dot: Dot): boolean => compareDots(dot, unknownDot) === 0 || known.some(context => covers(context, dot))
+  return writes.map(write => (isKnown(write.dot) ? write : { ...write, dot: unconfirmedDot }))
+}
+
+/** True for a write that a client had read, and that the coordinator of its successor did not know. No context covers it. */
+export function isUnconfirmed({ dot }: SupersededWrite): boolean {
+  return dot.actor === unconfirmedDot.actor
 }

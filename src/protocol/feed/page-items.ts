@@ -2,7 +2,8 @@
 import { concatBytes } from '../../core/bytes.ts'
 import { Reader, Writer } from '../../core/codec.ts'
 import { feedItemsMax, feedUnpackedBytesMax, keyBytesMax } from '../../core/limits.ts'
-import { nothingSuperseded, valueBytes, type StoredRecord } from '../../core/versions/record.ts'
+import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
+import { isUnconfirmed } from '../access/client-writes.ts'
 import { codecOf, list, need, part } from '../wire/fields.ts'
 import { parts, type KeyCopy } from '../wire/messages.ts'
 import { pack, unpack } from './packing.ts'
@@ -11,7 +12,10 @@ const codec = codecOf('the items of a page', { items: list(part(1, 'KeyCopy', co
 
 export const noItems: Uint8Array = new Uint8Array(0)
 
-/** The keys lose `prefix`, which names their list. A lone sibling names at most `namesMax` of the writes that it has superseded. */
+/**
+ * The keys lose `prefix`, which names their list. A lone sibling names the latest `namesMax` of the writes that it has superseded, and
+ * those that its context cannot cover.
+ */
 export function packItems(prefix: Uint8Array, items: readonly KeyCopy[], namesMax = 0): Uint8Array {
   if (items.length === 0) return noItems
   const out = new Writer()
@@ -39,8 +43,6 @@ export function bytesOfItem({ key, record }: KeyCopy, namesMax = 0): number {
 function forReaders(record: StoredRecord, namesMax: number): StoredRecord {
   const [only] = record.siblings
   if (only === undefined || record.siblings.length > 1 || only.superseded.length <= namesMax) return record
-  return {
-    context: record.context,
-    siblings: [{ ...only, superseded: namesMax === 0 ? nothingSuperseded : only.superseded.slice(0, namesMax) }]
-  }
+  const superseded = only.superseded.filter((write, index) => index < namesMax || isUnconfirmed(write))
+  return { context: record.context, siblings: [{ ...only, superseded }] }
 }

@@ -6,20 +6,13 @@
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
-import { supersededWritesMax } from '../../core/limits.ts'
 import { itemKey, partsOf } from '../../core/ring/two-part-key.ts'
-import {
-  emptyRecord,
-  maximalSiblings,
-  mergeRecords,
-  type Sibling,
-  type StoredRecord,
-  type WholeRecord
-} from '../../core/versions/record.ts'
+import { emptyRecord, mergeRecords, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
 import { decodeRow, keyOfRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import type { Run } from '../engine/run.ts'
 import type { CheckedRange } from '../input/options.ts'
+import { hiding } from './hiding.ts'
 import type { KeptCopies } from './kept-copies.ts'
 import type { Overlay } from './overlay.ts'
 import { isIn, spanOf } from './spans.ts'
@@ -31,8 +24,8 @@ export interface Holder {
   confirmed(key: Uint8Array): WholeRecord | undefined
   /** True while it would hear of a change of the key, and has missed none. */
   isCurrent(key: Uint8Array): boolean
-  /** The owners have answered a read of the key. */
-  told(key: Uint8Array, record: WholeRecord): void
+  /** The owners have answered a read of the key. Returns what it makes of that, unless it does not hold the key. */
+  told(key: Uint8Array, record: WholeRecord): WholeRecord | undefined
   /** Some owner has these writes. */
   acknowledged(key: Uint8Array, record: WholeRecord): void
   /** The own writes of the key have changed. */
@@ -135,8 +128,12 @@ export class LocalView {
   /** Takes the owners' answer to a read. Returns the confirmed state, which is newer than the answer if a watch knows more. */
   told(key: Uint8Array, { record, owed, isHere }: Answer): WholeRecord {
     const told = owed === undefined ? record : mergeRecords(record, owed)
-    for (const holder of this.holdersOf(key)) holder.told(key, told)
-    const confirmed = this.#held(key) ?? told
+    let held: WholeRecord | undefined
+    for (const holder of this.holdersOf(key)) {
+      const own = holder.told(key, told)
+      held ??= own
+    }
+    const confirmed = held ?? told
     this.keep(key, confirmed, isHere === true && hasAll(told, confirmed))
     this.overlay.confirmed(key, record)
     return confirmed
@@ -220,18 +217,6 @@ export class LocalView {
     const finding = this.#finding.size === 0 ? undefined : this.#finding.get(toMapKey(key))
     if (finding !== undefined) finding.answers += 1
   }
-}
-
-/** A write takes the place of one that may hide the second dot of a retry. Its coordinator has made it hide that too, and so does this. */
-function hiding(written: WholeRecord, held: WholeRecord = emptyRecord): WholeRecord {
-  if (held.siblings.length < 2) return written
-  const shown = new Set(maximalSiblings(held).map(({ request }) => request))
-  const hidden = held.siblings.flatMap(({ request, dot }) => (shown.has(request) ? [] : [{ request, dot }]))
-  const named = (sibling: Sibling<Uint8Array>): Sibling<Uint8Array> => ({
-    ...sibling,
-    superseded: [...sibling.superseded, ...hidden].slice(0, supersededWritesMax)
-  })
-  return { context: written.context, siblings: written.siblings.map(named) }
 }
 
 /** A key that is answered without a pause must still be found. The last try is at most one answer behind. */

@@ -16,6 +16,7 @@ import {
   type WholeRecord
 } from '../../core/versions/record.ts'
 import { checkOf, minus, plus } from '../../protocol/feed/list-sums.ts'
+import { hiding } from '../local/hiding.ts'
 import { hasValue, type Confirmed } from '../local/stored-view.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 
@@ -84,7 +85,7 @@ export class HeldItems {
     const order = compareRecords(item.record, record)
     // A key begins with a fresh history after a reap, so an earlier state of the same history is no news at any age.
     const isEarlier = order === 'equal' || (order === 'newer' && record.siblings.length > 0)
-    if (order !== 'older' && !isEarlier && this.#cannotBeReaped(item)) item.record = mergeRecords(item.record, record)
+    if (order !== 'older' && !isEarlier && this.#cannotBeReaped(item)) item.record = mergeRecords(item.record, hiding(record, item.record))
     else if (!isEarlier) this.#learn(item, record)
     // A feed tells a lone sibling without the writes that it has superseded. Beside a second dot of one of those, that list hides it.
     else if (order === 'equal' && record.siblings.length > 1) item.record = record

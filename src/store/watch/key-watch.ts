@@ -122,10 +122,11 @@ export class KeyWatch implements Holder {
     return this.#ride === undefined && isQuiet && connectivity.isReaching && protocol.isFollowed(this.#watched)
   }
 
-  told(key: Uint8Array, record: WholeRecord): void {
-    if (this.#ride !== undefined) return
-    this.#items.told(key, record, true)
+  told(key: Uint8Array, record: WholeRecord): WholeRecord | undefined {
+    if (this.#ride !== undefined) return undefined
+    const confirmed = this.#items.told(key, record, true)
     this.#setFrom('owners')
+    return confirmed
   }
 
   acknowledged(key: Uint8Array, record: WholeRecord): void {

@@ -112,9 +112,9 @@ export class ListWatch implements Holder {
     return this.#follower.isCurrent(toMapKey(key))
   }
 
-  told(key: Uint8Array, record: WholeRecord): void {
+  told(key: Uint8Array, record: WholeRecord): WholeRecord | undefined {
     const name = toMapKey(key)
-    if (this.#isHeld(name)) this.held.items.told(key, record, this.#follower.isFilledBy(name))
+    return this.#isHeld(name) ? this.held.items.told(key, record, this.#follower.isFilledBy(name)) : undefined
   }
 
   acknowledged(key: Uint8Array, record: WholeRecord): void {

@@ -488,3 +488,27 @@ test('such a write stays away too if it was deleted while the device heard nothi
   await cluster.runUntil(() => screen.ids().includes('other'))
   expect(screen.ids()).toEqual(['other'])
 })
+
+test.each([1, 12])('a value that the server has lost is not shown beside the %i writes of a client that have replaced it', async count => {
+  const cluster = await guardedCluster(1)
+  const [writer, reader] = [await cluster.client(own('u')), await cluster.client(own('u'))]
+  const shown: string[] = []
+  void cluster.peer(reader).call(async peer => {
+    for await (const { entries } of peer.watchRange('u')) shown.push(entries.flatMap(({ texts }) => texts).join())
+  })
+  const snapshot = cluster.peer(ada).storage.snapshot()
+  await cluster.ask(ada, peer => peer.put(['u', 'note'], null, 'lost'))
+  let { context } = await cluster.ask(writer, peer => peer.get(['u', 'note']))
+  await cluster.run(1000)
+  cluster.crash(ada)
+  cluster.peer(ada).storage.restore(snapshot)
+  cluster.start(ada)
+  await cluster.run(2000)
+  expect(shown.at(-1)).toBe('lost')
+  for (let number = 1; number <= count; number++) {
+    ;({ context } = await cluster.ask(writer, peer => peer.put(['u', 'note'], context, `${number}`)))
+    await cluster.run(120)
+  }
+  await cluster.run(30_000)
+  expect([shown.at(-1), shown.filter(texts => texts.includes(','))]).toEqual([`${count}`, []])
+})
