@@ -63,7 +63,7 @@ export function loneParts(io: Io): MembershipParts {
     clientViews: { takesTurn: () => true },
     recognition: { ignores: () => false },
     departure: { heard: nothing },
-    gate: { isClient: false, accepts: () => true, isOperator: () => true }
+    gate: { isClient: false, clients: new Map(), accepts: () => true, isOperator: () => true }
   }
   return { io, witness: new Witness({ io }), ...others, viewsAgreed: nothing, membersChanged: nothing, rolledBack: nothing }
 }

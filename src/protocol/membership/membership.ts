@@ -84,7 +84,12 @@ export interface MembershipParts {
   readonly clientViews: { takesTurn(neighbour: PeerId): boolean }
   readonly recognition: { ignores(record: MemberRecord): boolean }
   readonly departure: { heard(from: PeerId): void }
-  readonly gate: { readonly isClient: boolean; accepts(record: MemberRecord): boolean; isOperator(ticket: Uint8Array | undefined): boolean }
+  readonly gate: {
+    readonly isClient: boolean
+    readonly clients: ReadonlyMap<PeerId, unknown>
+    accepts(record: MemberRecord): boolean
+    isOperator(ticket: Uint8Array | undefined): boolean
+  }
   /** This peer is joining, and has exchanged views with a member: it knows the ring. */
   viewsAgreed(): void
   membersChanged(peers: readonly PeerId[]): void
@@ -268,9 +273,11 @@ export class Membership extends Machine<MembershipParts> {
   /**
    * Tabs and other non-durable members vanish without notice, and so may a leaving member. Such a member is evicted only if no connected
    * peer sees it either, because this peer's own link may be at fault. For the same reason, a peer without connections evicts no member.
+   * Clients cannot be asked whom they see. So theirs count only at the only server, which may never meet another member.
    */
   #evictAbsent(): void {
     const connected = new Set(this.parts.detector.connectedPeers())
+    const isCutOff = connected.size === 0 && !(this.parts.gate.clients.size > 0 && this.#isOnlyServer())
     const evicted: MemberRecord[] = []
     const before = this.#absentSinceMs
     this.#absentSinceMs = new Map()
@@ -283,7 +290,7 @@ export class Membership extends Machine<MembershipParts> {
       const sinceMs = before.get(peer) ?? this.nowMs
       this.#absentSinceMs.set(peer, sinceMs)
       const leftMs = sinceMs + this.#options.evictAfterMs - this.nowMs
-      if (connected.size === 0 || leftMs > 2 * membershipMs.heartbeat) continue
+      if (isCutOff || leftMs > 2 * membershipMs.heartbeat) continue
       if (leftMs <= 0 && this.#missed.includes(peer)) evicted.push(this.#evictionOf(record))
       else if (missed.length < messageEntriesMax) missed.push(peer)
     }
@@ -291,6 +298,11 @@ export class Membership extends Machine<MembershipParts> {
     if (missed.length > 0) for (const peer of connected) this.parts.detector.ping(peer, missed)
     this.#merge(evicted)
     for (const record of evicted) this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
+  }
+
+  #isOnlyServer(): boolean {
+    const servers = this.#view.all().filter(({ durable, status }) => durable && !isGone(status))
+    return this.#own.durable && servers.length === 1
   }
 
   /** Another member is connected to these peers, so their absence is counted again from now. */

@@ -6,6 +6,7 @@ import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { long } from '../../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, fay, hintsLeft, holders, isDigest } from '../../setup/cast.ts'
 import { inTurn } from '../../setup/in-turn.ts'
+import { guardedCluster, own } from './authority.ts'
 
 const keys = Array.from({ length: 30 }, (_, index) => `key-${index}`)
 const statusAt = (cluster: Cluster, peer: PeerId, of: PeerId): string | undefined => cluster.peer(peer).ringPeer?.view.get(of)?.status
@@ -284,4 +285,20 @@ describe('a tab that one server cannot reach', () => {
     await cluster.run(1_200_000)
     expect([ada, ben].map(peer => statusAt(cluster, peer, cyd))).toEqual(['evicted', 'evicted'])
   })
+})
+
+test.each([
+  ['is evicted by the only server, which only clients reach', 1, 'evicted'],
+  ['is not evicted by such a server while another server may see it', 2, 'up']
+])('a tab that has vanished %s', async (_what, servers, status) => {
+  const cluster = await guardedCluster(servers, { evictAfterMs: 20_000 })
+  const tab = cluster.admit(() => ({ role: 'replica' }), { durable: false, settleMs: 0 })
+  await cluster.settle()
+  const client = await cluster.client(own('u'))
+  cluster.partition(
+    [ada, client],
+    cluster.peers.filter(peer => peer !== ada && peer !== client)
+  )
+  await cluster.run(120_000)
+  expect([cluster.network.isConnected(client, ada), statusAt(cluster, ada, tab)]).toEqual([true, status])
 })
