@@ -107,12 +107,14 @@ export const editedEntriesMax = 10_000
 export const deviceActorsMax = 64
 /** The same while `refused()` lists a write. Its edit counts only if it is retried before its actor is added up. */
 export const deviceActorsBesideRefusedMax = 512
-/** Edits with a `requestId` that a value of a data type remembers, so that each counts once. It remembers as many that ran twice. */
+/** Edits with a `requestId` that a value of a data type can undo, if they also ran elsewhere. It keeps as many that did run twice. */
 export const namedAttemptsMax = 64
 /** The same for edits of counters without a `requestId`, unless their calls are known to have succeeded. */
 export const unnamedAttemptsMax = 20
 /** Bytes of the notes on each of these kinds of edits. A note takes about 110, and for each counter that it changed 15 more than its keys. */
 export const attemptNotesBytesMax = 65_536
+/** Earlier edits with a `requestId` that a value still knows, so that a repetition does nothing. Each takes 10 bytes; the oldest are forgotten. */
+export const requestFingerprintsMax = 4096
 /** Bytes of a visitor's name and state; more is refused with `ERR_VALUE_TOO_LARGE`. */
 export const presenceBytesMax = 1024
 /** Visitors of one room. A further one sees the others, but is not shown until some leave, and its room has the error `ERR_OVERLOADED`. */

@@ -78,6 +78,14 @@ export const editBugs: readonly PlantedBug[] = [
     foundBy: requestIds
   },
   {
+    name: 'dropped-note-leaves-nothing',
+    breaks: 'a worker that runs its jobs again counts the earlier ones twice',
+    file: 'store/collections/data-types/attempts.ts',
+    find: 'withFingerprints(after.root, dropped)',
+    replace: 'withFingerprints(after.root, new Map([...dropped].slice(1)))',
+    foundBy: requestIds
+  },
+  {
     name: 'first-attempt-without-request',
     breaks: 'an update counts twice if its id comes from the error of its first attempt',
     file: 'store/collections/data-types/attempts.ts',

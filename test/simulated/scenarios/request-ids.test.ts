@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import type { StoreError } from '../../../src/core/errors.ts'
 import { requestOf, type RequestId } from '../../../src/core/identifiers.ts'
-import { supersededWritesMax } from '../../../src/core/limits.ts'
+import { namedAttemptsMax, supersededWritesMax } from '../../../src/core/limits.ts'
 import { retryIdOf } from '../../../src/core/request-names.ts'
 import { counter, encrypted, flag, json, record, text, type Peer, type UpdateChange } from '../../../src/entry/public.ts'
 import { ada, ben, clusterOf, cutOff, cyd } from '../../setup/cast.ts'
@@ -92,6 +92,19 @@ test.each([false, true])(
     expect((await cluster.ask(ada, peer => peer.collection('tasks', { of }).get('t'))).value?.done).toBe(true)
   }
 )
+
+test('a worker that runs its jobs again after a restart counts each once, also those whose notes the value has dropped', async () => {
+  const cluster = await clusterOf(1)
+  const jobs = Array.from({ length: 3 * namedAttemptsMax }, (_, job) => `${job}`.padStart(32, '0'))
+  const done = (peer: Peer) => peer.collection('done', { of: counter() })
+  const work = async (peer: Peer): Promise<void> => {
+    for (const requestId of jobs) await done(peer).update('jobs', (count = 0) => count + 1, { requestId })
+  }
+  await cluster.ask(ada, work)
+  await cluster.restart(ada)
+  await cluster.ask(ada, work)
+  expect((await cluster.ask(ada, peer => done(peer).get('jobs'))).value).toBe(jobs.length)
+})
 
 test('the error of an update has an id that begins like the stored one, which is all that a peer of 817c4ac looks at', async () => {
   const cluster = await clusterOf(3)

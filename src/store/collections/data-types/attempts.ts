@@ -4,6 +4,7 @@
  * For that, a value has a note on each of its latest *attempts*: the request, the dot, and what it added to each counter. An edit that finds
  * its request there does nothing. Where a counter holds several attempts of one request, the one whose note has the lowest name stands, and
  * each of the others gets a count that undoes it. Both the notes and these counts follow from the attempts alone, so every merge agrees.
+ * A note that is pushed out by later ones leaves a fingerprint of its request, if the caller had named that (`fingerprints.ts`).
  *
  * A caller may learn the request id only from the error of its first attempt. That attempt is made before it has an id, so its note has no
  * request in its name, and readers put in that of the sibling. The note is dropped when the call has succeeded.
@@ -15,6 +16,7 @@ import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { utf8 } from '../../runtime/text.ts'
 import type { EditDot, EditWriter } from './actors.ts'
 import { byTime, childOf, compare, emptyNode, leafOf, list, parsed, string, withChildren, type DotStore } from './dot-store.ts'
+import { hasFingerprint, withFingerprints } from './fingerprints.ts'
 import { withoutSummed } from './retirement.ts'
 import { snapshotsOf, withoutSnapshots, withSnapshots } from './snapshots.ts'
 
@@ -32,7 +34,7 @@ const requestEnd = 25
 
 /** True if the store has an attempt of the request with this name. */
 export function hasAttempt({ root }: DotStore, request: string): boolean {
-  return notesOf(root).some(note => requestOf(note) === request)
+  return notesOf(root).some(note => requestOf(note) === request) || hasFingerprint(root, request)
 }
 
 /** The store of a sibling that this request has written. A tab's own edit has none yet. */
@@ -67,14 +69,17 @@ export function withAttempt(before: DotStore, after: DotStore, dot: EditDot, { r
   // Each kind has room of its own, so that the frequent ones do not push out the rare ones.
   const repeated = new Set(groupsOf(notes, requestOf).flatMap(([, attempts]) => attempts))
   const single = notes.filter(note => !repeated.has(note))
-  return withNotes(after, [
+  const kept = [
     ...newest([...repeated], 2 * namedAttemptsMax),
     ...newest(single.filter(isNamed), namedAttemptsMax),
     ...newest(
       single.filter(note => !isNamed(note)),
       unnamedAttemptsMax
     )
-  ])
+  ]
+  const dropped = new Map(notes.filter(isNamed).map(note => [requestOf(note), note[2]]))
+  for (const note of kept.filter(isNamed)) dropped.delete(requestOf(note))
+  return withNotes({ ...after, root: withFingerprints(after.root, dropped) }, kept)
 }
 
 /** The store in which no counter counts a request more than once. */

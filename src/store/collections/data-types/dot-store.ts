@@ -16,6 +16,7 @@
  * | `!name` | a note beside an element or entry          | that it was removed after an upgrade (`removals.ts`)   |
  * | `^`     | a note at the root                         | the upgrades that were made (`upgrades.ts`)            |
  * | `@`     | a note at the root                         | the latest edits, which may be repeated (`attempts.ts`) |
+ * | `~`     | a note at the root                         | the requests of earlier edits (`fingerprints.ts`)      |
  *
  * Commit 817c4ac knows no notes. It keeps them all the same, because it takes their values for edits that it has not seen.
  */

@@ -53,7 +53,7 @@ test('edits that succeed leave one note, and push out none of an edit that is in
   expect(shown(likes, siblingsOf(later, add(ben, 1, [zero], { request: requestOf(inDoubt) })))).toBe(501)
 })
 
-test('a value knows its last requests, and no more', () => {
+test('a value has notes on its last requests, and no more', () => {
   const { ada, zero } = start()
   const last = seeds(150).reduce((bytes, job) => add(ada, 1, [bytes], { request: requestOf(`${job}`) }), zero)
   expect(last.length).toBeLessThan(namedAttemptsMax * 130)
@@ -92,7 +92,7 @@ test('the notes of edits that change very many counters take bounded room', () =
 })
 
 test(
-  'a repeat stays undone when its notes are forgotten and its actors retired, and the value stops growing',
+  'a repeat stays undone when its notes are forgotten and its actors retired, and the value grows only by a fingerprint',
   { ...long, timeout: 180_000 },
   () => {
     const { world, zero } = start()
@@ -102,7 +102,7 @@ test(
       values.push(add(world.open(job % 2 === 0 ? 'ada' : 'ben'), 1, attempts))
     }
     const [early, last] = [values[2 * deviceActorsMax], values.at(-1)] as [Uint8Array, Uint8Array]
-    expect(last.length).toBeLessThan(early.length + 200)
+    expect(last.length).toBeLessThan(early.length + 200 + 10 * deviceActorsMax)
     for (const stale of [undefined, values[10], early]) expect(shown(likes, siblingsOf(last, stale))).toBe(6 * deviceActorsMax)
   }
 )

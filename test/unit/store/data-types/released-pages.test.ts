@@ -148,6 +148,20 @@ describe('beside pages of commit 817c4ac', long, () => {
       expect(shown(now, siblingsOf(await oldPage(world)(before, met, count => count + 100)))).toBe(111)
   })
 
+  test('a value still knows its early requests after an old page has merged and edited it', async () => {
+    const world = new World(prng(1))
+    const [before, now] = [released.dataTypeFormat({ of: released.counter() }), dataTypeFormat({ of: today.counter() })]
+    const jobsAt = (name: string): readonly string[] => seeds(250).map(job => requestOf(`${name} ${job}`))
+    const zero = world.open('first').put(now, [], 0)
+    const copies = ['ada', 'ben'].map(name => {
+      const page = world.open(name)
+      return jobsAt(name).reduce((bytes, request) => page.update(now, siblingsOf(bytes), count => count + 1, { request }), zero)
+    })
+    const edited = siblingsOf(await oldPage(world)(before, siblingsOf(...copies), count => count + 1))
+    expect([shown(before, edited), shown(now, edited)]).toEqual([501, 501])
+    expect(['ada', 'ben'].flatMap(jobsAt).filter(request => !now.contains(edited, request))).toEqual([])
+  })
+
   describe('an upgrade', () => {
     const versionsOf = ({ record, text, number, counter, set, map }: Types) => {
       const fields = { title: text(), amount: number() }
