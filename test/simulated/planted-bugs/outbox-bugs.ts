@@ -132,5 +132,13 @@ export const outboxBugs: readonly PlantedBug[] = [
     find: 'this.#outbox.read(key, read)',
     replace: 'void read',
     foundBy
+  },
+  {
+    name: 'expired-write-is-given-up',
+    breaks: 'the value that an expired write had replaced comes back with a restored server',
+    file: 'store/outbox/outbox.ts',
+    find: 'entry.isKept && entry.hasExpiredIn(record)',
+    replace: 'entry.isKept && entry.isDraft',
+    foundBy
   }
 ]

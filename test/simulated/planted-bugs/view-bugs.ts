@@ -116,5 +116,29 @@ export const viewBugs: readonly PlantedBug[] = [
     find: 'hasAll(await this.stored.replica(key), copy)',
     replace: 'copy.siblings.length >= 0',
     foundBy
+  },
+  {
+    name: 'read-passes-the-list-by',
+    breaks: 'an edit is made to less than a kept list shows',
+    file: 'store/local/local-view.ts',
+    find: 'const confirmed = held ?? told',
+    replace: 'const confirmed = this.#held(key) ?? (held && told) ?? told',
+    foundBy: 'simulated/scenarios/edits-at-once.test.ts'
+  },
+  {
+    name: 'hidden-value-shows-again',
+    breaks: 'a value comes back beside its successor when a page no longer names it',
+    file: 'store/watch/held-items.ts',
+    find: 'hiding(record, item.record)',
+    replace: 'hiding(record)',
+    foundBy
+  },
+  {
+    name: 'page-names-no-lost-write',
+    breaks: 'a write that its server has lost stands beside the one that has replaced it',
+    file: 'protocol/feed/page-items.ts',
+    find: 'index < namesMax || isUnconfirmed(write)',
+    replace: 'index < namesMax && isUnconfirmed(write)',
+    foundBy
   }
 ]

@@ -489,7 +489,8 @@ test('such a write stays away too if it was deleted while the device heard nothi
   expect(screen.ids()).toEqual(['other'])
 })
 
-test.each([1, 12])('a value that the server has lost is not shown beside the %i writes of a client that have replaced it', async count => {
+// A value names only the latest 32 writes before it.
+test.each([1, 40])('a value that the server has lost is not shown beside the %i writes of a client that have replaced it', async count => {
   const cluster = await guardedCluster(1)
   const [writer, reader] = [await cluster.client(own('u')), await cluster.client(own('u'))]
   const shown: string[] = []
@@ -507,7 +508,7 @@ test.each([1, 12])('a value that the server has lost is not shown beside the %i 
   expect(shown.at(-1)).toBe('lost')
   for (let number = 1; number <= count; number++) {
     ;({ context } = await cluster.ask(writer, peer => peer.put(['u', 'note'], context, `${number}`)))
-    await cluster.run(120)
+    await cluster.run(20)
   }
   await cluster.run(30_000)
   expect([shown.at(-1), shown.filter(texts => texts.includes(','))]).toEqual([`${count}`, []])
