@@ -15,15 +15,7 @@ export interface StandingParts {
 /** False where an absent item may only be missing here. A joining peer that has met nobody takes itself for the whole cluster. */
 export function servesFeed({ routing, gaps, view }: StandingParts, partition: number): boolean {
   const hasMetNobody = routing.isJoining(routing.self) && view.size <= 1
-  if (isBeingFilled(routing, partition)) return false
   return !hasMetNobody && !routing.isClosed() && gaps.isOwner(partition) && !gaps.isIn(partition)
-}
-
-/** True for a joining peer that reaches an earlier owner. Its gaps do not always say so, because a restart forgets them. */
-function isBeingFilled(routing: Routing, partition: number): boolean {
-  if (!routing.isJoining(routing.self)) return false
-  const owners = routing.rings().serving.owners(partition)
-  return !owners.includes(routing.self) && owners.some(owner => routing.isReachable(owner))
 }
 
 /** True for an owner that may miss writes: it reaches no other owner, or has found one ahead and has not moved since. */

@@ -7,6 +7,7 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { lackedPeersMax } from '../../core/limits.ts'
+import type { Ring } from '../../core/ring/ring.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import type { Membership } from '../membership/membership.ts'
@@ -24,7 +25,7 @@ export interface GapsParts {
   readonly routing: Routing
   readonly membership: Pick<Membership, 'knowsMembers'>
   readonly detector: Pick<FailureDetector, 'connectedPeers' | 'isAwaited'>
-  readonly neighbourhood: Pick<Neighbourhood, 'isGone' | 'isAlone'>
+  readonly neighbourhood: Pick<Neighbourhood, 'isGone' | 'isAlone' | 'ringOf'>
   readonly index: Pick<KeyIndex, 'isSurelyEmpty'>
   readonly absence: { heldBy(peer: PeerId, partitions: readonly number[]): void }
 }
@@ -78,15 +79,22 @@ export class Gaps extends Machine<GapsParts> {
     return new Set([...this.#lacking.keys()].filter(partition => !this.#given.has(partition)))
   }
 
-  /** Gaps are not stored. So after a restart or a rollback, every owned partition gets one. */
+  /** Gaps are not stored. So after a restart or a rollback, every owned partition gets one. A new peer knows no other owner, and gets none. */
   doubtAll(reason: 'restart' | 'rollback'): void {
     const { routing } = this.parts
     const rings = routing.rings()
-    if (routing.isJoining(routing.self)) return
     this.#resumed.clear()
-    if (reason === 'restart' && routing.isDurable(routing.self))
+    // A server that is still joining may never have got the writes of tabs.
+    if (reason === 'restart' && routing.isDurable(routing.self) && !routing.isJoining(routing.self))
       for (const partition of rings.serving.partitionsOf(routing.self)) this.#resumed.add(partition)
-    for (const partition of rings.next.partitionsOf(routing.self)) this.#lackOwners(partition, ownersInBoth(rings, partition))
+    // Other owners tell which former ones are still awaited. An only owner asks the peer that would own the partition without it.
+    const others = rings.next.members.filter(({ peerId }) => peerId !== routing.self)
+    let without: Ring | undefined
+    for (const partition of rings.next.partitionsOf(routing.self)) {
+      const owners = ownersInBoth(rings, partition)
+      const isOnlyOwner = owners.length === 1 && others.length > 0
+      this.#lackOwners(partition, isOnlyOwner ? (without ??= this.parts.neighbourhood.ringOf(others)).owners(partition) : owners)
+    }
     this.#query()
   }
 

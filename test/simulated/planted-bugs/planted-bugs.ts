@@ -558,6 +558,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   // Repairs.
   {
+    name: 'joining-peer-forgets-gaps',
+    breaks: 'a peer that restarts while it joins says "not found" for keys that it never got',
+    file: 'protocol/handoff/transfer.ts',
+    find: "if (!isSettled) this.parts.gaps.doubtAll('restart')",
+    replace: "if (!isSettled && !this.parts.routing.isJoining(this.parts.routing.self)) this.parts.gaps.doubtAll('restart')",
+    foundBy: 'simulated/scenarios/reads-while-moving.test.ts'
+  },
+  {
     name: 'reads-repair-nothing',
     breaks: 'a read does not repair stale owners',
     file: 'protocol/requests/read-repair.ts',

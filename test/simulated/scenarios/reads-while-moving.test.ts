@@ -120,6 +120,31 @@ test('an owner filled by a peer that was itself missing copies does not say "not
   for (const key of ofDee) expect((await cluster.get(ada, key, { quorum: 1 })).values, key).toEqual([`value of ${key}`])
 })
 
+test.each([1, 3])(
+  'with N=%i, a peer that reaches no earlier owner does not say "not found", though it restarts while it joins and afterwards',
+  async replicas => {
+    const cluster = await filledCluster(4, keys, { replicas, partitions: 64 })
+    const elsewhere = keys.filter(key => !cluster.owners(key).includes(ada))
+    cluster.withholds = ({ message }) => ['compare', 'handoff', 'transfer-done'].includes(message.type)
+    const newcomer = cluster.add()
+    await cluster.run(1000)
+    cluster.partition([ada, newcomer], [ben, cyd, dee])
+    await cluster.restart(newcomer)
+    cluster.withholds = () => false
+    expect(await cluster.runUntil(() => cluster.peer(ada).ringPeer?.view.get(newcomer)?.status === 'up')).toBe(true)
+    const lacked = elsewhere.filter(key => cluster.owners(key, ada).includes(newcomer))
+    expect(lacked.length).toBeGreaterThan(2)
+    for (const key of lacked) expect((await cluster.get(ada, key)).status, key).toBe('quorum')
+    await cluster.restart(newcomer)
+    await cluster.run(10_000)
+    for (const key of lacked) expect((await cluster.get(ada, key)).status, `${key} after the second restart`).toBe('quorum')
+    cluster.heal()
+    await cluster.settle()
+    for (const key of lacked) expect((await cluster.get(newcomer, key)).values, key).toEqual([`value of ${key}`])
+    for (const key of keys) expect((await cluster.get(newcomer, `no ${key}`)).status, key).toBe('ok')
+  }
+)
+
 test('a peer that has handed off its copies does not say "not found" to a peer that still considers it their owner', async () => {
   const cluster = await filledCluster(3, keys, { replicas: 1, partitions: 64 })
   cluster.network.block(dee, cyd)
