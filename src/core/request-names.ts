@@ -8,7 +8,7 @@
  * Peers of commit 817c4ac take the first 24 digits of every id as its name. So they understand both kinds too.
  */
 import { wordAsHex } from './bytes.ts'
-import { requestOf, withoutValue, type RequestId } from './identifiers.ts'
+import { withoutValue, type RequestId } from './identifiers.ts'
 import { mix } from './ring/token.ts'
 
 /** The end of a retry id. It is an arbitrary number, which no counter or clock of a caller is likely to show. */
@@ -35,10 +35,4 @@ export function isRetryId(id: string): boolean {
 export function folded(id: string): RequestId {
   const [middle = 0, last = 0] = [id.slice(16, 24), id.slice(24)].map(digits => Number.parseInt(digits, 16))
   return numberedRequest(id.slice(0, 16), (middle ^ mix(last ^ Number.parseInt(retryMark, 16))) >>> 0)
-}
-
-/** The stored id of the write of `value`, or of the delete, for which a caller gave `id`. */
-export function storedRequest(id: RequestId, value: Uint8Array | undefined): RequestId {
-  const unfolded = requestOf(id, value)
-  return (unfolded === id && value !== undefined) || isRetryId(id) ? unfolded : requestOf(folded(id), value)
 }

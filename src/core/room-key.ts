@@ -1,9 +1,7 @@
 /** Each room of presence has a key. It gives the room its place on the ring, and a grant can name it. */
 import { concatBytes, equalBytes } from './bytes.ts'
 import { encodeUtf8 } from './codec.ts'
-
-/** What the keys of rooms begin with. */
-export const presencePrefix = ':presence:'
+import { presencePrefix } from './room-prefix.ts'
 
 const prefixBytes = encodeUtf8(presencePrefix)
 

@@ -4,7 +4,7 @@
  * V8 answers every few dozen megabytes of new buffers with a full garbage collection, however briefly they live. So a copy of a large value
  * costs ten times as much in a new buffer as in a used one.
  */
-import { pooledCopy } from './bytes.ts'
+import { pooledCopy } from './pooled-bytes.ts'
 import { Writer } from './codec.ts'
 import { scratchBuffersMax, scratchBytesMax } from './limits.ts'
 

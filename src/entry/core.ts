@@ -11,18 +11,10 @@ export { type PartitionMove, ringChange, type RingChange, type RingHealth, type 
 
 export { compareDots, type Dot, formatDot } from '../core/versions/dot.ts'
 export { type VectorEntry, type VersionVector } from '../core/versions/version-vector.ts'
-export {
-  type CausalContext,
-  covers,
-  descends,
-  emptyContext,
-  equalContexts,
-  joinContexts,
-  withDot,
-  withDots
-} from '../core/versions/causal-context.ts'
-export { compareRecords, emptyRecord, isDeleted, maximalSiblings, mergeRecords } from '../core/versions/record.ts'
-export { putSibling } from '../core/versions/puts.ts'
+export { type CausalContext, covers, emptyContext, equalContexts, joinContexts, withDots } from '../core/versions/causal-context.ts'
+export { compareRecords, descends } from '../core/versions/order.ts'
+export { emptyRecord, isDeleted, maximalSiblings, mergeRecords } from '../core/versions/record.ts'
+export { withDot, putSibling } from '../core/versions/puts.ts'
 export { recordHash } from '../core/versions/record-hash.ts'
 /** One of the concurrent values of a key. */
 export type Sibling<Value extends records.ValueSize = Uint8Array> = records.Sibling<Value>

@@ -7,7 +7,7 @@ import { StoreError } from '../../core/errors.ts'
 import { readableSince, storedLabel, unknownFormatError } from '../../core/stored-format.ts'
 import { evictedError } from './evicted-error.ts'
 import { isConnectionLost, unavailableError } from './indexeddb-error.ts'
-import { abort, unwatched } from './requests.ts'
+import { unwatched, abort } from './transactions.ts'
 
 /** Browsers have been seen to leave an open request unanswered for ever. */
 const OPEN_TIMEOUT_MS = 10_000

@@ -8,7 +8,7 @@
  * write is committed in the task that begins it. One that waits for its tab locks out the next opener if that tab hangs.
  */
 import { unwrap, type IDBPDatabase } from 'idb'
-import { pooledBytes } from '../../core/bytes.ts'
+import { pooledBytes } from '../../core/pooled-bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { browserReserveBytes } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'
@@ -23,7 +23,8 @@ import { isQuotaExceeded } from './indexeddb-error.ts'
 import type { PackedRow } from './packed-rows.ts'
 import { packedBytes } from './row-packing.ts'
 import { recover, type Recovered } from './recovery.ts'
-import { abort, completion, resultOf, unwatched } from './requests.ts'
+import { resultOf } from './requests.ts'
+import { unwatched, abort, completion } from './transactions.ts'
 import { binaryKey, DamagedPage, readRows, readStretch, type Stretch, type Wanted } from './stored-rows.ts'
 import { seal, type Write, type WriteAheadLog } from './write-ahead-log.ts'
 

@@ -14,13 +14,6 @@ export function resultOf<Result>(request: IDBRequest<Result>): Promise<Result> {
   })
 }
 
-export function completion(transaction: IDBTransaction): Promise<unknown> {
-  return new Promise((resolve, reject) => {
-    transaction.oncomplete = resolve
-    transaction.onabort = () => reject(transaction.error ?? new DOMException('The transaction was aborted.', 'AbortError'))
-  })
-}
-
 /** A transaction for reading. It is committed at once, because one that waits for a hanging tab locks out the next opener. */
 export function reading<Result>(
   connection: IDBDatabase,
@@ -31,19 +24,4 @@ export function reading<Result>(
   const result = ask(transaction)
   transaction.commit()
   return result
-}
-
-/** Keeps a failure from being reported as unhandled; whoever awaits the promise still gets it. */
-export function unwatched<Result>(done: Promise<Result>): Promise<Result> {
-  done.catch(() => undefined)
-  return done
-}
-
-/** Does nothing for a transaction that has ended already. */
-export function abort(transaction: IDBTransaction): void {
-  try {
-    transaction.abort()
-  } catch {
-    // The transaction has already ended.
-  }
 }

@@ -10,7 +10,7 @@
  *
  * A large message travels in parts, so small messages, credit and heartbeats can overtake it.
  */
-import { pooledCopy } from '../../core/bytes.ts'
+import { pooledCopy } from '../../core/pooled-bytes.ts'
 import { Reader, Writer } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { frameBytesMax, laneQueueBytesMax } from '../../core/limits.ts'

@@ -2,7 +2,6 @@
  * A node of a Merkle trie (`merkle-trie.ts`) and the operations on its subtree. A node with few entries is a leaf, which holds them side by
  * side in one array, in no order; one with more has 16 children. Each node knows the sum and the number of the entries below it.
  */
-import { prefixOf } from '../ring/position.ts'
 import { addEntry, addWords, subtractEntry, subtractWords, type TrieSum } from './trie-sum.ts'
 
 /** Takes an entry: the first 64 bits of its position and its hash, as 32-bit halves. Returns false to stop. */
@@ -213,4 +212,11 @@ export function wordAt(bytes: Uint8Array, at: number): number {
   return (
     (((bytes[at] as number) << 24) | ((bytes[at + 1] as number) << 16) | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number)) >>> 0
   )
+}
+
+/** The first `depth` bits, 0..53, of a position whose first 64 bits are given as two words. */
+export function prefixOf(high: number, low: number, depth: number): number {
+  if (depth < 32) return (high >>> 1) >>> (31 - depth)
+  if (depth === 32) return high
+  return high * 2 ** (depth - 32) + (low >>> (64 - depth))
 }

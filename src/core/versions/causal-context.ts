@@ -47,14 +47,6 @@ export function covers(context: CausalContext, dot: Dot): boolean {
   return counterOf(context, dot.actor) >= dot.counter || (context.loose.length > 0 && hasDot(context.loose, dot))
 }
 
-/** True when `a` covers everything that `b` covers. */
-export function descends(a: CausalContext, b: CausalContext): boolean {
-  if (a === b) return true
-  // Comparing vectors is enough: a higher counter in `b` includes the first event that `a` lacks, which no loose dot can cover.
-  for (const [actor, { counter }] of b.vector) if (counterOf(a, actor) < counter) return false
-  return b.loose.every(dot => covers(a, dot))
-}
-
 /** True when both are the same: the same events, and the same stamps. */
 export function equalContexts(a: CausalContext, b: CausalContext): boolean {
   if (a === b) return true
@@ -104,11 +96,6 @@ export function withDots(context: CausalContext, dots: readonly Dot[], stamp: nu
   if (older.length === 0 && news.length === 0) return context
   const vector = joinVectors(context.vector, vectorOf(older.map(({ actor }) => [actor, { counter: 0, stamp }])))
   return normalised(vector, news.length === 0 ? context.loose : [...context.loose, ...news].sort(compareDots))
-}
-
-/** `context` and one more event. */
-export function withDot(context: CausalContext, dot: Dot, stamp?: number): CausalContext {
-  return withDots(context, [dot], stamp)
 }
 
 /**

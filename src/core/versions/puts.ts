@@ -75,3 +75,8 @@ export function withStampsUpTo<Holder extends { readonly context: CausalContext 
   const vector = new Map([...context.vector].map(([actor, entry]) => [actor, entry.stamp > ceiling ? { ...entry, stamp: 1 } : entry]))
   return { ...holder, context: { vector, loose: context.loose } }
 }
+
+/** `context` and one more event. */
+export function withDot(context: CausalContext, dot: Dot, stamp?: number): CausalContext {
+  return withDots(context, [dot], stamp)
+}

@@ -20,7 +20,7 @@ import { compareDots } from './dot.ts'
 import { StoreError } from '../errors.ts'
 import type { RequestId } from '../identifiers.ts'
 import { identifierBytes } from '../identifiers.ts'
-import { frameBytesMax, seenWritesMax, supersededWritesMax, valueBytesMax } from '../limits.ts'
+import { frameBytesMax, supersededWritesMax, valueBytesMax } from '../limits.ts'
 import {
   expiring,
   nothingSuperseded,
@@ -33,7 +33,6 @@ import {
 } from './record.ts'
 import { isWhole } from './record-values.ts'
 
-/** Siblings of a record, or writes that were seen. */
 const REPEATED_SIBLINGS = [2] as const
 const REPEATED_SUPERSEDED = [7] as const
 const SUPERSEDED_BYTES_MAX = 64
@@ -71,20 +70,7 @@ export function writeSeen(out: Writer, { context, writes }: Seen): void {
   for (const write of writes) out.message(2, nested => writeSuperseded(nested, write))
 }
 
-/** Reads what a caller has seen to the end of its message. */
-export function readSeen(reader: Reader): Seen {
-  let context: CausalContext | undefined
-  const writes: SupersededWrite[] = []
-  for (let field = reader.field(REPEATED_SIBLINGS); field !== 0; field = reader.field(REPEATED_SIBLINGS)) {
-    if (field === 1) context = readContext(reader.message(frameBytesMax))
-    else if (field === 2) writes.push(readSuperseded(reader.message(SUPERSEDED_BYTES_MAX)))
-    else reader.unknown(field)
-  }
-  if (context === undefined) throw malformed('what was seen lacks its context')
-  return { context, writes: namedWrites(writes, seenWritesMax) }
-}
-
-function namedWrites(writes: readonly SupersededWrite[], most: number): readonly SupersededWrite[] {
+export function namedWrites(writes: readonly SupersededWrite[], most: number): readonly SupersededWrite[] {
   if (writes.length > most) throw malformed(`more than ${most} superseded writes are named`)
   return writes.length === 0 ? nothingSuperseded : writes
 }
@@ -94,7 +80,9 @@ export function writeSuperseded(out: Writer, { request, dot }: SupersededWrite):
   out.message(2, nested => writeDot(nested, dot))
 }
 
-function readSuperseded(reader: Reader): SupersededWrite {
+/** Reads the field that `outer` has just come to. */
+export function readSuperseded(outer: Reader): SupersededWrite {
+  const reader = outer.message(SUPERSEDED_BYTES_MAX)
   let request: RequestId | undefined
   let dot: Dot | undefined
   for (let field = reader.field(); field !== 0; field = reader.field()) {
@@ -121,7 +109,7 @@ function readSibling(reader: Reader): Sibling {
     else if (field === 4) value = reader.bytes(valueBytesMax)
     else if (field === 5 && value === undefined) value = { length: reader.uint(valueBytesMax) }
     else if (field === 6) clusterMs = reader.uint()
-    else if (field === 7) superseded.push(readSuperseded(reader.message(SUPERSEDED_BYTES_MAX)))
+    else if (field === 7) superseded.push(readSuperseded(reader))
     else if (field === 8) expiresAtMs = reader.uint()
     else reader.unknown(field)
   }
@@ -138,6 +126,6 @@ function checkSiblings(context: CausalContext, siblings: readonly Sibling[]): vo
   }
 }
 
-function malformed(what: string): StoreError {
+export function malformed(what: string): StoreError {
   return new StoreError('ERR_WIRE_MALFORMED', `The bytes are not a valid record: ${what}.`)
 }

@@ -1,6 +1,7 @@
 /** Makes and merges records of which some values are left out. `record-values.ts` has what a reader of such a record needs. */
 import { compareDots, type Dot } from './dot.ts'
-import { mergeRecords, valueBytes, type Sibling, type StoredRecord } from './record.ts'
+import { mergeRecords, type Sibling, type StoredRecord } from './record.ts'
+import { valueBytes } from './record-size.ts'
 import { siblingsAlone, siblingsFrom, withValues } from './record-values.ts'
 
 /** The sibling without its value. An empty value takes no room. */

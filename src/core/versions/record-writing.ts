@@ -3,8 +3,8 @@ import { Writer } from '../codec.ts'
 import { writeContext, writeDot } from './context-codec.ts'
 import { StoreError } from '../errors.ts'
 import { valueBytesMax } from '../limits.ts'
+import { bytesAtHand } from './record-size.ts'
 import type { Sibling, StoredRecord } from './record.ts'
-import { bytesAtHand } from './record-values.ts'
 import { writeSuperseded } from './record-codec.ts'
 
 const RECORD_BYTES_MIN = 128

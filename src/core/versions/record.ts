@@ -117,13 +117,6 @@ export function mergeWithin<Value extends ValueSize>(
   return equalRecords(merged, b) ? b : merged
 }
 
-/** How the knowledge in `a` relates to that in `b`; `newer` means that merging `b` into `a` changes nothing. */
-export function compareRecords(a: StoredRecord, b: StoredRecord): 'equal' | 'newer' | 'older' | 'concurrent' {
-  if (equalRecords(a, b)) return 'equal'
-  const merged = mergeRecords(a, b)
-  return merged === a ? 'newer' : merged === b ? 'older' : 'concurrent'
-}
-
 /** The siblings that callers see: one per request (the lowest dot), and none that another sibling's writer had seen. */
 export function maximalSiblings<Value extends ValueSize>(record: StoredRecord<Value>): readonly Sibling<Value>[] {
   const { siblings } = record
@@ -137,24 +130,6 @@ export function maximalSiblings<Value extends ValueSize>(record: StoredRecord<Va
   // A request retried with a newer context can both precede and follow another. So hide only the predecessors of siblings that are shown.
   const seen = requestsUpTo(latest, held)
   return [...held].flatMap(([request, [first]]) => (first === undefined || (named.has(request) && seen.has(request)) ? [] : [first]))
-}
-
-/** What a request has written. */
-export interface EarlierWrite<Value extends ValueSize = ValueSize> {
-  readonly dot: Dot
-  /** The write itself, or one that superseded it; `undefined` where it is not known which. */
-  readonly current: Sibling<Value> | undefined
-}
-
-/** The write that `request` made in this record, even if since superseded. Keeps a retry from being written again. */
-export function writeOf<Value extends ValueSize>(record: StoredRecord<Value>, request: RequestId): EarlierWrite<Value> | undefined {
-  const own = record.siblings.find(sibling => sibling.request === request)
-  if (own !== undefined) return { dot: own.dot, current: own }
-  for (const current of record.siblings) {
-    const earlier = current.superseded.find(write => write.request === request)
-    if (earlier !== undefined) return { dot: earlier.dot, current }
-  }
-  return undefined
 }
 
 /** True when something was written and everything that is current is a delete. */
@@ -176,13 +151,6 @@ export function recordExpiryMs(record: StoredRecord | undefined): number | undef
     lastMs = Math.max(lastMs ?? 0, expiresAtMs)
   }
   return lastMs
-}
-
-/** Bytes of all values of a record. */
-export function valueBytes(record: StoredRecord): number {
-  let bytes = 0
-  for (const { value } of record.siblings) bytes += value?.length ?? 0
-  return bytes
 }
 
 /** The requests of `siblings` and those that their writers had seen, directly or through others that are held. */
@@ -236,7 +204,7 @@ function mergeSiblings<Value extends ValueSize>(a: StoredRecord<Value>, b: Store
   return merged
 }
 
-function equalRecords(a: StoredRecord, b: StoredRecord): boolean {
+export function equalRecords(a: StoredRecord, b: StoredRecord): boolean {
   if (a === b) return true
   if (a.siblings.length !== b.siblings.length || !equalContexts(a.context, b.context)) return false
   return a.siblings.every((sibling, index) => isSameWrite(sibling, b.siblings[index] as Sibling))

@@ -1,7 +1,8 @@
 /** Takes the copies that another peer hands off, for whatever reason, and acknowledges those that are durable. */
 import { Counts } from '../../core/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { bytesAtHand, isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
+import { isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
+import { bytesAtHand } from '../../core/versions/record-size.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'

@@ -10,7 +10,7 @@
  * A change of any row is a new format: see `core/stored-format.ts`.
  */
 import { concatBytes, fromHex } from '../../core/bytes.ts'
-import { encodeUtf8, Reader, Writer } from '../../core/codec.ts'
+import { encodeUtf8, Reader } from '../../core/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { epochMax, type PeerId } from '../../core/identifiers.ts'
 import type { Dot } from '../../core/versions/dot.ts'
@@ -120,12 +120,6 @@ export function decodeRow(bytes: Uint8Array): LocalRow {
   }
   if (epoch === 0 || record === undefined) throw new StoreError('ERR_RECORD_CORRUPT', 'A stored row lacks its epoch or record.')
   return { epoch, minted, record }
-}
-
-export function encodeNumber(value: number): Uint8Array {
-  const out = new Writer(16)
-  out.uint(1, value)
-  return out.take(0)
 }
 
 export function decodeNumber(bytes: Uint8Array): number {

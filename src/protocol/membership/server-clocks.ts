@@ -11,7 +11,7 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'
-import { encodeNumber } from '../machine/storage-layout.ts'
+import { encodeNumber } from '../machine/row-encoding.ts'
 import { spawn, type Task } from '../machine/task.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import type { WireVersions } from '../wire/versions.ts'

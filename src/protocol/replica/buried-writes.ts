@@ -9,15 +9,8 @@ import { actorOf, writerOf, type ReplicaId, type RequestId } from '../../core/id
 import { covers, joinContexts } from '../../core/versions/causal-context.ts'
 import { formatDot } from '../../core/versions/dot.ts'
 import { isAtHand, siblingsAlone } from '../../core/versions/record-values.ts'
-import {
-  maximalSiblings,
-  mergeRecords,
-  nothingSuperseded,
-  writeOf,
-  type Seen,
-  type Sibling,
-  type StoredRecord
-} from '../../core/versions/record.ts'
+import { maximalSiblings, mergeRecords, nothingSuperseded, type Seen, type Sibling, type StoredRecord } from '../../core/versions/record.ts'
+import { writeOf } from '../../core/versions/order.ts'
 import type { LocalRow } from '../machine/storage-layout.ts'
 import type { PutCall } from '../wire/messages.ts'
 

@@ -7,7 +7,8 @@
 import { epochLeaseSize } from '../../core/limits.ts'
 import type { StorageFailure } from '../machine/effect.ts'
 import { Machine, type Io } from '../machine/io.ts'
-import { encodeNumber, epochLeaseKey } from '../machine/storage-layout.ts'
+import { epochLeaseKey } from '../machine/storage-layout.ts'
+import { encodeNumber } from '../machine/row-encoding.ts'
 import type { Replica } from './replica.ts'
 
 export class EpochLease extends Machine<{ readonly replica: Replica }> {

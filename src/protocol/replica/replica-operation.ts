@@ -1,7 +1,7 @@
 /** The two ways in which a write changes a row: the coordinator mints a dot, and other replicas merge the record. */
 import { toMapKey } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { covers, stampOf, withDot, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
+import { covers, stampOf, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import { actorOf, withoutValue, writerOf, type PeerId, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
@@ -11,18 +11,17 @@ import {
   expiring,
   maximalSiblings,
   mergeRecords,
-  valueBytes,
-  writeOf,
-  type EarlierWrite,
   type Seen,
   type StoredRecord,
   type SupersededWrite,
   type ValueSize,
   type WholeRecord
 } from '../../core/versions/record.ts'
-import { deltaOf, mayFollow, withStampsUpTo } from '../../core/versions/puts.ts'
+import { bytesAtHand, valueBytes } from '../../core/versions/record-size.ts'
+import { writeOf, type EarlierWrite } from '../../core/versions/order.ts'
+import { withDot, deltaOf, mayFollow, withStampsUpTo } from '../../core/versions/puts.ts'
 import { mergeHeld } from '../../core/versions/record-parts.ts'
-import { bytesAtHand, isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
+import { isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
 import type { Prng } from '../../core/prng.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { filtered, mapped } from '../../core/short-list.ts'

@@ -7,7 +7,8 @@
 import { concatBytes } from '../../core/bytes.ts'
 import { recordExpiryMs, isDeleted, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
-import { decodeRow, encodeNumber, keyOfRow, metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
+import { decodeRow, keyOfRow, metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
+import { encodeNumber } from '../machine/row-encoding.ts'
 
 const TIME_BYTES = 8
 const HEADER_BYTES = 1 + TIME_BYTES

@@ -1,7 +1,8 @@
 /** Read repair (the paper, section 5). Only owners are repaired: a fallback would have to hand the copy back. */
 import type { PeerId } from '../../core/identifiers.ts'
 import { repairBytesMax } from '../../core/limits.ts'
-import { compareRecords, emptyRecord, type StoredRecord } from '../../core/versions/record.ts'
+import { emptyRecord, type StoredRecord } from '../../core/versions/record.ts'
+import { compareRecords } from '../../core/versions/order.ts'
 import { missingParts } from '../../core/versions/record-parts.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 

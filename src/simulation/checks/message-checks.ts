@@ -1,6 +1,6 @@
 /** Checks that messages stay small, however large their records are. */
 import type { StoredRecord } from '../../core/versions/record.ts'
-import { bytesAtHand } from '../../core/versions/record-values.ts'
+import { bytesAtHand } from '../../core/versions/record-size.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
 
 /** What is wrong with a message that has more values of one record than a part may have. */

@@ -1,7 +1,8 @@
 /** What a running peer says of itself: its status, members, metrics and keys. Read-only. */
 import { isGone } from '../../core/members/member-status.ts'
 import type { Ring } from '../../core/ring/ring.ts'
-import { isDeleted, maximalSiblings, valueBytes } from '../../core/versions/record.ts'
+import { isDeleted, maximalSiblings } from '../../core/versions/record.ts'
+import { valueBytes } from '../../core/versions/record-size.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import { decodeRow, keyOfRow, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { partitionOfKey } from '../../protocol/partition/routing.ts'

@@ -5,7 +5,7 @@
 import { equalBytes, toHex } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { presenceBytesMax, visitorsMax, visitorsOfPeerMax } from '../../core/limits.ts'
-import { presencePrefix } from '../../core/room-key.ts'
+import { presencePrefix } from '../../core/room-prefix.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Peer } from '../api/peer.ts'
 import type { Presence, Visitor, Visitors } from '../api/presence.ts'

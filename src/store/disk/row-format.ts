@@ -5,15 +5,8 @@
 import { Reader } from '../../core/codec.ts'
 import { storedFormat, unconvertedFormat, unknownFormatError } from '../../core/stored-format.ts'
 import type { Storage } from '../../ports/storage.ts'
-import {
-  decodeNumber,
-  encodeNumber,
-  firstFormatSpareKey,
-  formatKey,
-  metaKey,
-  prefixes,
-  spareKey
-} from '../../protocol/machine/storage-layout.ts'
+import { decodeNumber, firstFormatSpareKey, formatKey, metaKey, prefixes, spareKey } from '../../protocol/machine/storage-layout.ts'
+import { encodeNumber } from '../../protocol/machine/row-encoding.ts'
 import { dropEditRows } from './edit-rows.ts'
 import { intactRows } from './intact-rows.ts'
 import type { MigrationOptions } from './migration/migration.ts'

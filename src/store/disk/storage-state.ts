@@ -22,7 +22,6 @@ import { mintingIdKey } from '../../protocol/membership/minting-id.ts'
 import {
   decodeNumber,
   decodeRow,
-  encodeNumber,
   epochLeaseKey,
   firstFormatSpareKey,
   memberKey,
@@ -30,6 +29,7 @@ import {
   prefixes,
   spareKey
 } from '../../protocol/machine/storage-layout.ts'
+import { encodeNumber } from '../../protocol/machine/row-encoding.ts'
 import { settledRingKey } from '../../protocol/handoff/transfer.ts'
 import { firstIntact, intactRows, intactValues, readOrDamaged } from './intact-rows.ts'
 import { formatKeys, formatOf, markFormat, migrateFrom } from './row-format.ts'

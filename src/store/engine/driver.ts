@@ -7,7 +7,7 @@
  * A step that throws is a bug. It is reported, the effects it had already produced are performed, and the peer continues: one failing key
  * must not affect the others.
  */
-import { pooledCopy } from '../../core/bytes.ts'
+import { pooledCopy } from '../../core/pooled-bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { none } from '../../core/short-list.ts'

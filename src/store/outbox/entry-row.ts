@@ -1,10 +1,11 @@
 /** The row of an entry: `o` and the entry's number. */
-import { pooledBytes, pooledCopy } from '../../core/bytes.ts'
+import { pooledCopy, pooledBytes } from '../../core/pooled-bytes.ts'
 import { Writer } from '../../core/codec.ts'
 import { identifierBytes, type RequestId } from '../../core/identifiers.ts'
 import { frameBytesMax, valueBytesMax } from '../../core/limits.ts'
 import { readDot, writeDot } from '../../core/versions/context-codec.ts'
-import { readSeen, writeSeen } from '../../core/versions/record-codec.ts'
+import { writeSeen } from '../../core/versions/record-codec.ts'
+import { readSeen } from '../../core/versions/seen-reading.ts'
 import type { StorageRow } from '../../ports/storage.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import { bool, bytes, codecOf, hex, list, needed, nested, optionalBytes, rowCodec, uint, word } from '../../protocol/wire/fields.ts'

@@ -5,9 +5,11 @@ import { seenWritesMax } from '../../core/limits.ts'
 import { covers, joinContexts } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
-import { expiring, mergeRecords, writeOf, type Seen, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { expiring, mergeRecords, type Seen, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { writeOf } from '../../core/versions/order.ts'
 import { deltaOf, afterPut } from '../../core/versions/puts.ts'
-import { isProvisional, provisionalDot, unknownDot } from './provisional.ts'
+import { provisionalDot, unknownDot } from './provisional.ts'
+import { isProvisional } from './nobody.ts'
 
 /**
  * - `waiting`: no peer has acknowledged it.

@@ -7,18 +7,13 @@
  */
 import { fromHex } from '../../core/bytes.ts'
 import { crc32 } from '../../core/crc32.ts'
-import { actorOf, type Actor, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
+import { actorOf, type RequestId } from '../../core/identifiers.ts'
 import type { Dot } from '../../core/versions/dot.ts'
-
-const nobody = '0'.repeat(16) as ReplicaId
+import { nobody } from './nobody.ts'
 
 /** What owners get for a write that is known only by its request id. They use the same dot for what they cannot confirm of a client. */
 export const unknownDot: Dot = { actor: actorOf(nobody, 1), counter: 1 }
 
 export function provisionalDot(request: RequestId): Dot {
   return { actor: actorOf(nobody, crc32(fromHex(request) ?? new Uint8Array(0))), counter: 1 }
-}
-
-export function isProvisional({ actor }: { readonly actor: Actor }): boolean {
-  return actor.startsWith(nobody)
 }

@@ -2,7 +2,7 @@
 import { counterOf, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
 import { compareDots, type Dot } from '../../core/versions/dot.ts'
 import type { Seen } from '../../core/versions/record.ts'
-import { isProvisional } from './provisional.ts'
+import { isProvisional } from './nobody.ts'
 
 /** What a caller has seen, less all provisional dots. It is `seen` itself if there are none. */
 export function withoutProvisional(seen: Seen): Seen {

@@ -15,7 +15,7 @@ import type { CheckedRequestOptions } from '../input/options.ts'
 import { pause } from '../runtime/wait.ts'
 import type { Entries } from './entries.ts'
 import { refusalReasons, type Entry, type RefusalReason } from './entry.ts'
-import { isProvisional } from './provisional.ts'
+import { isProvisional } from './nobody.ts'
 import { UploadWindow } from './upload-window.ts'
 
 /** The pause before keys that have failed are tried again. It doubles, because a full disk stays full. */

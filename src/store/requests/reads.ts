@@ -6,7 +6,8 @@
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { keptReadsMax } from '../../core/limits.ts'
-import { emptyRecord, mergeRecords, valueBytes, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { emptyRecord, mergeRecords, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { valueBytes } from '../../core/versions/record-size.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import type { GetOutcome } from '../../protocol/machine/effect.ts'
 import { aborted } from '../engine/calls.ts'

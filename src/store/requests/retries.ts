@@ -2,7 +2,8 @@
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { requestOf, withoutValue, writerOf, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
 import { folded, isRetryId, retryIdOf } from '../../core/request-names.ts'
-import { writeOf, type EarlierWrite, type WholeRecord } from '../../core/versions/record.ts'
+import type { WholeRecord } from '../../core/versions/record.ts'
+import { writeOf, type EarlierWrite } from '../../core/versions/order.ts'
 
 interface Writers {
   ofReplica(replica: ReplicaId): unknown

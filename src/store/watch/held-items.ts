@@ -6,15 +6,8 @@
  */
 import { toMapKey } from '../../core/bytes.ts'
 import { DeadlineQueue } from '../../core/deadline-queue.ts'
-import {
-  compareRecords,
-  emptyRecord,
-  isSameWrite,
-  maximalSiblings,
-  mergeRecords,
-  type Sibling,
-  type WholeRecord
-} from '../../core/versions/record.ts'
+import { emptyRecord, isSameWrite, maximalSiblings, mergeRecords, type Sibling, type WholeRecord } from '../../core/versions/record.ts'
+import { compareRecords } from '../../core/versions/order.ts'
 import { checkOf, minus, plus } from '../../protocol/feed/list-sums.ts'
 import { hiding } from '../local/hiding.ts'
 import { hasValue, type Confirmed } from '../local/stored-view.ts'

@@ -3,7 +3,8 @@
  * those alone. So a slow reader has no queue, and a change costs the same in a list of any length.
  */
 import { equalBytes, toMapKey } from '../../core/bytes.ts'
-import { emptyRecord, valueBytes, type WholeRecord } from '../../core/versions/record.ts'
+import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { valueBytes } from '../../core/versions/record-size.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { isCovered, isIn, spanOf, splitAtHole, type Span } from '../local/spans.ts'
 import { itemNamed } from '../local/span-bounds.ts'

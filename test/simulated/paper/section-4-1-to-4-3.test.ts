@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { toHex } from '../../../src/core/bytes.ts'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
-import { descends } from '../../../src/core/versions/causal-context.ts'
+import { descends } from '../../../src/core/versions/order.ts'
 import { contextSeal, openContext } from '../../../src/core/versions/context-token.ts'
 import { sealContext } from '../../../src/core/versions/context-seal.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'

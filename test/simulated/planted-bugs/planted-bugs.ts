@@ -401,7 +401,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'superseded-retry-writes-again',
     breaks: 'a retry of a write that was superseded is written once more',
-    file: 'core/versions/record.ts',
+    file: 'core/versions/order.ts',
     find: 'current.superseded.find(write => write.request === request)',
     replace: 'current.superseded.find(write => write.request === current.request)'
   },

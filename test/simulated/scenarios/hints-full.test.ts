@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import { hintBytesPerTargetMax } from '../../../src/core/limits.ts'
-import { encodeNumber } from '../../../src/protocol/machine/storage-layout.ts'
+import { encodeNumber } from '../../../src/protocol/machine/row-encoding.ts'
 import { hintKey } from '../../../src/protocol/machine/hint-keys.ts'
 import { ada, ben, clusterOf, cyd, dee } from '../../setup/cast.ts'
 

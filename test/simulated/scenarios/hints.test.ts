@@ -2,7 +2,7 @@
  * Hinted handoff (the paper, section 4.6): which fallbacks take writes for unreachable owners, what they store, and how they deliver it.
  */
 import { describe, expect, test } from 'vitest'
-import { valueBytes } from '../../../src/core/versions/record.ts'
+import { valueBytes } from '../../../src/core/versions/record-size.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { long } from '../../setup/sample.ts'

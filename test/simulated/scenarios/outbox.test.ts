@@ -8,7 +8,7 @@ import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cl
 import type { Peer } from '../../../src/store/api/peer.ts'
 import { counter, flag, record, text } from '../../../src/store/collections/data-types/data-types.ts'
 import { json } from '../../../src/store/collections/json-codec.ts'
-import { isProvisional } from '../../../src/store/outbox/provisional.ts'
+import { isProvisional } from '../../../src/store/outbox/nobody.ts'
 import { ada, addTab, aRequest, ben, clusterOf, cutOff, hintsLeft } from '../../setup/cast.ts'
 import { long } from '../../setup/sample.ts'
 import { guardedCluster, own } from './authority.ts'

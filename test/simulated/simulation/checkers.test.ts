@@ -1,10 +1,10 @@
 /** Each checker is shown a violation that it must detect. */
 import { describe, expect, test } from 'vitest'
-import { withDot, emptyContext } from '../../../src/core/versions/causal-context.ts'
+import { emptyContext } from '../../../src/core/versions/causal-context.ts'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import type { Actor, PeerId, RequestId } from '../../../src/core/identifiers.ts'
 import { emptyRecord, type WholeRecord } from '../../../src/core/versions/record.ts'
-import { putSibling } from '../../../src/core/versions/puts.ts'
+import { withDot, putSibling } from '../../../src/core/versions/puts.ts'
 import { rowKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { encodeRow } from '../../../src/protocol/machine/row-encoding.ts'
 import { CausalHistory } from '../../../src/simulation/checks/causal-history.ts'

@@ -1,11 +1,11 @@
 /** Each parting check is shown a peer that drops a copy that others lack, which it must detect. */
 import { describe, expect, test } from 'vitest'
-import { emptyContext, withDot, type CausalContext } from '../../../src/core/versions/causal-context.ts'
+import { emptyContext, type CausalContext } from '../../../src/core/versions/causal-context.ts'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import type { Dot } from '../../../src/core/versions/dot.ts'
 import type { Actor, PeerId, RequestId } from '../../../src/core/identifiers.ts'
 import { emptyRecord, type WholeRecord } from '../../../src/core/versions/record.ts'
-import { putSibling } from '../../../src/core/versions/puts.ts'
+import { withDot, putSibling } from '../../../src/core/versions/puts.ts'
 import { rowKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { encodeRow } from '../../../src/protocol/machine/row-encoding.ts'
 import { type Cluster, simulateCluster } from '../../../src/simulation/cluster/cluster.ts'

@@ -3,16 +3,15 @@ import { describe, expect, test } from 'vitest'
 import type { CausalContext } from '../../../src/core/versions/causal-context.ts'
 import {
   covers,
-  descends,
   emptyContext,
   equalContexts,
   joinContexts,
   nextStamp,
   truncated,
-  withDot,
   withDots
 } from '../../../src/core/versions/causal-context.ts'
-import { mayFollow } from '../../../src/core/versions/puts.ts'
+import { descends } from '../../../src/core/versions/order.ts'
+import { withDot, mayFollow } from '../../../src/core/versions/puts.ts'
 import type { Dot } from '../../../src/core/versions/dot.ts'
 import { compareDots, formatDot } from '../../../src/core/versions/dot.ts'
 import type { Actor, ReplicaId } from '../../../src/core/identifiers.ts'

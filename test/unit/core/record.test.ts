@@ -6,15 +6,8 @@ import type { Actor } from '../../../src/core/identifiers.ts'
 import { compareDots } from '../../../src/core/versions/dot.ts'
 import { supersededWritesMax } from '../../../src/core/limits.ts'
 import type { Sibling, StoredRecord } from '../../../src/core/versions/record.ts'
-import {
-  compareRecords,
-  emptyRecord,
-  isDeleted,
-  maximalSiblings,
-  mergeRecords,
-  recordExpiryMs,
-  writeOf
-} from '../../../src/core/versions/record.ts'
+import { emptyRecord, isDeleted, maximalSiblings, mergeRecords, recordExpiryMs } from '../../../src/core/versions/record.ts'
+import { writeOf, compareRecords } from '../../../src/core/versions/order.ts'
 import { deltaOf, putSibling } from '../../../src/core/versions/puts.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
 import { withValues } from '../../../src/core/versions/record-values.ts'
