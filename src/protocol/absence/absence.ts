@@ -1,9 +1,9 @@
 /**
  * Notices that this peer was away for so long that tombstones may have been reaped without it.
  *
- * A peer that was out of the ring meanwhile still holds the deleted values. Owners refuse them, but the peer must not show them either. So each peer notes up to which
- * cluster time it knows all deletes. Every hello tells the cluster time. If that is later by nearly the grace period, the peer rejoins
- * (`rejoin.ts`).
+ * A peer that was out of the ring meanwhile still holds the deleted values. Owners refuse them, but the peer must not show them either.
+ * So each peer notes up to which cluster time it knows all deletes. Every hello tells the cluster time. If that is later by nearly the
+ * grace period, the peer rejoins (`rejoin.ts`).
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { BatchOperation } from '../machine/effect.ts'
