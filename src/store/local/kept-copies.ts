@@ -19,7 +19,7 @@ import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { keptKey, keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from '../disk/intact-rows.ts'
 import { breather } from '../runtime/breather.ts'
-import { decodeKept, markedSpans, MARKS, marksOf, type KeptRow } from './kept-rows.ts'
+import { decodeKept, isOutdated, markedSpans, MARKS, marksOf, type KeptRow } from './kept-rows.ts'
 import { cursorKey, encodeKept, markOf } from './kept-row-writing.ts'
 import { bytesOf, KeptWrites, operationOf } from './kept-writes.ts'
 import { withSpan, type Span } from './spans.ts'
@@ -186,6 +186,11 @@ export class KeptCopies {
     return this.#entries.size > 0 && this.#entries.has(toMapKey(key))
   }
 
+  /** True if the copy of the key says that it was absent. */
+  isAbsent(key: Uint8Array): boolean {
+    return this.#entries.size > 0 && this.#entries.get(toMapKey(key))?.hash === absentHash
+  }
+
   /** Merges `record` into the key's kept copy. */
   async add(key: Uint8Array, record: WholeRecord): Promise<void> {
     const mapKey = toMapKey(key)
@@ -199,8 +204,10 @@ export class KeptCopies {
     this.keep(key, before === undefined ? record : mergeRecords(before, record))
   }
 
-  /** Keeps a copy that the replica dropped, unless the cache is full. A tombstone only updates a key that is already kept. */
+  /** Keeps a copy that the replica dropped, unless it is outdated or the cache is full. A tombstone only updates a key that is already kept. */
   dropped(key: Uint8Array, record: WholeRecord): void {
+    const known = this.#entries.get(toMapKey(key))
+    if (known?.hash === absentHash && isOutdated(record, known.usedMs)) return
     const isNews = !isDeleted(record) && this.hasRoom(keptRowBytesMin)
     if (isNews || this.has(key)) void this.add(key, record)
     else if (!isDeleted(record)) this.distrust(key)

@@ -2,7 +2,9 @@
 import { concatBytes } from '../../core/bytes.ts'
 import { encodeUtf8, Reader } from '../../core/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
+import { tombstoneGraceMsMin } from '../../core/limits.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
+import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import { readWholeRecord } from '../../core/versions/record-codec.ts'
 import { spanOf, withSpan, type Span } from './spans.ts'
@@ -11,6 +13,14 @@ import { spanOf, withSpan, type Span } from './spans.ts'
 export interface KeptRow {
   readonly key: Uint8Array
   readonly value: Uint8Array | undefined
+}
+
+/**
+ * True if the replica's copy was deleted, given that the owners said at `absentMs` that its key is absent. A replica may hear of a delete
+ * long after a reader has. A write that was young then may only have been on its way.
+ */
+export function isOutdated({ siblings }: WholeRecord, absentMs: number): boolean {
+  return siblings.every(({ wallTime }) => wallTimeMs(wallTime) < absentMs - tombstoneGraceMsMin / 2)
 }
 
 /** The stretch that a mark of `list` stands for. Each of its two bounds follows three bytes, of which the last two are its length. */

@@ -173,6 +173,8 @@ export class LocalView {
     // A replica that lags may get one write and still lack others, which only the kept copy has.
     if (this.kept.mayHave(key) && this.#parts.protocol.holds(key))
       void this.kept.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
+    // That a key was absent outranks only what the replica had by then.
+    else if (this.kept.isAbsent(key)) this.kept.forget(key)
     for (const holder of this.holdersOf(key)) holder.stored(key)
   }
 

@@ -17,7 +17,7 @@ import { valueRowsOf, withStoredValues } from '../../protocol/replica/stored-val
 import { intactRows, intactValues } from '../disk/intact-rows.ts'
 import type { CheckedRange } from '../input/options.ts'
 import { breather } from '../runtime/breather.ts'
-import { decodeKept, type KeptRow } from './kept-rows.ts'
+import { decodeKept, isOutdated, type KeptRow } from './kept-rows.ts'
 import type { OwnWrites } from './overlay.ts'
 import { isCovered, isIn, nextAfter, pageSpan, spanOf, type Span } from './spans.ts'
 
@@ -144,7 +144,8 @@ export class StoredView {
     if (keptRow !== undefined && kept === undefined) this.#layers.damaged(keptKey(key))
     const copy = replicaRow && this.#decoded(key, replicaRow)
     const replica = copy === undefined || isWhole(copy) ? copy : await this.#withValues(key, copy)
-    if (replica === undefined) return kept && { key, record: kept.record, learnedMs: kept.usedMs }
+    if (replica === undefined || (kept?.record.siblings.length === 0 && isOutdated(replica, kept.usedMs)))
+      return kept && { key, record: kept.record, learnedMs: kept.usedMs }
     // A replica gets a write about when it is made.
     const learnedMs = replica.siblings.reduce((ms, { wallTime }) => Math.max(ms, wallTimeMs(wallTime)), kept?.usedMs ?? 0)
     return { key, record: mergeRecords(replica, kept?.record ?? emptyRecord), learnedMs }

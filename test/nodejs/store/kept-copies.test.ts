@@ -43,6 +43,17 @@ async function known(kept: KeptCopies, keys: readonly string[]): Promise<readonl
 const five = ['a', 'b', 'c', 'd', 'e']
 
 describe('kept copies', () => {
+  test('do not take an old value from the replica for a key that was found absent since', async () => {
+    const kept = new KeptCopies(await opened(memoryStorage()), { ...virtualClock(), wallMs: () => 60_000 }, 100_000)
+    await kept.load()
+    kept.keep(bytes('a'), emptyRecord)
+    for (const key of ['a', 'b']) kept.dropped(bytes(key), written(1))
+    await expect.poll(() => kept.has(bytes('b'))).toBe(true)
+    await kept.find(bytes('a'))
+    await kept.written()
+    expect((await kept.find(bytes('a')))?.siblings).toEqual([])
+  })
+
   test('are evicted past the bound, least recently used first, even after a restart', async () => {
     const storage = await opened(memoryStorage())
     const clock = virtualClock()

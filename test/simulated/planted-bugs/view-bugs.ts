@@ -140,5 +140,21 @@ export const viewBugs: readonly PlantedBug[] = [
     find: 'index < namesMax || isUnconfirmed(write)',
     replace: 'index < namesMax && isUnconfirmed(write)',
     foundBy
+  },
+  {
+    name: 'replica-outranks-absence',
+    breaks: 'a deleted item is back after a reload',
+    file: 'store/local/stored-view.ts',
+    find: 'isOutdated(replica, kept.usedMs)',
+    replace: 'isOutdated(replica, 0)',
+    foundBy
+  },
+  {
+    name: 'dropped-copy-outranks-absence',
+    breaks: 'a deleted item is back when the replica gives up its copy',
+    file: 'store/local/kept-copies.ts',
+    find: 'isOutdated(record, known.usedMs)',
+    replace: 'isOutdated(record, 0)',
+    foundBy: onDisk
   }
 ]

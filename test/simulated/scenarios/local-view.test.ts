@@ -513,3 +513,28 @@ test.each([1, 40])('a value that the server has lost is not shown beside the %i 
   await cluster.run(30_000)
   expect([shown.at(-1), shown.filter(texts => texts.includes(','))]).toEqual([`${count}`, []])
 })
+
+test('an item that a list has found deleted stays away after a reload, although the replica here has not heard of that', async () => {
+  const cluster = await clusterOf(2, { tombstoneGraceMs: 120_000 })
+  const device = await addTab(cluster, 1)
+  await add(cluster, 0, 2)
+  await cluster.run(2000)
+  await cluster.stop(device)
+  cluster.peer(ada).evict(device)
+  await cluster.run(70_000)
+  await notesAt(cluster, ada, notes => notes.delete(idOf(0)))
+  const copies = (): number => cluster.peer(device).storage.rows(prefixes.row).length
+  const offline = async (): Promise<readonly string[]> => {
+    await cluster.stop(device)
+    cluster.partition([device], [ada, ben])
+    cluster.start(device)
+    return (await show(cluster, device)).ids()
+  }
+  cluster.withholds = ({ message }, from) =>
+    from === device && message.type !== 'follow-list' && message.type !== 'fetch' && message.type !== 'ping'
+  cluster.start(device)
+  const screen = await show(cluster, device)
+  await cluster.run(3000)
+  expect([screen.ids(), copies()]).toEqual([[idOf(1)], 2])
+  expect(await offline()).toEqual([idOf(1)])
+})
