@@ -2,7 +2,7 @@
 import { concatBytes } from '../../core/bytes.ts'
 import { Reader, Writer } from '../../core/codec.ts'
 import { feedItemsMax, feedUnpackedBytesMax, keyBytesMax } from '../../core/limits.ts'
-import { type StoredRecord } from '../../core/versions/record.ts'
+import type { StoredRecord } from '../../core/versions/record.ts'
 import { valueBytes } from '../../core/versions/record-size.ts'
 import { isUnconfirmed } from '../access/client-writes.ts'
 import { codecOf, list, need, part } from '../wire/fields.ts'

@@ -3,6 +3,8 @@
  * For the others the owners are asked: a quorum shows a delete that the source did not mention, and if all owners agree that they do not
  * have a write, it is gone.
  */
+import { emptyRecord } from '../../core/versions/record.ts'
+import { compareRecords } from '../../core/versions/order.ts'
 import type { HeldItems } from './held-items.ts'
 import { WatchReads } from './watch-reads.ts'
 import type { WatchedPeer } from './watched-peer.ts'
@@ -82,8 +84,9 @@ export class Doubts {
       () => record,
       replied => !isOfAll || !this.#doubts.has(name) || areAll(replied)
     )
-    // What has come in during the read may be newer than the answer.
-    const isUnchanged = items().all.get(name) === held && held.learnedMs === learnedMs && held.said === said
+    // What has come in during the read may be newer than the answer. For the watch of a key, the answer itself comes in as said.
+    const isSaidSame = compareRecords(held.said ?? emptyRecord, said ?? emptyRecord) === 'equal'
+    const isUnchanged = items().all.get(name) === held && held.learnedMs === learnedMs && isSaidSame
     if (!isOfAll || found?.from !== 'owners' || !areAll(found.replied) || !isUnchanged || !this.#doubts.has(name)) return
     peer.view.keep(key, found.confirmed, false)
     items().replace(key, found.confirmed)

@@ -538,3 +538,18 @@ test('an item that a list has found deleted stays away after a reload, although 
   expect([screen.ids(), copies()]).toEqual([[idOf(1)], 2])
   expect(await offline()).toEqual([idOf(1)])
 })
+
+test('the live value of an entry goes back to the earlier value when all owners have lost the later one', async () => {
+  const { cluster, device } = await withNotes(1)
+  const entry = await notesAt(cluster, device, notes => notes.liveEntry(idOf(0)))
+  entry.subscribe(() => undefined)
+  const snapshot = cluster.peer(ada).storage.snapshot()
+  await notesAt(cluster, ada, notes => notes.put(idOf(0), 'lost'))
+  await cluster.run(2000)
+  expect(entry.snapshot().value).toBe('lost')
+  cluster.crash(ada)
+  cluster.peer(ada).storage.restore(snapshot)
+  cluster.start(ada)
+  await cluster.run(60_000)
+  expect(entry.snapshot()).toMatchObject({ value: 'new', from: 'owners' })
+})
