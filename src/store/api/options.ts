@@ -50,7 +50,7 @@ export interface PeerOptions {
   readonly w?: number | undefined
   /** Request timeout in milliseconds. @default 5000 */
   readonly timeoutMs?: number | undefined
-  /** Share of the ring relative to other peers; 0 is a client, which holds no replicas and counts for no quorum. @default 4 under Node.js, 1 in a browser and with storage 'memory' */
+  /** Share of the ring relative to other peers; a peer with 0 holds no replicas and counts for no quorum. @default 4 under Node.js, 1 in a browser and with storage 'memory' */
   readonly weight?: number | undefined
   /**
    * True for a peer that is expected to keep its disk and come back. If false, as on a user's device, a `put` without an explicit `w`
