@@ -84,6 +84,8 @@ export class Follower extends Machine<FollowerParts> {
   /** The owner to ask first. */
   #preferred: PeerId | undefined
   #live: LivePage | undefined
+  /** True if a server has given no page since the owners were last asked from the beginning. */
+  #hasMissedServer = false
   #mustAsk = false
   #hasNews = false
   #hasEnded = false
@@ -136,7 +138,7 @@ export class Follower extends Machine<FollowerParts> {
 
   *#run(): Task {
     for (let retryMs: number = followMs.retryMin; ;) {
-      this.#mustAsk = false
+      this.#mustAsk = this.#hasMissedServer = false
       if (this.#currentAt !== undefined) this.#lapse.after(followMs.asking)
       const answer = yield* this.#askOwners()
       this.#lapse.stop()
@@ -208,7 +210,12 @@ export class Follower extends Machine<FollowerParts> {
     const after = cursor.length === 0 ? undefined : this.#last
     const isReading = after !== undefined || (cursor.length === 0 && !this.#isFromNow)
     const answer = yield* this.#owners.ask(owner, { task: isReading ? 'read' : 'resume', cursor, after })
-    return answer === undefined || (cursor.length === 0 && answer.state === undefined) ? undefined : answer
+    const { routing } = this.parts
+    this.#hasMissedServer ||= answer === undefined && routing.isDurable(owner)
+    if (answer === undefined || (cursor.length === 0 && answer.state === undefined)) return undefined
+    // A tab that has just come back reaches its server, and has heard nothing from it yet. Without a lease, the reader soon asks again.
+    const isUnproven = this.#hasMissedServer && owner === routing.self && !routing.isDurable(owner)
+    return isUnproven ? { ...answer, mayLag: true, version: 0 } : answer
   }
 
   #isTrusted({ mayLag }: OwnersPage): boolean {

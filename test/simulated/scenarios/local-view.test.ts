@@ -553,3 +553,19 @@ test('the live value of an entry goes back to the earlier value when all owners 
   await cluster.run(60_000)
   expect(entry.snapshot()).toMatchObject({ value: 'new', from: 'owners' })
 })
+
+test('a device that owns a list does not call its own replica current while its server fails to answer after a reconnect', async () => {
+  const cluster = await clusterOf(1)
+  const device = await addTab(cluster, 1)
+  await add(cluster, 0, 2)
+  const screen = await show(cluster, device)
+  await cutOff(cluster, device)
+  await notesAt(cluster, ada, notes => notes.delete(idOf(0)))
+  const since = screen.states.length
+  cluster.withholds = ({ to, message }, from) => from === ada && to === device && message.type !== 'pong'
+  cluster.heal()
+  await cluster.run(20_000)
+  cluster.withholds = () => false
+  expect(await cluster.runUntil(() => screen.last().from === 'owners' && screen.ids().length === 1)).toBe(true)
+  expect(screen.states.slice(since).filter(({ from, entries }) => from === 'owners' && entries.length === 2)).toEqual([])
+})
