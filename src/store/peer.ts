@@ -80,7 +80,7 @@ export class PublicPeer extends EventTarget implements Peer {
     super()
     this.#link = link
     this.#mirrors = new Mirrors(link)
-    this.#clearings = new Clearings(this, link)
+    this.#clearings = new Clearings(link)
     this.#collections = new Collections({
       peer: this,
       random: link.random,

@@ -39,6 +39,8 @@ export class SyncStates {
   readonly #peer: SyncedPeer
   /** The keys of the calls under way. */
   readonly #saving = new InFlightMap<number, Uint8Array>()
+  /** For each clear under way, what the keys of its lists begin with. */
+  readonly #clears = new Set<readonly string[]>()
   /** The scopes in which a call has failed, and no write has begun since. */
   readonly #failed = new RecentMap<string, true>(failedKeysMax)
   readonly #states = new Map<(state: SyncState) => void, Scope>()
@@ -106,6 +108,15 @@ export class SyncStates {
     return this.#calls
   }
 
+  /** A clear of these lists begins, and their writes wait for it. Returns the function that says when it has ended. */
+  clearing(lists: readonly Uint8Array[]): () => void {
+    const prefixes = lists.map(list => toMapKey(listPrefix(list)))
+    this.#clears.add(prefixes)
+    for (const name of ['', ...prefixes]) this.#failed.take(nameOf({ name, isKey: false }))
+    this.#check()
+    return () => void this.#clears.delete(prefixes)
+  }
+
   ended(call: number): void {
     this.#saving.delete(call)
   }
@@ -149,7 +160,8 @@ export class SyncStates {
 
   #state(scope: Scope, saving = this.#savingNames()): SyncState {
     const { run } = this.#peer
-    if (saving.some(name => isIn(scope, name))) return 'saving'
+    const isCleared = (prefix: string): boolean => isIn(scope, prefix) || scope.name.startsWith(prefix)
+    if (saving.some(name => isIn(scope, name)) || [...this.#clears].flat().some(isCleared)) return 'saving'
     if (this.#failed.get(nameOf(scope)) === true || this.#first(scope, 'refused') !== undefined) return 'refused'
     const unsent = this.#first(scope, 'waiting') ?? this.#first(scope, 'held')
     if (unsent === undefined) return whereCopiesAre(run, name => isIn(scope, name) && !name.startsWith(presencePrefix))

@@ -23,6 +23,7 @@ import { untilAborted } from '../runtime/wait.ts'
 import type { RangePatch } from '../watch/patches.ts'
 import { Watches } from '../watch/watches.ts'
 import { listChanges } from './changes.ts'
+import { clearLists } from './clear.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import { roomKeyCalls } from './room-key-calls.ts'
 import { serveVisit, type VisitAnswer, type VisitQuestion } from './visit.ts'
@@ -60,6 +61,7 @@ export function serviceOf(peer: Lifecycle) {
       peer.requests.delete(key, context, served(request, caller)),
     update: (caller: AskedCaller<UpdateRound, PlannedWrite>, key: Uint8Array, patience: Patience, request: Request, takesOffer?: boolean) =>
       peer.requests.update(key, { decide: caller.back, patience, takesOffer: takesOffer === true }, served(request, caller)),
+    clear: (caller: Caller, lists: readonly Uint8Array[], request: Request) => clearLists(peer, lists, served(request, caller)),
     hurry: (_caller: Caller, key: Uint8Array, made: PlannedWrite | undefined) => peer.requests.hurry(key, made),
     watch: ({ signal }: Caller, key: Uint8Array, id: string) => {
       peer.mustRun()

@@ -189,6 +189,8 @@ function others(tab: Tab): Careful {
       tab.direct.call('join', caller, addresses)
       remember()
     },
+    // A clear is a write, so it must not be repeated hours later. It has no request id of its own.
+    clear: (_, lists, request) => tab.calls.run('clear', [lists, sent(request)], { ...waitOf(request), requestId: () => '' }),
     // Each leader begins with all refused writes.
     refused: ({ back, signal }) => tab.calls.run('refused', [], { signal, attempt: () => back }),
     leave: async ({ signal }) => {

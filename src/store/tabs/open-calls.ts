@@ -25,7 +25,7 @@ interface CallOptions<Back> {
   readonly bytes?: number
   /** Makes the caller's function for one attempt. */
   readonly attempt?: () => Back
-  /** The write that an attempt may have made. */
+  /** The write that an attempt may have made; empty if it may have made many. */
   readonly requestId?: () => string | undefined
 }
 
@@ -130,7 +130,7 @@ export class OpenCalls {
     this.#calls.delete(call)
     const requestId = unanswered > 0 ? call.options.requestId?.() : undefined
     if (requestId === undefined || !isStoreError(error) || error.outcome !== 'none') return call.reject(error)
-    const message = `${error.message} An unanswered attempt may still become visible; a retry with details.requestId cannot count twice.`
+    const message = `${error.message} An unanswered attempt may still become visible${requestId && '; a retry with details.requestId cannot count twice'}.`
     call.reject(
       new StoreError(error.code, message, { outcome: 'indeterminate', details: { ...error.details, requestId }, cause: error.cause })
     )

@@ -99,6 +99,17 @@ test('a tab that wakes after an hour does not repeat a delete over what was writ
   expect([await deleted, (await leader.get('a')).texts]).toMatchObject([{ outcome: 'indeterminate' }, ['new']])
 })
 
+test('a tab that wakes after an hour does not repeat a clear either', async () => {
+  const [leader, follower] = await twoTabs()
+  const lost = loseResult('deleted')
+  const cleared = follower.deleteList('notes').catch((error: unknown) => error)
+  await lost
+  const wake = freezers.get(follower)?.()
+  await leader.put(['notes', 'a'], null, 'new')
+  wake?.(3_600_000)
+  expect([await cleared, (await leader.get(['notes', 'a'])).texts]).toMatchObject([{ outcome: 'indeterminate' }, ['new']])
+})
+
 test('the next user starts right after a sign-out, while the leader still waits for a slow tab', async () => {
   const [open, secret] = [origin(), createSecret()]
   const [, follower, slow] = [await open({ secret }), await open({ secret }), await open({ secret })]

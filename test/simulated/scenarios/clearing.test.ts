@@ -1,6 +1,7 @@
 /** Deleting a whole list or collection, and the room that it makes. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { counter, text, type Peer } from '../../../src/entry/public.ts'
+import { Requests } from '../../../src/store/requests/requests.ts'
 import { ada, addTab, ben, clusterOf } from '../../setup/cast.ts'
 
 const fill = (peer: Peer, list: string, items: number) =>
@@ -83,8 +84,27 @@ test('offline, a group that the device has never read stops a clear before it de
     peer.cutNetwork(true)
     const details = { list: 'notes:unread', deleted: 0 }
     await expect(notes(peer).clear({ groups: ['unread'] })).rejects.toMatchObject({ code: 'ERR_NOT_KNOWN_YET', outcome: 'none', details })
-    expect(await notes(peer).keys()).toEqual(['one'])
+    expect([await notes(peer).keys(), peer.sync().snapshot()]).toEqual([['one'], 'refused'])
   })
+})
+
+test('a clear that waits on a silent link is said to be saving, and so are the writes behind it', async () => {
+  const cluster = await clusterOf(1)
+  const tab = await addTab(cluster, 1)
+  const notes = (peer: Peer) => peer.collection('notes', { of: text() })
+  await cluster.ask(tab, async peer => [await notes(peer).put('old', 'x'), await notes(peer).entries()])
+  cluster.partition([tab], [ada])
+  await cluster.ask(tab, async peer => {
+    const calls = [notes(peer).clear(), notes(peer).put('new', 'y')]
+    const states = () =>
+      [peer.sync(), notes(peer).sync(), notes(peer).sync('new'), peer.sync({ list: 'other' })].map(state => state.snapshot())
+    expect(states()).toEqual(['saving', 'saving', 'saving', 'on the server'])
+    await Promise.all(calls)
+    expect(states().slice(0, 3)).not.toContain('on the server')
+  })
+  cluster.heal()
+  await cluster.run(60_000)
+  expect(await cluster.ask(tab, async peer => [await notes(peer).keys(), peer.sync().snapshot()])).toEqual([['new'], 'on the server'])
 })
 
 test('a clear that fails after it has deleted something does not say that nothing happened', async () => {
@@ -93,11 +113,11 @@ test('a clear that fails after it has deleted something does not say that nothin
     const notes = peer.collection('notes', { of: text() })
     for (const list of [notes, notes.in('group')]) await list.put('one', 'x')
     const stop = new AbortController()
-    const range = peer.range.bind(peer)
-    peer.range = (list, options) => {
-      if (options?.limit !== 1 && list.length > 'notes'.length) stop.abort()
-      return range(list, options)
-    }
+    const range = Reflect.get(Requests.prototype, 'range')
+    vi.spyOn(Requests.prototype, 'range').mockImplementation(function (this: Requests, asked, request) {
+      if (asked.limit !== 1 && asked.list.length > 'notes'.length) stop.abort()
+      return range.call(this, asked, request)
+    })
     const clearing = notes.clear({ groups: ['group'], signal: stop.signal })
     await expect(clearing).rejects.toMatchObject({ code: 'ERR_ABORTED', outcome: 'indeterminate', details: { deleted: 1 } })
   })

@@ -1,0 +1,55 @@
+/** Deletes all items of lists. Each delete has the context of its read, so a write that the read did not see stays. */
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import { itemKey } from '../../core/ring/two-part-key.ts'
+import type { ClearResult } from '../api/clearing.ts'
+import type { RangeResult } from '../api/requests.ts'
+import { checkRequestOptions, type CheckedRequestOptions } from '../input/options.ts'
+import { textOf } from '../runtime/text.ts'
+import type { Lifecycle } from './lifecycle.ts'
+
+/** Items that are read, and then deleted together. */
+const pageItems = 256
+
+export async function clearLists(peer: Lifecycle, lists: readonly Uint8Array[], request: CheckedRequestOptions): Promise<ClearResult> {
+  const reading = checkRequestOptions(peer.run.options, 'range', { timeoutMs: request.timeoutMs, signal: request.signal })
+  const read = (list: Uint8Array, from: Uint8Array | undefined, limit: number): Promise<RangeResult> =>
+    peer.requests.range({ list, from, to: undefined, limit, reverse: false }, reading)
+  const ended = peer.sync.clearing(lists)
+  let [deleted, isKept] = [0, false]
+  let list = lists[0] as Uint8Array
+  try {
+    // A list that cannot be read stops the call before anything is deleted.
+    if (lists.length > 1) for (list of lists) await read(list, undefined, 1)
+    for (list of lists) {
+      let next: Uint8Array | undefined
+      do {
+        const page = await read(list, next, pageItems)
+        const deletes = page.entries.map(async ({ key, context }) => {
+          if ((await peer.requests.delete(key, context, request)).existed) deleted++
+        })
+        // All deletes of the page end before an error is thrown, so that nothing goes on behind the caller's back.
+        await Promise.allSettled(deletes)
+        await Promise.all(deletes)
+        isKept ||= page.from === 'kept'
+        next = page.next
+      } while (next !== undefined)
+    }
+  } catch (cause) {
+    const error = isStoreError(cause) ? stoppedAt(textOf(list), deleted, cause) : cause
+    peer.sync.failed(itemKey(list, new Uint8Array(0)), error)
+    throw error
+  } finally {
+    ended()
+  }
+  return { deleted, from: isKept ? 'kept' : 'owners' }
+}
+
+function stoppedAt(list: string | undefined, deleted: number, cause: StoreError): StoreError {
+  const { code, message, outcome, details } = cause
+  const why = code === 'ERR_NOT_KNOWN_YET' ? 'This device has never read that list. Try again when it is online.' : message
+  return new StoreError(code, `The list in details.list was not cleared, after ${deleted} deletes. ${why}`, {
+    cause,
+    outcome: deleted > 0 ? 'indeterminate' : outcome,
+    details: { ...details, list, deleted }
+  })
+}
