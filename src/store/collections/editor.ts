@@ -79,14 +79,10 @@ export class Editor {
     const name = request.requestId && withoutValue(folded(request.requestId))
     // A put may be made several times: for the screen, as a draft, and for the owners. It is one edit, so it has one writer.
     let writer: Writer | undefined
-    const bytesAfter = (siblings: Siblings): Uint8Array =>
-      format.write(
-        siblings,
-        change.valueAfter(siblings),
-        (writer ??= this.#actors.writer(key, this.#link.clock.wallMs(), change.isPut, name))
-      )
-    const make = (base: Siblings): Made => {
-      const bytes = bytesAfter(base)
+    const bytesAfter = (siblings: Siblings, isKept?: boolean): Uint8Array =>
+      format.write(siblings, change.valueAfter(siblings), (writer ??= this.#actors.writer(key, this.#nowMs, change.isPut, name)), isKept)
+    const make = (base: Siblings, isKept: boolean | undefined): Made => {
+      const bytes = bytesAfter(base, isKept)
       const same = format.statesChanges && base.find(({ value }) => value === bytes)
       // A new expiry, or a `w` of its own, is a reason to write.
       if (same && base.every(isAtOwners) && request.expiresAtMs === undefined && !request.named.includes('w')) throw new AlreadyStored(same)
@@ -97,7 +93,7 @@ export class Editor {
     const shown = this.#shown(edit, request)
     let made: Made | undefined
     if (shown !== undefined && !request.named.includes('r') && this.#isFit(edit, shown)) {
-      made = preparing(this.#link, edit.key, () => make(shown.siblings))
+      made = preparing(this.#link, edit.key, () => make(shown.siblings, shown.isKept))
       edit.previous = shown.edit
     } else if (shown !== undefined && change.isPut) {
       try {
@@ -109,7 +105,7 @@ export class Editor {
     }
 
     let rounds = 0
-    const back = async ({ siblings, plan, isDraft }: UpdateRound): Promise<PlannedWrite> => {
+    const back = async ({ siblings, plan, isDraft, isKept }: UpdateRound): Promise<PlannedWrite> => {
       // The value has an earlier attempt, which may not have reached its quorum. So it is written again as it is.
       if (name !== undefined && writer === undefined && format.contains(siblings, name))
         return { ...plan, value: format.merge(siblings), isMergedByReaders: true }
@@ -120,7 +116,7 @@ export class Editor {
       if (edit.failure === undefined && edit.previous?.isAmong(siblings) === false)
         await within(this.#link.clock, 0, done => (edit.onFailure = done))
       if (edit.failure !== undefined) throw edit.failure
-      const value = this.#withUnseen(format, made ?? make(siblings), siblings)
+      const value = this.#withUnseen(format, made ?? make(siblings, isKept), siblings)
       edit.isWrittenAs(plan.requestId)
       if (made === undefined) this.#edits.show(edit)
       // The value may have been deleted since the change saw it. The edit keeps that value, and so it keeps its expiry.
@@ -177,7 +173,12 @@ export class Editor {
   }
 
   #leftMs({ expiresAtMs }: CheckedRequestOptions): number {
-    return (expiresAtMs || Infinity) - this.#link.clock.wallMs()
+    return (expiresAtMs || Infinity) - this.#nowMs
+  }
+
+  /** The time by the servers' clocks. A device whose clock is ahead must not hide live values, or date edits so that later ones lose. */
+  get #nowMs(): number {
+    return this.#link.clock.wallMs() - this.#link.clockLeadMs
   }
 
   #request({ key }: Edit, kind: keyof typeof requestOptions, options: unknown, call = kind): CheckedRequestOptions {
@@ -201,7 +202,7 @@ export class Editor {
    */
   #isFit({ key }: Edit, { isKnown, isEditable, siblings }: Shown): boolean {
     const entry = toMapKey(key)
-    const nowMs = this.#link.clock.wallMs()
+    const nowMs = this.#nowMs
     // A tab that has just woken up may still show an overdue value. The running peer decides that.
     if ((keptExpiryMs(siblings) || Infinity) <= nowMs) return false
     const isFit = isKnown && (isEditable || Math.abs(nowMs - (this.#runs.get(entry) ?? -Infinity)) < runPauseMs)

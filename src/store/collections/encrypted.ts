@@ -92,12 +92,12 @@ function encryptedFormat<Value>(format: Format<Value>, keyring: Keyring, { peer,
       }
       return { ...format.read(readable), ...(error && { error }) }
     },
-    write: (siblings, value, writer) => {
+    write: (siblings, value, writer, isKept = false) => {
       const readable = siblings.map(opened)
-      const bytes = format.write(readable, value, writer)
-      // A value that stays as it is must still move to the newest key.
+      const bytes = format.write(readable, value, writer, isKept)
+      // A value that stays as it is must still move to the newest key, but like an upgrade not from a kept copy.
       const same = format.statesChanges && siblings[readable.findIndex(sibling => sibling.value === bytes)]?.value
-      return same !== undefined && keyIdOf(same) === keyring[0].id ? same : sealed(bytes)
+      return same !== undefined && (isKept || keyIdOf(same) === keyring[0].id) ? same : sealed(bytes)
     },
     merge: siblings => {
       const merged = format.merge(siblings.map(opened))

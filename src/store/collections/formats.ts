@@ -24,8 +24,11 @@ export type Decoded<Value> = Pick<Item<Value>, 'value' | 'values' | 'error'>
 export interface Format<Value> {
   /** Merges the siblings that can be read. Never throws. */
   read(siblings: readonly SiblingInfo[]): Decoded<Value>
-  /** The bytes that replace the siblings with `value`. For an update of a data type that has nothing to store, they are a sibling's own. */
-  write(siblings: readonly SiblingInfo[], value: Value, writer: Writer): Uint8Array
+  /**
+   * The bytes that replace the siblings with `value`. For an update of a data type that has nothing to store, they are a sibling's own.
+   * With `isKept`, an upgrade alone is nothing to store: it would win over a delete or an edit that the kept copy lacks.
+   */
+  write(siblings: readonly SiblingInfo[], value: Value, writer: Writer, isKept?: boolean): Uint8Array
   /** The bytes that replace the siblings with their merge. Throws if one cannot be read. */
   merge(siblings: readonly SiblingInfo[]): Uint8Array | undefined
   /** True if the siblings say that they contain the request with this name. Only a data type can tell. Throws if one cannot be read. */
@@ -73,13 +76,13 @@ export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }
         const value = validated(schema, valueOf(mergeStores(stores)), 'ERR_VALUE_MALFORMED')
         return { value, values: stores.length === 1 ? [value] : stores.map(store => valueOf(mergeStores([store]))) }
       }),
-    write: (siblings, given, writer) => {
+    write: (siblings, given, writer, isKept = false) => {
       const value = jsonCopy(validated(schema, given, 'ERR_VALUE_TYPE'))
       let held = merged(siblings)
       if (held !== undefined && held.version > version) validated(schema, valueOf(held), 'ERR_VALUE_MALFORMED')
       const [only, second] = siblings.flatMap(sibling => sibling.value ?? [])
       const mayStay = only !== undefined && second === undefined && !writer.isPut
-      if (mayStay && held !== undefined && held.version >= version && isSameJson(valueOf(held), value)) return only
+      if (mayStay && held !== undefined && (isKept || held.version >= version) && isSameJson(valueOf(held), value)) return only
       if (held !== undefined && held.version < version)
         held = upgrade === undefined ? { ...held, version } : upgraded(of, held, valueOf(held), version)
       const store = edited(of, held, version, value, writer)

@@ -27,6 +27,8 @@ export interface Shown {
   readonly isKnown: boolean
   /** False if the owners may be about to say something else. */
   readonly isEditable: boolean
+  /** True if the owners have not confirmed it just now. */
+  readonly isKept: boolean
 }
 
 /** The context of an edit that the running peer has not got yet. */
@@ -89,7 +91,8 @@ export class Edits {
       const isReached = subject.order.isBefore(name, mirror.reach(Infinity))
       const isAbsent = isReached && state?.isWhole === true
       const isKnown = edit !== undefined || (state?.isKnown === true && (siblings !== undefined || isAbsent))
-      return [{ siblings: siblings ?? [], edit, isKnown: isKnown && !isAnyWaiting, isEditable: isReached && state?.isEditable === true }]
+      const isEditable = isReached && state?.isEditable === true
+      return [{ siblings: siblings ?? [], edit, isKnown: isKnown && !isAnyWaiting, isEditable, isKept: state?.from !== 'owners' }]
     })
     // A mirror that has the last edit may also have what others wrote since. Among equals, the first one wins.
     const rank = ({ isKnown, isEditable, edit }: Shown): number => Number(isKnown) * 4 + Number(isEditable) * 2 + Number(edit === undefined)

@@ -38,6 +38,8 @@ interface WritePlan {
 export interface UpdateRound {
   readonly siblings: readonly SiblingInfo[]
   readonly plan: WritePlan
+  /** True if the siblings are from a kept copy. */
+  readonly isKept?: boolean
   /** The owners have not answered yet. The write of this round is only stored, in case the page ends before the real round. */
   readonly isDraft?: boolean
   /**
@@ -139,7 +141,7 @@ export class Updates {
     const plan = this.#plan(local, siblings, request)
     const planned = this.#outbox.entryOf(plannedAsWrite(key, { ...plan, value: new Uint8Array(0) }, false))
     const [standIn] = resultOf(this.#run, key, { ...local, record: planned.onTopOf(local.record) }).siblings
-    if (standIn !== undefined) await decide({ siblings, plan, standIn: { ...standIn, requestId: '' } })
+    if (standIn !== undefined) await decide({ siblings, plan, isKept: true, standIn: { ...standIn, requestId: '' } })
   }
 
   #plan({ record }: Reading, siblings: readonly SiblingInfo[], { requestId, expiresAtMs }: CheckedRequestOptions): WritePlan {
@@ -200,7 +202,7 @@ export class Updates {
     const { siblings } = isBlind ? resultOf(this.#run, key, reading) : readResult(this.#run, key, reading, request)
     const plan = this.#plan(reading, siblings, request)
     const unsent = this.#outbox.entries.ofKey(key).filter(({ stage }) => stage === 'waiting')
-    const write = await change.decide({ siblings, plan })
+    const write = await change.decide({ siblings, plan, isKept: reading.from !== 'owners' })
     if (unsent.some(({ stage }) => stage === 'refused')) throw madeToRefused()
     // Another id than the plan's is that of an earlier attempt, which makes this write a retry.
     return this.#write(key, write, request, write.requestId === plan.requestId ? request.requestId : write.requestId, turn, draft)

@@ -55,6 +55,10 @@ export class DirectLink implements Link {
     return this.run.protocol.peerId
   }
 
+  get clockLeadMs(): number {
+    return this.run.protocol.clockLeadMs
+  }
+
   get hasRefused(): boolean {
     return this.#peer.outbox.entries.at.refused.size > 0
   }

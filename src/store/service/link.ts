@@ -35,6 +35,8 @@ export interface Link {
   readonly replicaId: string
   /** True while `refused()` lists a write. */
   readonly hasRefused: boolean
+  /** How far the wall clock is known to be ahead of those of the servers. */
+  readonly clockLeadMs: number
   status(): PeerStatus
   members(): readonly MemberInfo[]
   metrics(): Readonly<Record<string, number>>

@@ -135,6 +135,9 @@ function mirrorOf(link: DirectLink): Mirror {
     get replicaId() {
       return link.replicaId
     },
+    get clockLeadMs() {
+      return link.clockLeadMs
+    },
     get hasRefused() {
       return link.hasRefused
     },

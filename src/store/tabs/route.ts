@@ -15,6 +15,7 @@ export interface Mirror {
   readonly metrics: Readonly<Record<string, number>>
   readonly sync: SyncState
   readonly hasRefused: boolean
+  readonly clockLeadMs: number
   /** The inputs of the ring function, which are far smaller than its result. */
   readonly rings: { readonly options: RingOptions; readonly next: readonly RingMember[]; readonly serving: readonly RingMember[] }
 }

@@ -42,6 +42,10 @@ export class TabLink implements Link {
     return this.#tab.mirror.peerId
   }
 
+  get clockLeadMs(): number {
+    return this.#tab.mirror.clockLeadMs
+  }
+
   get hasRefused(): boolean {
     return this.#tab.mirror.hasRefused
   }

@@ -14,6 +14,14 @@ export const editBugs: readonly PlantedBug[] = [
     foundBy: 'simulated/scenarios/edits-at-once.test.ts'
   },
   {
+    name: 'upgrade-stored-from-kept',
+    breaks: 'an offline migration brings a deleted entry back',
+    file: 'store/collections/formats.ts',
+    find: '(isKept || held.version >= version)',
+    replace: '((isKept && false) || held.version >= version)',
+    foundBy: 'simulated/scenarios/tidying.test.ts'
+  },
+  {
     name: 'edit-replaces-unseen',
     breaks: 'an edit supersedes a write that its screen had not shown',
     file: 'store/collections/editor.ts',

@@ -65,7 +65,7 @@ test.each([
   { what: 'changes nothing', wins: false },
   { what: 'changes nothing that is on the screen', isShown: true, wins: false },
   { what: 'changes nothing under its key', keys: [['first'], ['first']], wins: false },
-  { what: 'moves the entry to a new key', keys: [['first'], ['second', 'first']], wins: true },
+  { what: 'would only move the entry to a new key', keys: [['first'], ['second', 'first']], wins: false },
   { what: 'adds an element again', more: ['tea'], wins: true },
   { what: 'changes only the expiry', options: { expiresAt: 9e12 }, wins: true }
 ])('an update that $what wins over a concurrent delete: $wins', async ({ isShown, keys, more = [], options, wins }) => {
