@@ -1,8 +1,6 @@
 /** Writes a backup. It holds records, graves and revocations, and nothing of the peer's own state, so no restore can reuse an identity or a counter. */
-import { equalBytes, toHex } from '../../core/bytes.ts'
+import { equalBytes } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { sha256 } from '../../core/hash.ts'
-import { identifierBytes, type Actor } from '../../core/identifiers.ts'
 import { backupBlockBytes, backupBlockCopiesMax } from '../../core/limits.ts'
 import { nextStamp } from '../../core/versions/causal-context.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
@@ -19,15 +17,15 @@ import type { Run } from '../engine/run.ts'
 import { pause } from '../runtime/wait.ts'
 import type { KeptCopies } from '../local/kept-copies.ts'
 import { mayBeUnsent } from '../local/unsent.ts'
-import type { Entries } from '../outbox/entries.ts'
+import { backupDot } from '../outbox/backup-dots.ts'
 import { Receipt, type Entry } from '../outbox/entry.ts'
-import { utf8 } from '../runtime/text.ts'
+import type { Outbox } from '../outbox/outbox.ts'
 
-export async function* exportBackup(run: Run, kept: KeptCopies, outbox: Entries): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+export async function* exportBackup(run: Run, kept: KeptCopies, outbox: Outbox): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
   const { protocol, options, clock, events } = run
   const writer = new BackupWriter()
   await kept.load()
-  const copies = protocol.keys + kept.size + outbox.undelivered().length
+  const copies = protocol.keys + kept.size + outbox.entries.undelivered().length
   // A closed peer has missed deletes already, so its backup is stale from the start.
   const clusterMs = protocol.isClosed ? 0 : protocol.clusterMs
   yield writer.head({ cluster: options.cluster, wallMs: Math.max(Math.floor(clock.wallMs()), 0), clusterMs, copies })
@@ -50,14 +48,14 @@ export async function* exportBackup(run: Run, kept: KeptCopies, outbox: Entries)
 }
 
 /** A damaged replica fails the export: a backup must not lack a key in silence. */
-async function* entriesOf(run: Run, kept: KeptCopies, outbox: Entries): AsyncGenerator<BackupEntry> {
+async function* entriesOf(run: Run, kept: KeptCopies, outbox: Outbox): AsyncGenerator<BackupEntry> {
   const { storage, protocol } = run
   const damaged = (key: Uint8Array): never => {
     protocol.damaged(key)
     throw damagedCopy()
   }
   // The outbox goes first, so a write that is delivered meanwhile is not missed.
-  for (const entry of outbox.undelivered()) yield* partsOf(run, entry.key, recordOf(entry), 'unsent')
+  yield* unsentEntries(run, outbox)
   for await (const { key, value } of intactRows(storage, { prefix: prefixes.row }, damaged))
     yield* replicaEntries(run, keyOfRow(key), value)
   await kept.written()
@@ -67,15 +65,26 @@ async function* entriesOf(run: Run, kept: KeptCopies, outbox: Entries): AsyncGen
   }
 }
 
-/**
- * A write that no owner has yet gets a dot that follows from its request id, so every backup has the same one. If the write is also
- * delivered, it is like one that two coordinators have made: it is shown once.
- */
-function recordOf(entry: Entry): WholeRecord {
-  const actor = toHex(sha256(utf8(`dynamesh backup ${entry.request}`)).subarray(0, identifierBytes.actor)) as Actor
-  return entry.recordWith(
-    entry.receipt ?? new Receipt({ actor, counter: 1 }, nextStamp(entry.seen.context), hybridTime(entry.madeAtMs, []))
-  )
+/** A key's entries are taken when its turn comes, because a later write may have replaced the one that was there at the start. */
+async function* unsentEntries(run: Run, outbox: Outbox): AsyncGenerator<BackupEntry> {
+  const { entries } = outbox
+  const names = [...new Set(entries.undelivered().map(({ name }) => name))]
+  const deliveredBefore = new Set(entries.at.delivered.entries.values())
+  for (let from = 0; from < names.length; from += backupBlockCopiesMax) {
+    const batch = names.slice(from, from + backupBlockCopiesMax)
+    const noted = outbox.backedUp(batch)
+    const unsent = batch.flatMap(name => entries.of(name)).filter(entry => !deliveredBefore.has(entry))
+    const copies = unsent.map(entry => ({ key: entry.key, record: recordOf(run, entry) }))
+    // The next run must know every dot that a backup has.
+    await noted
+    for (const { key, record } of copies) yield* partsOf(run, key, record, 'unsent')
+  }
+}
+
+function recordOf({ protocol }: Run, entry: Entry): WholeRecord {
+  if (entry.receipt !== undefined) return entry.recordWith(entry.receipt)
+  const dot = backupDot(protocol.peerId, entry.request)
+  return entry.recordWith(new Receipt(dot, nextStamp(entry.seen.context), hybridTime(entry.madeAtMs, [])))
 }
 
 /** A large value may be superseded before it is read. Then the newer copy follows. */

@@ -18,6 +18,7 @@ import { hasServers } from '../engine/servers.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
 import type { Answer } from '../local/local-view.ts'
 import type { Overlay } from '../local/overlay.ts'
+import { lacksBackupDot, noteBackupDots } from './backup-dots.ts'
 import { Callers, type Caller } from './callers.ts'
 import { Entries } from './entries.ts'
 import { Entry, Receipt, type RefusalReason, type Write } from './entry.ts'
@@ -273,12 +274,13 @@ export class Outbox implements Overlay, Dispatch {
   entryOf(write: Write, madeAtMs = Math.max(Math.floor(this.#parts.clock.wallMs()), 1)): Entry {
     const entry = new Entry(++this.#last, write, madeAtMs)
     entry.seen = withoutProvisional(write.seen)
-    // An echo is not stored, so a later write names such an entry too.
-    const echoed = this.entries.of(entry.name).filter(other => other.isEchoedIn(write.seen.context))
-    if (entry.seen === write.seen && echoed.length === 0) return entry
+    const [others, { context }] = [this.entries.of(entry.name), write.seen]
+    // An echo is not stored, so a later write names such an entry too. It also carries a backup dot that the owners have missed.
+    const inherited = others.filter(other => other.isEchoedIn(context) || lacksBackupDot(this.#parts.protocol.peerId, context, other))
+    if (entry.seen === write.seen && inherited.length === 0) return entry
     const named = write.seen.writes.flatMap(({ request, dot }) => (isProvisional(dot) ? [request] : []))
     const isSeen = ({ request }: Entry): boolean => named.includes(request) || covers(write.seen.context, provisionalDot(request))
-    const seen = this.entries.of(entry.name).filter(other => other.request !== write.request && (isSeen(other) || echoed.includes(other)))
+    const seen = others.filter(other => other.request !== write.request && (isSeen(other) || inherited.includes(other)))
     for (const other of seen) entry.inherit(other)
     const undotted = seen.flatMap(({ request, receipt }) => (receipt === undefined ? [request] : [])).reverse()
     const follows = new Set([...undotted, ...named, ...seen.flatMap(other => other.follows)])
@@ -313,6 +315,13 @@ export class Outbox implements Overlay, Dispatch {
     await this.#rows.save(entry)
     this.#sender.wake(entry.name, false)
     return this.#rows.isStored(entry) || entry.receipt !== undefined
+  }
+
+  /** The entries of these keys go into a backup (`backup-dots.ts`). They change at once, and it resolves when their rows have. */
+  async backedUp(names: readonly string[]): Promise<void> {
+    if (this.#stopped !== undefined) return
+    const changed = names.flatMap(name => noteBackupDots(this.#parts.protocol.peerId, this.entries.of(name)))
+    await Promise.all(changed.map(entry => this.#rows.save(entry)))
   }
 
   /** True if no write waits for a server. Refused ones wait for the application. */

@@ -103,7 +103,7 @@ export function serviceOf(peer: Lifecycle) {
     },
     async *export(_caller: Caller) {
       const mustRun = peer.thisRun()
-      for await (const chunk of exportBackup(peer.run, peer.kept, peer.outbox.entries)) {
+      for await (const chunk of exportBackup(peer.run, peer.kept, peer.outbox)) {
         mustRun()
         yield chunk
       }

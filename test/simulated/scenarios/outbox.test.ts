@@ -1,7 +1,7 @@
 /** A device's writes on their way through its outbox: offline, on silent links, over reloads, and after the owners have lost them. */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import { outboxBytesMax, valueBytesMax } from '../../../src/core/limits.ts'
+import { contextActorsMax, outboxBytesMax, seenWritesMax, supersededWritesMax, valueBytesMax } from '../../../src/core/limits.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Message } from '../../../src/protocol/wire/messages.ts'
 import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
@@ -72,6 +72,18 @@ function forwards({ cluster, device }: Scene): readonly Extract<Message, { type:
 /** The server goes on hearing the device, but no answer arrives. Neither notices for a minute. */
 function loseReplies({ cluster, device }: Scene): void {
   cluster.network.clog(ada, device, 60_000)
+}
+
+function backupOf({ cluster, device }: Scene): Promise<readonly Uint8Array[]> {
+  return cluster.ask(device, async peer => {
+    const chunks: Uint8Array[] = []
+    for await (const chunk of peer.export()) chunks.push(chunk)
+    return chunks
+  })
+}
+
+async function edit(cluster: Cluster, peer: PeerId, key: string, times: number): Promise<void> {
+  for (let time = 1; time <= times; time++) await cluster.ask(peer, it => it.update(key, () => `edit ${time}`))
 }
 
 describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
@@ -286,16 +298,79 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     await cluster.ask(device, peer => peer.put('u:note', null, 'old'))
     await cutOff(cluster, device)
     await cluster.ask(device, peer => peer.update('u:note', () => 'new'))
-    const backup: Uint8Array[] = []
-    await cluster.ask(device, async peer => {
-      for await (const chunk of peer.export()) backup.push(chunk)
-    })
+    const backup = await backupOf(scene)
     await cluster.ask(ada, peer => peer.import(backup, { stale: 'skip' }))
     expect(cluster.copyValues(ada, 'u:note')).toEqual(['new'])
     await cluster.ask(device, peer => peer.update('u:note', () => 'newer'))
     await deliver(scene)
     await cluster.ask(ada, peer => peer.import(backup))
     expect(await texts(cluster, ada, 'u:note')).toEqual(['newer'])
+  })
+
+  test('makes a backup whose unsent writes undo nothing, however many writes have followed them', async () => {
+    const scene = await begin({ tombstoneGraceMs: 60_000, trace: false })
+    const { cluster, device } = scene
+    const [few, many] = [seenWritesMax + 1, supersededWritesMax + 1]
+    const keys = ['u:replaced', 'u:delivered', 'u:deleted', 'u:reaped']
+    await cutOff(cluster, device)
+    for (const key of keys) await cluster.ask(device, peer => peer.put(key, null, 'old'))
+    const backup = await backupOf(scene)
+    cluster.crash(device)
+    await cluster.restart(device)
+    await edit(cluster, device, 'u:replaced', few)
+    await deliver(scene)
+    for (const key of keys.slice(1)) await edit(cluster, ada, key, many)
+    await cluster.ask(ada, peer => peer.delete('u:reaped', null, { force: true }))
+    expect(await cluster.runUntil(() => !cluster.keys(ada).includes('u:reaped'), 900_000)).toBe(true)
+    await cluster.ask(ada, peer => peer.delete('u:deleted', null, { force: true }))
+    await cluster.ask(ada, peer => peer.import(backup, { stale: 'skip' }))
+    const found = []
+    for (const key of keys) found.push(await texts(cluster, ada, key))
+    expect(found).toEqual([[`edit ${few}`], [`edit ${many}`], [], []])
+  })
+
+  test('replaces an imported write of its backup, also after many more offline edits and backups', async () => {
+    const scene = await begin({ trace: false })
+    const { cluster, device } = scene
+    await cluster.ask(device, peer => peer.put('u:note', null, 'first'))
+    await cutOff(cluster, device)
+    const backups = []
+    for (let round = 0; round < contextActorsMax + 5; round++) {
+      await cluster.ask(device, peer => peer.update('u:note', () => `round ${round}`))
+      backups.push(await backupOf(scene))
+    }
+    const [oldest = []] = backups
+    await cluster.ask(ada, peer => peer.import(oldest))
+    await edit(cluster, device, 'u:note', 1)
+    await deliver(scene)
+    for (const peer of [ada, device]) expect(await texts(cluster, peer, 'u:note')).toEqual(['edit 1'])
+  })
+
+  test('outranks a backup of a write that had arrived unanswered by its next write', async () => {
+    const scene = await begin({ trace: false })
+    const { cluster, device } = scene
+    loseReplies(scene)
+    await cluster.ask(device, peer => peer.put('u:note', null, 'old'))
+    const backup = await backupOf(scene)
+    await cluster.run(61_000)
+    await deliver(scene)
+    await edit(cluster, device, 'u:note', supersededWritesMax + 1)
+    await deliver(scene)
+    await cluster.ask(ada, peer => peer.import(backup))
+    expect(await texts(cluster, ada, 'u:note')).toEqual([`edit ${supersededWritesMax + 1}`])
+  })
+
+  test('is lost, and its backup brings the only copy of a write, whatever others have written and deleted', async () => {
+    const scene = await begin({ trace: false })
+    const { cluster, device } = scene
+    await cutOff(cluster, device)
+    await cluster.ask(device, peer => peer.put('u:note', null, 'only here'))
+    const backup = await backupOf(scene)
+    cluster.crash(device)
+    await edit(cluster, ada, 'u:note', supersededWritesMax + 1)
+    await cluster.ask(ada, peer => peer.delete('u:note', null, { force: true }))
+    await cluster.ask(ada, peer => peer.import(backup))
+    expect(await texts(cluster, ada, 'u:note')).toEqual(['only here'])
   })
 
   test('is told of a full disk offline, keeps what it had accepted, and still writes online', async () => {
