@@ -7,7 +7,7 @@
  */
 import type { Dot } from '../../core/versions/dot.ts'
 import { valueReadsMax } from '../../core/limits.ts'
-import { type Sibling } from '../../core/versions/record.ts'
+import type { Sibling } from '../../core/versions/record.ts'
 import { valueBytes } from '../../core/versions/record-size.ts'
 import { isAtHand, isWhole } from '../../core/versions/record-values.ts'
 import { sizeOnly, withoutEvent } from '../../core/versions/record-excerpts.ts'
