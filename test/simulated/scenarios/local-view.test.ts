@@ -470,6 +470,8 @@ test('such a write stays away after a reload too, when only a kept copy has show
   await notesAt(cluster, device, notes => void notes.put('mine', 'new'))
   await cluster.run(6000)
   await cluster.stop(device)
+  // A page names only the latest writes that a record has superseded.
+  for (let edit = 0; edit < 20; edit++) await notesAt(cluster, ada, notes => notes.put('mine', `edit ${edit}`))
   await notesAt(cluster, ada, notes => notes.delete('mine'))
   cluster.start(device)
   const screen = await show(cluster, device)
