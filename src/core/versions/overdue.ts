@@ -6,15 +6,24 @@ import { recordExpiryMs, type Sibling, type StoredRecord, type ValueSize } from 
  * The record with deletes in place of its overdue values, or the record itself if it has none. The dots stay, so a write that has read the
  * result supersedes the overdue values. The result is only for showing: never store it, merge it or send it.
  *
- * Concurrent values expire together, with the last of them. But a value that was written after another's time does not revive that one.
+ * Concurrent values expire together, with the last of them. But a value that was begun after another's time does not revive that one.
  */
 export function withoutOverdue<Value extends ValueSize>(record: StoredRecord<Value>, wallMs: number): StoredRecord<Value> {
   const { context, siblings } = record
   if (!siblings.some(sibling => isDue(sibling, wallMs))) return record
-  const lastWriteMs = Math.max(...siblings.map(({ value, wallTime }) => (value === undefined ? 0 : wallTimeMs(wallTime))))
-  const untilMs = (recordExpiryMs(record) ?? Infinity) <= wallMs ? wallMs : Math.min(lastWriteMs, wallMs)
+  const lastBegunMs = Math.max(...siblings.map(sibling => (sibling.value === undefined ? 0 : begunMs(sibling))))
+  const untilMs = (recordExpiryMs(record) ?? Infinity) <= wallMs ? wallMs : Math.min(lastBegunMs, wallMs)
   if (!siblings.some(sibling => isDue(sibling, untilMs))) return record
   return { context, siblings: siblings.map(sibling => (isDue(sibling, untilMs) ? { ...sibling, value: undefined } : sibling)) }
+}
+
+/** The first half of a name that stands for a beginning (`beginning.ts`): "begun at" in ASCII. The second half is a wall time. */
+export const beginningPrefix = '626567756e206174'
+
+/** When a sibling's value was begun. One that does not say so counts as begun by its own write. */
+export function begunMs({ superseded, wallTime }: Sibling): number {
+  const times = superseded.map(({ request }) => (request.startsWith(beginningPrefix) ? Number.parseInt(request.slice(16), 16) : 0))
+  return Math.max(0, ...times) || wallTimeMs(wallTime)
 }
 
 function isDue({ value, expiresAtMs = Infinity }: Sibling, wallMs: number): boolean {

@@ -2,6 +2,7 @@
 import { assert } from '../errors.ts'
 import { contextActorsMax, seenWritesMax } from '../limits.ts'
 import { appended, filtered, mapped } from '../short-list.ts'
+import { beginningFirst } from './beginning.ts'
 import { counterOf, covers, highestStamp, nextStamp, truncated, withDots, type CausalContext } from './causal-context.ts'
 import type { Dot } from './dot.ts'
 import { byRequest, expiring, mergeRecords, namesOf, nothingSuperseded, requestsUpTo } from './record.ts'
@@ -52,7 +53,7 @@ function supersededBy<Value extends ValueSize>(
 /** Adds a caller's own write to what it had seen. */
 export function seenAfterPut({ context, writes }: Seen, { request, dot }: SupersededWrite, stamp: number): Seen {
   const others = writes.filter(write => write.request !== request)
-  return { context: afterPut(context, dot, stamp), writes: [{ request, dot }, ...others].slice(0, seenWritesMax) }
+  return { context: afterPut(context, dot, stamp), writes: beginningFirst([{ request, dot }, ...others]).slice(0, seenWritesMax) }
 }
 
 /** A caller's context after its own put. `stamp` comes from the coordinator: one derived from `context` alone would count as old. */

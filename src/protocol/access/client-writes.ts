@@ -9,6 +9,7 @@ import { toHex } from '../../core/bytes.ts'
 import { encodeUtf8 } from '../../core/codec.ts'
 import { sha256 } from '../../core/hash.ts'
 import { replicaOf, type Actor, type PeerId, type ReplicaId } from '../../core/identifiers.ts'
+import { unconfirmedDot } from '../../core/versions/beginning.ts'
 import { counterOf, covers, nextStamp, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
 import { compareDots, type Dot } from '../../core/versions/dot.ts'
 import type { Seen, StoredRecord, SupersededWrite } from '../../core/versions/record.ts'
@@ -24,8 +25,6 @@ export interface ListPlaces {
 
 /** What a client gives for a write that had no dot yet. No replica has the id 0. */
 const unknownDot: Dot = { actor: '1'.padStart(24, '0') as Actor, counter: 1 }
-/** Replaces any other dot that cannot be confirmed. Readers may hold that write, and only its name tells them that it is replaced. */
-const unconfirmedDot: Dot = { actor: '2'.padStart(24, '0') as Actor, counter: 1 }
 /** In the year 2109. Later writes need room above it. */
 const wallTimeMax = 2 ** 52
 
@@ -71,7 +70,10 @@ function confirmedContext(client: PeerId, claimed: CausalContext, held: CausalCo
   return withDots({ vector, loose: [] }, loose, 0)
 }
 
-/** A retry, or a record that travels in parts, puts these dots into contexts. */
+/**
+ * A retry, or a record that travels in parts, puts these dots into contexts, so a dot that cannot be confirmed is replaced. The name stays,
+ * because readers may hold that write, and only its name tells them that it is superseded.
+ */
 function confirmedWrites(writes: readonly SupersededWrite[], ...known: readonly CausalContext[]): readonly SupersededWrite[] {
   const isKnown = (dot: Dot): boolean => compareDots(dot, unknownDot) === 0 || known.some(context => covers(context, dot))
   return writes.map(write => (isKnown(write.dot) ? write : { ...write, dot: unconfirmedDot }))

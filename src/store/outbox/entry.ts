@@ -2,6 +2,7 @@
 import { toMapKey } from '../../core/bytes.ts'
 import type { RequestId } from '../../core/identifiers.ts'
 import { seenWritesMax } from '../../core/limits.ts'
+import { beginningFirst } from '../../core/versions/beginning.ts'
 import { covers, joinContexts } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
@@ -127,7 +128,7 @@ export class Entry implements Write {
     const own = receipt === undefined ? [] : [{ request, dot: receipt.dot }]
     const names = new Map([...own, ...this.seen.writes, ...seen.writes].map(write => [write.request, write]))
     const context = receipt === undefined ? joined : afterPut(joined, receipt.dot, receipt.stamp, Infinity)
-    this.seen = { context, writes: [...names.values()].slice(0, seenWritesMax) }
+    this.seen = { context, writes: beginningFirst([...names.values()]).slice(0, seenWritesMax) }
   }
 
   /** What owners are told that it has seen. Writes without a dot get at most half of the names, unless there is room. */
@@ -175,6 +176,6 @@ export class Entry implements Write {
     if (covers(record.context, dot)) return record
     const writes = [...this.follows.map(earlier => ({ request: earlier, dot: provisionalDot(earlier) })), ...seen.writes]
     const write = { dot, request, wallTime: hybridTime(this.madeAtMs, []), clusterMs: 0, value, expiresAtMs }
-    return mergeRecords(record, deltaOf(record, { context: seen.context, writes }, write))
+    return mergeRecords(record, deltaOf(record, { context: seen.context, writes: beginningFirst(writes) }, write))
   }
 }

@@ -26,7 +26,7 @@ import { OutboxRows } from './outbox-rows.ts'
 import { storedHere, unasked } from './outcomes.ts'
 import { provisionalDot } from './provisional.ts'
 import { isProvisional } from './nobody.ts'
-import { withoutDots, withoutProvisional } from './seen-without.ts'
+import { isUndotted, withoutDots, withoutProvisional } from './seen-without.ts'
 import { idOf, outboxFull, reasonOf } from './refusals.ts'
 import { date, isJustMade, isOutlived, trim } from './retention.ts'
 import { Sender, type Dispatch, type SenderParts } from './sender.ts'
@@ -278,7 +278,7 @@ export class Outbox implements Overlay, Dispatch {
     // An echo is not stored, so a later write names such an entry too. It also carries a backup dot that the owners have missed.
     const inherited = others.filter(other => other.isEchoedIn(context) || lacksBackupDot(this.#parts.protocol.peerId, context, other))
     if (entry.seen === write.seen && inherited.length === 0) return entry
-    const named = write.seen.writes.flatMap(({ request, dot }) => (isProvisional(dot) ? [request] : []))
+    const named = write.seen.writes.filter(isUndotted).map(({ request }) => request)
     const isSeen = ({ request }: Entry): boolean => named.includes(request) || covers(write.seen.context, provisionalDot(request))
     const seen = others.filter(other => other.request !== write.request && (isSeen(other) || inherited.includes(other)))
     for (const other of seen) entry.inherit(other)

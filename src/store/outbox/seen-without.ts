@@ -1,7 +1,8 @@
 /** Takes events out of a context: provisional ones (`provisional.ts`), or any that are named. */
+import { isBeginning } from '../../core/versions/beginning.ts'
 import { counterOf, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
 import { compareDots, type Dot } from '../../core/versions/dot.ts'
-import type { Seen } from '../../core/versions/record.ts'
+import type { Seen, SupersededWrite } from '../../core/versions/record.ts'
 import { isProvisional } from './nobody.ts'
 
 /** What a caller has seen, less all provisional dots. It is `seen` itself if there are none. */
@@ -9,10 +10,15 @@ export function withoutProvisional(seen: Seen): Seen {
   const { context, writes } = seen
   // Actors are in ascending order, so provisional ones come first.
   const first = context.vector.keys().next().value
-  if ((first === undefined || !isProvisional({ actor: first })) && !writes.some(({ dot }) => isProvisional(dot))) return seen
+  if ((first === undefined || !isProvisional({ actor: first })) && !writes.some(isUndotted)) return seen
   const vector = new Map([...context.vector].filter(([actor]) => !isProvisional({ actor })))
   const loose = context.loose.filter(dot => !isProvisional(dot))
-  return { context: { vector, loose }, writes: writes.filter(({ dot }) => !isProvisional(dot)) }
+  return { context: { vector, loose }, writes: writes.filter(write => !isUndotted(write)) }
+}
+
+/** True for the name of a write that had no real dot when it was seen. */
+export function isUndotted(write: SupersededWrite): boolean {
+  return isProvisional(write.dot) && !isBeginning(write)
 }
 
 /** The context of somebody who has seen all of `context` but these events. */

@@ -1,6 +1,7 @@
 /** The results of a running peer. Each has a context that is sealed for its key, so that a caller cannot forge one or use it for another. */
+import { seenByWriter } from '../../core/versions/beginning.ts'
 import { sealContext } from '../../core/versions/context-seal.ts'
-import { seenOf, type Seen, type WholeRecord } from '../../core/versions/record.ts'
+import type { Seen, WholeRecord } from '../../core/versions/record.ts'
 import { seenAfterPut } from '../../core/versions/puts.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import type { GetResult, PutResult, RangeChange, RangeEntry, WatchChange } from '../api/requests.ts'
@@ -13,11 +14,16 @@ import type { Reading } from './reads.ts'
 import { getError, putError, putResult } from './results.ts'
 import { contents, getResult, siblingInfos, withContext, type Shown } from './read-results.ts'
 
-type Sealer = Pick<Run, 'protocol' | 'seal'>
+type Sealer = Pick<Run, 'protocol' | 'seal' | 'clock'>
+
+/** What a caller has seen who was shown this record just now. */
+export function seenIn({ protocol, clock }: Sealer, shown: WholeRecord): Seen {
+  return seenByWriter(shown, clock.wallMs() - protocol.clockLeadMs)
+}
 
 /** What a read has found, whether or not it met its quorum. */
-export function resultOf({ protocol, seal }: Sealer, key: Uint8Array, reading: Reading): GetResult {
-  return getResult(reading, protocol.members, () => sealContext(seal, key, seenOf(reading.record)))
+export function resultOf(run: Sealer, key: Uint8Array, reading: Reading): GetResult {
+  return getResult(reading, run.protocol.members, () => sealContext(run.seal, key, seenIn(run, reading.record)))
 }
 
 /** The result of a read that met its quorum. Otherwise throws its error. */
@@ -34,18 +40,16 @@ export function writeResult({ seal }: Sealer, key: Uint8Array, seen: Seen, outco
   return putResult(outcome, () => sealContext(seal, key, seenAfterPut(seen, { request, dot }, stamp)))
 }
 
-export function keyChange({ protocol, seal }: Sealer, key: Uint8Array, shown: Shown): WatchChange {
-  return withContext({ key: key.slice(), ...contents(shown, protocol.members) }, () => sealContext(seal, key, seenOf(shown.record)))
+export function keyChange(run: Sealer, key: Uint8Array, shown: Shown): WatchChange {
+  return withContext({ key: key.slice(), ...contents(shown, run.protocol.members) }, () =>
+    sealContext(run.seal, key, seenIn(run, shown.record))
+  )
 }
 
 /** An item of a list, without what a tab can make of its siblings by itself. */
-export function viewItem(
-  { protocol, seal }: Sealer,
-  key: Uint8Array,
-  record: WholeRecord
-): Pick<RangeEntry, 'item' | 'siblings' | 'context'> {
-  const item = { item: itemOf(key).slice(), siblings: siblingInfos(record, protocol.members) }
-  return withContext(item, () => sealContext(seal, key, seenOf(record)))
+export function viewItem(run: Sealer, key: Uint8Array, record: WholeRecord): Pick<RangeEntry, 'item' | 'siblings' | 'context'> {
+  const item = { item: itemOf(key).slice(), siblings: siblingInfos(record, run.protocol.members) }
+  return withContext(item, () => sealContext(run.seal, key, seenIn(run, record)))
 }
 
 export function rangeChange(run: Sealer, { items, next, from, isWhole }: RangeReading): RangeChange {

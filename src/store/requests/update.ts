@@ -13,7 +13,7 @@ import { storedRequest } from '../../core/stored-request.ts'
 import { indeterminateEditsMax, seenWritesMax } from '../../core/limits.ts'
 import { compareDots } from '../../core/versions/dot.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
-import { maximalSiblings, nothingSeen, seenOf, type Seen } from '../../core/versions/record.ts'
+import { maximalSiblings, nothingSeen, type Seen } from '../../core/versions/record.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { Entry, Write } from '../outbox/entry.ts'
@@ -22,7 +22,7 @@ import type { EditBasis, Patience } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
 import { earlierUpdate } from './retries.ts'
 import type { Run } from '../engine/run.ts'
-import { readResult, resultOf, writeResult } from './sealed-results.ts'
+import { readResult, resultOf, seenIn, writeResult } from './sealed-results.ts'
 import type { Turn } from './turns.ts'
 import { isRepetition, type WriteParts, type Writes } from './write.ts'
 
@@ -145,7 +145,11 @@ export class Updates {
   }
 
   #plan({ record }: Reading, siblings: readonly SiblingInfo[], { requestId, expiresAtMs }: CheckedRequestOptions): WritePlan {
-    return { seen: seenOf(record), requestId: requestId ?? this.#writes.nextRequest(), expiresAtMs: expiresAtMs ?? keptExpiryMs(siblings) }
+    return {
+      seen: seenIn(this.#run, record),
+      requestId: requestId ?? this.#writes.nextRequest(),
+      expiresAtMs: expiresAtMs ?? keptExpiryMs(siblings)
+    }
   }
 
   /** `undefined` if a later write has merged the siblings already. */

@@ -115,11 +115,19 @@ export const plantedBugs: readonly PlantedBug[] = [
     foundBy: 'simulated/scenarios/expiry.test.ts'
   },
   {
+    name: 'renewal-taken-for-new',
+    breaks: 'a late edit is lost although its entry was renewed in time',
+    file: 'core/versions/overdue.ts',
+    find: 'Math.max(0, ...times) || wallTimeMs(wallTime)',
+    replace: 'Math.max(wallTimeMs(wallTime), ...times)',
+    foundBy: 'simulated/scenarios/expiry.test.ts'
+  },
+  {
     name: 'overdue-sibling-revived',
     breaks: 'a late edit brings an overdue value back into a new one',
     file: 'core/versions/overdue.ts',
-    find: 'Math.min(lastWriteMs, wallMs)',
-    replace: 'Math.min(lastWriteMs, 0)',
+    find: 'Math.min(lastBegunMs, wallMs)',
+    replace: 'Math.min(lastBegunMs, 0)',
     foundBy: 'simulated/scenarios/expiry.test.ts'
   },
   {

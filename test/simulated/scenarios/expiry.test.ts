@@ -1,6 +1,7 @@
 /** Values with `expiresAt`, under wrong clocks, partitions and restarts. */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
+import { supersededWritesMax } from '../../../src/core/limits.ts'
 import { json, set, type Peer } from '../../../src/entry/public.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
@@ -237,6 +238,99 @@ describe('a cart that expires', () => {
     await heal()
     expect(await cartAt(ada)).toEqual(['bread', 'milk'])
   })
+
+  /** The phone has added bread, and stays offline. A tablet shows the cart, so it edits what a feed has told it. */
+  async function withLateBread(breadLastsMs?: number, isTabletOnline = true) {
+    const { cluster, phone, add, cartAt, heal } = await withCart()
+    // Only a peer that stores copies can write offline.
+    const tablet = await addTab(cluster, isTabletOnline ? 0 : 1)
+    await cluster.ask(tablet, async peer =>
+      carts(peer)
+        .live()
+        .subscribe(() => undefined)
+    )
+    await cluster.run(2000)
+    const addFor = (at: PeerId, item: string, lastsMs?: number) => {
+      const expiresAt = lastsMs && cluster.peer(ada).clock.wallMs() + lastsMs
+      return cluster.ask(at, peer => carts(peer).update('mine', (cart = []) => [...cart, item], { expiresAt }))
+    }
+    await cutOff(cluster, phone)
+    await addFor(phone, 'bread', breadLastsMs)
+    const setOnline = (isOnline: boolean) => cluster.ask(tablet, async peer => peer.cutNetwork(!isOnline))
+    const endsWith = async (cart: readonly string[]): Promise<void> => {
+      await setOnline(true)
+      await heal()
+      expect([await cartAt(ada), await cartAt(phone), await cartAt(tablet)]).toEqual([cart, cart, cart])
+    }
+    return { cluster, tablet, add, addFor, setOnline, endsWith }
+  }
+
+  /** More edits than a sibling names. */
+  const many = Array.from({ length: supersededWritesMax + 8 }, (_, index) => `item ${10 + index}`)
+
+  test.each([
+    ['lifted', Infinity, true],
+    ['extended', 600_000, true],
+    ['lifted', Infinity, false]
+  ])('keeps a late edit if its time was %s (by %d ms), and it was edited often since (online: %s)', async (_how, lastsMs, isOnline) => {
+    const { cluster, tablet, add, addFor, setOnline, endsWith } = await withLateBread(undefined, isOnline)
+    await addFor(tablet, 'eggs', lastsMs)
+    await cluster.run(70_000)
+    await setOnline(isOnline)
+    for (const item of many) await add(tablet, item)
+    await endsWith(['bread', 'eggs', ...many, 'milk'])
+  })
+
+  test('keeps a late edit if each use has renewed it', async () => {
+    const { cluster, tablet, addFor, endsWith } = await withLateBread(60_000)
+    const items = many.slice(0, 5)
+    for (const [index, item] of items.entries()) {
+      await cluster.run(25_000)
+      await addFor(index % 2 === 0 ? tablet : ada, item, 60_000)
+    }
+    await endsWith(['bread', ...items, 'milk'])
+  })
+
+  test.each([true, false])('does not come back into a new cart if it was renewed and then expired (online: %s)', async isOnline => {
+    const { cluster, tablet, add, addFor, setOnline, endsWith } = await withLateBread(90_000, isOnline)
+    await addFor(tablet, 'eggs', 60_000)
+    await setOnline(isOnline)
+    for (const item of many.slice(0, 10)) await add(tablet, `old ${item}`)
+    await cluster.run(100_000)
+    for (const item of many) await add(tablet, item)
+    await endsWith(many)
+  })
+
+  test('does not come back into a new cart if it was renewed and then deleted', async () => {
+    const { cluster, tablet, add, addFor, endsWith } = await withLateBread()
+    await addFor(tablet, 'eggs', Infinity)
+    await cluster.ask(tablet, peer => carts(peer).delete('mine'))
+    await cluster.run(70_000)
+    await add(tablet, 'tea')
+    await endsWith(['tea'])
+  })
+})
+
+test.each([
+  ['was renewed', 600_000, ['late', 'newest']],
+  ['has expired', 65_000, ['newest']]
+])('a late put meets a key that %s, and that was put with contexts since', async (_what, lastsMs, texts) => {
+  const cluster = await clusterOf(1)
+  const phone = await addTab(cluster, 1)
+  const startMs = cluster.peer(ada).clock.wallMs()
+  const put = (at: PeerId, text: string, expiresAt?: number) =>
+    cluster.ask(at, async peer => peer.put('key', (await peer.get('key')).context, text, { expiresAt }))
+  await put(phone, 'first', startMs + 60_000)
+  await cutOff(cluster, phone)
+  await put(phone, 'late', startMs + 60_000)
+  await put(ada, 'renewed', startMs + lastsMs)
+  await cluster.run(70_000)
+  let { context } = await put(ada, 'newer')
+  for (let count = 0; count <= supersededWritesMax; count++)
+    ({ context } = await cluster.ask(ada, peer => peer.put('key', context, 'newest')))
+  cluster.heal()
+  await cluster.run(30_000)
+  expect((await cluster.ask(ada, peer => peer.get('key'))).texts.toSorted()).toEqual(texts)
 })
 
 test('a time in seconds is refused', async () => {
