@@ -15,6 +15,8 @@ type Call = (page: Page) => Promise<{ readonly durable: boolean } | undefined>
 
 /** An app repeats a call whose answer it missed only if it is opened again this soon. */
 const repeatsWithinMs = 10_000
+/** The expiry of a session is lifted when it is this near. */
+const liftsWithinMs = 6000
 
 export class User {
   readonly device: Device
@@ -50,7 +52,9 @@ export class User {
     const known = this.#scene.edits.placesIn(list)
     const place = known.length > 0 && random.below(4) === 0 ? oneOf(random, known) : { list, id: sharedId(random.below(sharedIds)) }
     for (let left = Math.min(random.below(4) === 0 ? 2 + random.below(3) : 1, editsMax); left > 0; left--) {
-      if (random.below(100) < deletesPerCent) this.#delete(page, place)
+      if (isSession(place) && this.#scene.edits.at(place).length > 0) this.#update(page, place)
+      else if (isSession(place)) this.#put(page, place, 'put')
+      else if (random.below(100) < deletesPerCent) this.#delete(page, place)
       else if (list !== 'carts' && random.below(2) === 0) this.#put(page, place, 'put')
       else this.#update(page, place)
     }
@@ -83,6 +87,8 @@ export class User {
     const requestId = isNoted ? toHex(Uint8Array.from({ length: 16 }, () => random.below(256))) : undefined
     const field = place.list === 'carts' ? oneOf(random, this.#scene.profile.habits.fields) : 'registers'
     const mayCreate = !isNoted && random.below(4) > 0
+    const isLifting = isSession(place) && this.#liftsExpiryOf(place)
+    const options = isLifting ? { expiresAt: Infinity } : requestId === undefined ? undefined : { requestId }
     const call: Call = calling => {
       const change = (value: Value | undefined): Value | undefined => {
         const isRepeated = edit.madeAtMs < Infinity
@@ -92,17 +98,23 @@ export class User {
         edit.madeAtMs = this.#scene.nowMs
         if (value === undefined && !mayCreate) return undefined
         if (value === undefined) edit.begins = hasStock(place.list, calling.version) ? 'with stock' : 'without stock'
-        else edit.expiresAtMs = Math.max(...saw.map(({ expiresAtMs }) => expiresAtMs))
+        else if (!isLifting) edit.expiresAtMs = Math.max(...saw.map(({ expiresAtMs }) => expiresAtMs))
         if (isNoted) edit.change = { addToCount: edit.number }
         else edit.change = value === undefined ? this.#firstChange(edit) : drawChange(random, field, edit.number, value)
         this.#checks.made(this.device, calling, edit)
         return changed(value ?? blankValue(place.list, calling.version), edit.change, edit.mark)
       }
-      return calling.lists[place.list].update(place.id, change, requestId === undefined ? undefined : { requestId })
+      return calling.lists[place.list].update(place.id, change, options)
     }
     if (isNoted) this.#noted.set(edit, call)
     if (isNoted && hasJobs) this.#jobs.set(edit, call)
     this.#call(page, edit, call, !isNoted)
+  }
+
+  /** A user who is online saves a session shortly before its time. The edits of those who are offline then arrive late. */
+  #liftsExpiryOf(session: Place): boolean {
+    const [first] = this.#scene.edits.at(session)
+    return first !== undefined && this.device.outage === undefined && first.expiresAtMs - this.#scene.nowMs < liftsWithinMs
   }
 
   /** The first value of an entry states all its registers. An update that leaves one at its default would not state it. */
@@ -158,4 +170,9 @@ export class User {
     this.#noted.delete(edit)
     edit.isBeingRepeated = false
   }
+}
+
+/** Two of the offers are put once and then only updated, so that they often outlive their first expiry. */
+function isSession({ list, id }: Place): boolean {
+  return list === 'offers' && (id === sharedId(1) || id === sharedId(2))
 }

@@ -1,8 +1,11 @@
 /** The checks of one value of an entry, wherever it is seen: on a screen, in the function of an `update`, or at the owners in the end. */
 import type { Value } from './app.ts'
-import { keyOf, namesOf, newestOf, replaces, type Edit, type Place } from './edits.ts'
+import { keyOf, namesOf, newestOf, receivedAtMs, replaces, type Edit, type Place } from './edits.ts'
 import { unexplained } from './merged-value.ts'
 import type { Scene } from './scene.ts'
+
+/** In a calm run, all servers have an edit this long after the first one. */
+const liftSpreadMs = 1000
 
 export class ValueChecks {
   readonly #scene: Scene
@@ -31,7 +34,7 @@ export class ValueChecks {
   finalState(place: Place, value: Value | undefined): void {
     const scene = this.#scene
     const edits = this.editsIn(place, value, 'at the owners')
-    const lost = scene.edits.at(place).filter(edit => this.mustCount(edit) && !edits.includes(edit))
+    const lost = scene.edits.at(place).filter(edit => !edits.includes(edit) && (this.mustCount(edit) || this.#isRenewed(edit, edits)))
     if (lost.length > 0) scene.found('VANISHED', `the owners end with ${namesOf(edits)}, without ${namesOf(lost)}`, place, lost)
     const unwanted = edits.filter(({ fate }) => fate === 'void')
     if (unwanted.length > 0) scene.found('UNWANTED', `the owners end with ${namesOf(unwanted)}`, place, unwanted)
@@ -53,6 +56,18 @@ export class ValueChecks {
     const scene = this.#scene
     // An edit that failed was shown on its own device until then, so it counts here too.
     return edit.expiresAtMs <= scene.nowMs + 1 || scene.edits.replacersOf(edit).some(other => other.fate !== 'void')
+  }
+
+  /** True for an edit that outlasts its own time: the expiry of the value that it was made to was lifted in time, and nobody began anew. */
+  #isRenewed(edit: Edit, final: readonly Edit[]): boolean {
+    const scene = this.#scene
+    if (!scene.profile.isCalm || edit.kind !== 'update' || !this.#isBinding(edit)) return false
+    const firstDueMs = Math.min(...[edit, ...edit.saw].map(({ expiresAtMs }) => expiresAtMs))
+    const isFresh = (other: Edit): boolean => other.fate !== 'void' && (replaces(other) || other.begins !== 'no') && !edit.saw.has(other)
+    const isLate = (other: Edit): boolean => other.madeAtMs >= firstDueMs - liftSpreadMs
+    if ([...final, ...scene.edits.replacersOf(edit), ...scene.edits.at(edit).filter(isLate)].some(isFresh)) return false
+    const isLift = (other: Edit): boolean => other.expiresAtMs === Infinity && receivedAtMs(other) < firstDueMs - liftSpreadMs
+    return final.some(other => isLift(other) && [...other.saw].some(seen => edit.saw.has(seen)))
   }
 
   #isBinding(edit: Edit): boolean {
