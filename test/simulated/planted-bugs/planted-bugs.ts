@@ -376,7 +376,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a put does not supersede what its context has seen',
     file: 'core/versions/puts.ts',
     find: 'withDots(context, seen,',
-    replace: 'withDots(emptyContext, seen.slice(-1),'
+    replace: 'withDots({ vector: new Map(), loose: [] }, seen.slice(-1),'
   },
   {
     name: 'put-erases-unseen',
