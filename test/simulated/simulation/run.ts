@@ -43,6 +43,8 @@ const outcomesExpected = [
   'range ok',
   'range quorum'
 ]
+/** Few seeds cut a reader off from the owners of a list. These do it several times, so a change of timing hardly hides it. */
+const rareOutcomeSeeds = [40, 45]
 /** The share of calls that must succeed despite the faults. */
 const okShareMin = 0.7
 
@@ -66,7 +68,7 @@ async function runFailedSeeds(pool: WorkerPool): Promise<{ totals: SimulationTot
   }))
   // `npm test` takes the latest: a seed repeats its fault only until the protocol's timing changes.
   const kept = report === undefined || isLong ? failedSeeds : failedSeeds.slice(-latestFailedSeeds)
-  const all = [...kept.map(({ found: _found, ...options }) => options), ...finding]
+  const all = [...kept.map(({ found: _found, ...options }) => options), ...finding, ...rareOutcomeSeeds.map(seed => ({ seed, operations }))]
   const runs = [...new Map(all.map(options => [JSON.stringify(options), options])).values()]
   // One job for each, so that all cores have work.
   const results = await Promise.all(runs.map(run => pool.run({ type: 'run', runs: [run] })))
@@ -76,6 +78,7 @@ async function runFailedSeeds(pool: WorkerPool): Promise<{ totals: SimulationTot
       `seed ${options.seed}: ${found}`,
       reported.every(run => JSON.stringify(run.options) !== JSON.stringify(options))
     )
+  check('the seeds with rare outcomes', !reported.some(({ options }) => rareOutcomeSeeds.includes(options.seed)))
   const isFinding = ({ options }: ReportedRun): boolean => finding.some(run => JSON.stringify(run) === JSON.stringify(options))
   check('the seeds that find planted bugs', !reported.some(isFinding))
   return { totals: results.map(result => result.totals).reduce(addTotals), failures: reported }
