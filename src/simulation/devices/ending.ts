@@ -122,7 +122,9 @@ function differences(scene: Scene, devices: readonly Device[], owned: Owned | un
       for (const screen of device.screensOf(place)) {
         const shown = asText(screen.valueAt(place), device.page?.version)
         if (!screen.isCurrent || shown === wanted) continue
-        const awaitsEviction = hasLostOwner && screen.editsAt(place).some(edit => scene.mayBeDestroyed(edit))
+        const deletes = scene.edits.at(place).filter(({ kind }) => kind === 'delete')
+        const shownEdits = screen.valueAt(place) === undefined ? deletes : screen.editsAt(place)
+        const awaitsEviction = hasLostOwner && shownEdits.some(edit => scene.mayBeDestroyed(edit))
         found.push({ checker: 'OUTDATED', what: `${screen.name} shows ${shown}, and the owners have ${wanted}`, place, awaitsEviction })
       }
     }
