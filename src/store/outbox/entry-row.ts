@@ -87,6 +87,8 @@ export function decodeEntry({ key, value }: StorageRow): Entry | undefined {
   entry.isAccepted = true
   if (row.dot === undefined) return entry
   entry.receipt = new Receipt(row.dot, row.stamp, row.wallTime)
+  // The row does not say whether the owners had known the request.
+  entry.mayBeOtherAttempt = entry.isUpdate
   entry.receipt.wallMs = row.wallMs
   entry.receipt.clusterMs = row.clusterMs
   return entry

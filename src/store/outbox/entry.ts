@@ -95,6 +95,11 @@ export class Entry implements Write {
   /** True if it was sent again because a read lacked it, until a read has it. */
   wasMissed = false
   receipt: Receipt | undefined
+  /**
+   * True if the dot of the receipt may be that of an earlier attempt, which was made to another value and so has other bytes. Whoever has
+   * seen only this entry must then supersede it by its name, which fits these bytes alone.
+   */
+  mayBeOtherAttempt = false
   /** Its dot, if owners have shown the write before they acknowledged it. A feed does not name it again once it is superseded. */
   #echo: Dot | undefined
   reason: RefusalReason | undefined
@@ -123,11 +128,11 @@ export class Entry implements Write {
   }
 
   /** Takes over what an earlier write had seen, and its dot if it has one. */
-  inherit({ seen, request, receipt }: Entry): void {
+  inherit({ seen, request, receipt, mayBeOtherAttempt }: Entry): void {
     const joined = joinContexts(this.seen.context, seen.context)
-    const own = receipt === undefined ? [] : [{ request, dot: receipt.dot }]
+    const own = receipt === undefined ? [] : [{ request, dot: mayBeOtherAttempt ? unknownDot : receipt.dot }]
     const names = new Map([...own, ...this.seen.writes, ...seen.writes].map(write => [write.request, write]))
-    const context = receipt === undefined ? joined : afterPut(joined, receipt.dot, receipt.stamp, Infinity)
+    const context = receipt === undefined || mayBeOtherAttempt ? joined : afterPut(joined, receipt.dot, receipt.stamp, Infinity)
     this.seen = { context, writes: beginningFirst([...names.values()]).slice(0, seenWritesMax) }
   }
 
@@ -171,7 +176,7 @@ export class Entry implements Write {
   /** The record after this write, which it does not have yet. */
   onTopOf(record: WholeRecord): WholeRecord {
     const { request, value, expiresAtMs, seen, receipt } = this
-    if (receipt !== undefined) return mergeRecords(record, this.recordWith(receipt))
+    if (receipt !== undefined && !this.mayBeOtherAttempt) return mergeRecords(record, this.recordWith(receipt))
     const dot = provisionalDot(request)
     if (covers(record.context, dot)) return record
     const writes = [...this.follows.map(earlier => ({ request: earlier, dot: provisionalDot(earlier) })), ...seen.writes]

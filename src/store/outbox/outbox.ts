@@ -372,6 +372,7 @@ export class Outbox implements Overlay, Dispatch {
     if (isRepeated && !wasSent && entry.hasCallersId) this.#takeSeenOfFirstAttempt(entry)
     const receipt = new Receipt(dot, stamp, isRepeated ? hybridTime(entry.madeAtMs, []) : wallTime)
     receipt.isRepeated = isRepeated
+    entry.mayBeOtherAttempt = isRepeated && entry.isUpdate
     const isHere = this.#parts.protocol.holds(entry.key)
     this.#file(entry, receipt, outcome, isHere)
     const w = Math.min(outcome.w, Math.max(outcome.n, 1))

@@ -22,6 +22,14 @@ export const editBugs: readonly PlantedBug[] = [
     foundBy: 'simulated/scenarios/tidying.test.ts'
   },
   {
+    name: 'repetition-takes-first-dot',
+    breaks: 'an edit on top of a repeated update replaces a first attempt that it has not seen',
+    file: 'store/outbox/outbox.ts',
+    find: 'isRepeated && entry.isUpdate',
+    replace: 'false',
+    foundBy: requestIds
+  },
+  {
     name: 'edit-replaces-unseen',
     breaks: 'an edit supersedes a write that its screen had not shown',
     file: 'store/collections/editor.ts',

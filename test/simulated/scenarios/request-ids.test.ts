@@ -2,11 +2,12 @@
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
 import type { StoreError } from '../../../src/core/errors.ts'
-import { requestOf, type RequestId } from '../../../src/core/identifiers.ts'
+import { requestOf, type PeerId, type RequestId } from '../../../src/core/identifiers.ts'
 import { namedAttemptsMax, supersededWritesMax } from '../../../src/core/limits.ts'
 import { retryIdOf } from '../../../src/core/request-names.ts'
 import { counter, encrypted, flag, json, record, text, type Peer, type UpdateChange } from '../../../src/entry/public.ts'
-import { ada, ben, clusterOf, cutOff, cyd } from '../../setup/cast.ts'
+import { ada, aRequest, ben, clusterOf, cutOff, cyd } from '../../setup/cast.ts'
+import { guardedCluster } from './authority.ts'
 
 const start = '0123456789abcdef01234567'
 const ends = ['00000000', '00000001', '00000002', '00000010', '00ffffff', '01000000', '80000000', '6b2f91c4', 'ffffffff']
@@ -213,4 +214,31 @@ describe('an update that is retried through another peer, which is cut off from 
     const rename = (peer: Peer) => posts(peer).update('p', post => post && { ...post, title: 'new' }, alone)
     expect(await postsAfter(rename, nothing)).toEqual([11, 12].map(likes => ({ likes, title: 'new' })))
   })
+})
+
+// The first attempt was made to a newer value than the repetition. So what builds on the repetition has not seen all that it contains.
+test.each([
+  { when: 'before the answer', lost: ['put-result'], isReloaded: false },
+  { when: 'after the answer', lost: [], isReloaded: false },
+  { when: 'after a reload', lost: [], isReloaded: true }
+])('an edit on top of a repetition does not replace the first attempt, $when', async ({ lost, isReloaded }) => {
+  const cluster = await guardedCluster(1)
+  const device = await cluster.client(() => ({ grants: [{ prefix: 'jobs', read: true, write: true }] }))
+  const jobs = (peer: Peer) => peer.collection('jobs', { of: counter() })
+  const add = (at: PeerId, by: number, options = {}) => cluster.ask(at, peer => jobs(peer).update('done', (done = 0) => done + by, options))
+  await add(device, 1)
+  await cutOff(cluster, device)
+  await add(ada, 10)
+  for (const at of [ada, device]) await add(at, 100, { requestId: aRequest(7) })
+  cluster.withholds = ({ message }) => ['fetched', ...lost].includes(message.type)
+  cluster.heal()
+  await cluster.run(15_000)
+  if (isReloaded) {
+    await cluster.stop(device)
+    cluster.start(device)
+  }
+  await add(device, 1000)
+  cluster.withholds = () => false
+  await cluster.run(60_000)
+  expect(await cluster.ask(ada, async peer => (await jobs(peer).get('done')).value)).toBe(1111)
 })
