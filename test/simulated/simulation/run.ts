@@ -78,7 +78,7 @@ async function runFailedSeeds(pool: WorkerPool): Promise<{ totals: SimulationTot
       `seed ${options.seed}: ${found}`,
       reported.every(run => JSON.stringify(run.options) !== JSON.stringify(options))
     )
-  check('the seeds with rare outcomes', !reported.some(({ options }) => rareOutcomeSeeds.includes(options.seed)))
+  check('the seeds with rare outcomes', !reported.some(({ options }) => rareOutcomeSeeds.includes(Number(options.seed))))
   const isFinding = ({ options }: ReportedRun): boolean => finding.some(run => JSON.stringify(run) === JSON.stringify(options))
   check('the seeds that find planted bugs', !reported.some(isFinding))
   return { totals: results.map(result => result.totals).reduce(addTotals), failures: reported }
