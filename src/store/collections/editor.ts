@@ -119,9 +119,9 @@ export class Editor {
       const value = this.#withUnseen(format, made ?? make(siblings, isKept), siblings)
       edit.isWrittenAs(plan.requestId)
       if (made === undefined) this.#edits.show(edit)
-      // The value may have been deleted since the change saw it. The edit keeps that value, and so it keeps its expiry.
-      const isGone = made !== undefined && siblings.every(sibling => sibling.value === undefined)
-      return { ...plan, value, isMergedByReaders: true, expiresAtMs: isGone ? (made?.own.expiresAt ?? 0) : plan.expiresAtMs }
+      // Others may have written or deleted since the change saw the value. The result lasts as long as concurrent values would.
+      const expiresAtMs = made === undefined ? plan.expiresAtMs : (request.expiresAtMs ?? keptExpiryMs([...siblings, made.own]))
+      return { ...plan, value, isMergedByReaders: true, expiresAtMs }
     }
     // An edit that is made already gains nothing by waiting for a connection, and a reload meanwhile would lose it.
     const patience = made !== undefined ? 'never' : change.isPut ? 'if-known' : 'always'

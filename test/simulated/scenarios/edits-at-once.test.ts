@@ -114,6 +114,21 @@ test('a write that the screen had not shown yet is merged with the edit, not rep
   expect((await cluster.ask(ada, each => carts(each).get('a'))).values).toEqual([['jam', 'milk', 'tea']])
 })
 
+test('an edit does not take on the expiry of a write that the screen had not shown yet', async () => {
+  const { cluster, tab } = await farDevice()
+  const peer = await cluster.ask(tab, async each => each)
+  carts(peer)
+    .liveEntry('a')
+    .subscribe(() => undefined)
+  await cluster.run(3000)
+  const updated = carts(peer).update('a', (items = []) => [...items, 'tea'], { sloppy: false })
+  const expiresAt = cluster.peer(ada).clock.wallMs() + 10_000
+  await cluster.ask(ada, each => carts(each).put('a', null, ['jam'], { expiresAt }))
+  await cluster.ask(tab, () => updated)
+  await cluster.run(20_000)
+  expect((await cluster.ask(ada, each => carts(each).get('a'))).values).toEqual([['jam', 'tea']])
+})
+
 test('typing goes on while a lost connection is dialled again, and each letter is stored without waiting for it', async () => {
   const { cluster, tab, screen } = await farDevice(1)
   const shown = await screen()
