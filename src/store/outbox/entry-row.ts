@@ -30,7 +30,8 @@ const fields = {
   stamp: uint(13),
   wallTime: uint(14),
   wallMs: uint(15),
-  clusterMs: uint(16)
+  clusterMs: uint(16),
+  echo: nested(17, 'Dot', writeDot, readDot)
 }
 const entryRow = rowCodec('an entry of the outbox', fields)
 /** Rows are encoded one at a time and then copied, so small ones share a buffer. */
@@ -63,7 +64,8 @@ export function encodeEntry(entry: Entry): Uint8Array {
     stamp,
     wallTime,
     wallMs,
-    clusterMs
+    clusterMs,
+    echo: receipt === undefined ? entry.echo : undefined
   }
   if (entry.bytes > scratch.bytesMax) return entryRow.encode(row)
   scratch.out.reset()
@@ -81,6 +83,7 @@ export function decodeEntry({ key, value }: StorageRow): Entry | undefined {
   const entry = new Entry(number, row, row.madeAtMs)
   entry.follows = row.follows
   entry.stage = row.stage
+  entry.echo = row.echo
   entry.mayBeStored = row.mayBeStored
   entry.reason = refusalReasons[row.reason - 1]
   // Its caller has gone with the run that stored it.

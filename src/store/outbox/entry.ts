@@ -101,7 +101,7 @@ export class Entry implements Write {
    */
   mayBeOtherAttempt = false
   /** Its dot, if owners have shown the write before they acknowledged it. A feed does not name it again once it is superseded. */
-  #echo: Dot | undefined
+  echo: Dot | undefined
   reason: RefusalReason | undefined
 
   constructor(number: number, { key, seen, value, request, isUpdate, expiresAtMs }: Write, madeAtMs: number) {
@@ -147,17 +147,17 @@ export class Entry implements Write {
 
   noteEcho(record: StoredRecord): void {
     const dot = writeOf(record, this.request)?.dot
-    if (dot !== undefined && !isProvisional(dot)) this.#echo = dot
+    if (dot !== undefined && !isProvisional(dot)) this.echo = dot
   }
 
   /** True if it still waits for its acknowledgement, and the context has it under the dot that owners have shown. */
   isEchoedIn(context: Seen['context']): boolean {
-    return this.stage === 'waiting' && this.#echo !== undefined && covers(context, this.#echo)
+    return this.stage === 'waiting' && this.echo !== undefined && covers(context, this.echo)
   }
 
   /** True if the record has this write, or one that superseded it. */
   isIn(record: StoredRecord): boolean {
-    const dot = this.receipt ?? this.#echo
+    const dot = this.receipt ?? this.echo
     return (dot !== undefined && covers(record.context, dot)) || writeOf(record, this.request) !== undefined
   }
 

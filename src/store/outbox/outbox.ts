@@ -10,6 +10,7 @@ import { requestOf, type RequestId } from '../../core/identifiers.ts'
 import { outboxBytesMax, outboxWritesMax, seenWritesMax, siblingsMax, supersededWritesMax } from '../../core/limits.ts'
 import { covers } from '../../core/versions/causal-context.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
+import { writeOf } from '../../core/versions/order.ts'
 import { isDeleted, nothingSeen, type WholeRecord } from '../../core/versions/record.ts'
 import { isRoomKey } from '../../core/room-key.ts'
 import type { Storage } from '../../ports/storage.ts'
@@ -129,13 +130,19 @@ export class Outbox implements Overlay, Dispatch {
 
   confirmed(key: Uint8Array, record: WholeRecord): void {
     for (const entry of this.entries.ofKey(key)) {
-      if (entry.stage === 'waiting') entry.noteEcho(record)
+      if (entry.stage === 'waiting') this.#noteEcho(entry, record)
       if (entry.stage !== 'delivered') continue
       if (isOutlived(this.#parts, entry)) this.#remove(entry)
       else if (!entry.isKept && entry.receipt?.isRepeated !== true) continue
       else if (!entry.isIn(record)) this.#sender.doubt(entry)
       else this.#echoed(entry, record)
     }
+  }
+
+  /** Once a record no longer names a write, only its echo tells that it is superseded. So the next run needs that too. */
+  #noteEcho(entry: Entry, record: WholeRecord): void {
+    entry.noteEcho(record)
+    if (entry.isEchoedIn(record.context) && writeOf(record, entry.request) === undefined) this.#rows.update(entry)
   }
 
   /** The owners' record has a delivered entry, or a write that has superseded it. */
@@ -275,7 +282,7 @@ export class Outbox implements Overlay, Dispatch {
     const entry = new Entry(++this.#last, write, madeAtMs)
     entry.seen = withoutProvisional(write.seen)
     const [others, { context }] = [this.entries.of(entry.name), write.seen]
-    // An echo is not stored, so a later write names such an entry too. It also carries a backup dot that the owners have missed.
+    // Most echoes are not stored, so a later write names such an entry too. It also carries a backup dot that the owners have missed.
     const inherited = others.filter(other => other.isEchoedIn(context) || lacksBackupDot(this.#parts.protocol.peerId, context, other))
     if (entry.seen === write.seen && inherited.length === 0) return entry
     const named = write.seen.writes.filter(isUndotted).map(({ request }) => request)

@@ -479,6 +479,23 @@ test('such a write stays away after a reload too, when only a kept copy has show
   expect([screen.ids(), unsent.map(({ state }) => state)]).toEqual([[], ['waiting']])
 })
 
+test('such a write stays away after a reload if the list had shown its delete before', async () => {
+  const cluster = await guardedCluster(1)
+  const device = await cluster.client(own('notes'))
+  await show(cluster, device)
+  cluster.withholds = ({ message }) => message.type === 'put-result'
+  await notesAt(cluster, device, notes => void notes.put('mine', 'new'))
+  await cluster.run(500)
+  await notesAt(cluster, ada, notes => notes.delete('mine'))
+  await cluster.run(6000)
+  await cluster.stop(device)
+  cluster.partition([device], [ada])
+  cluster.start(device)
+  const screen = await show(cluster, device)
+  const unsent = await cluster.ask(device, peer => peer.outbox())
+  expect([screen.ids(), unsent.map(({ state }) => state)]).toEqual([[], ['waiting']])
+})
+
 test('such a write stays away too if it was deleted while the device heard nothing', async () => {
   const cluster = await guardedCluster(1)
   const device = await cluster.client(own('notes'))
