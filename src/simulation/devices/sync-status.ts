@@ -85,6 +85,8 @@ export class SyncStatus {
     for (const write of added) {
       scene.note(device.name, () => `lists ${write.list}/${write.item} as refused, with ${namesOf(this.#editsIn(write))}`)
       if (!device.hadLoginTrouble) scene.found('REFUSED', `${device.name} lists a write as refused with ${write.error.code}`)
+      // A failing disk may have missed an acknowledgement. The next run then sends the write again, and that attempt may be refused.
+      if (scene.hadFailingDisk(device.name) && write.error.outcome !== 'none') this.#withdrawConfirmed(write)
       // A refused write also stands for the earlier ones that it has replaced, and these have left no mark in it.
       for (const edit of device.unconfirmed()) {
         if (edit.list !== write.list || edit.id !== write.item || edit.fate === 'refused') continue
@@ -100,5 +102,11 @@ export class SyncStatus {
     const marks = values.flatMap(value => (value === undefined ? [] : marksIn(value)))
     const isOnlyHere = (edit: Edit): boolean => edit.holders.size === 0 || error.outcome !== 'none'
     return this.#device.unconfirmed().filter(edit => marks.includes(edit.mark) && isOnlyHere(edit))
+  }
+
+  /** The device's own edits in a write may leave its screens with it. The owners must still have those that they have confirmed. */
+  #withdrawConfirmed({ values }: RefusedWrite): void {
+    const marks = values.flatMap(value => (value === undefined ? [] : marksIn(value)))
+    for (const edit of this.#scene.edits.by(this.#device.name)) if (marks.includes(edit.mark)) edit.wasWithdrawn = true
   }
 }
