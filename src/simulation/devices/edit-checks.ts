@@ -54,9 +54,12 @@ export class EditChecks {
     if (!page.isAlive) return saw
     if (isOverdue(saw, edit.calledAtMs - 1)) scene.found('OVERDUE', `#${edit.number} is made to ${namesOf(saw)}`, edit, saw)
     const isLinkWell = device.outage === undefined && scene.nowMs - device.linkChangedAtMs > recoveredMs && !device.hadLoginTrouble
+    // An update that was called while an earlier one waited for a slow owner is made to what that one has read.
+    const isAhead = (own: Edit): boolean => own.device === device.name && own.madeAtMs > edit.calledAtMs && own.madeAtMs <= scene.nowMs
+    const askedAtMs = Math.min(...[edit, ...scene.edits.at(edit).filter(isAhead)].map(({ calledAtMs }) => calledAtMs))
     const isOwed = (other: Edit): boolean => {
       if (other.device === device.name) return other.number < edit.number && !other.wasWithdrawn
-      return scene.profile.isCalm && isLinkWell && receivedAtMs(other) < edit.calledAtMs - spreadMs
+      return scene.profile.isCalm && isLinkWell && receivedAtMs(other) < askedAtMs - spreadMs
     }
     const missed = scene.edits.at(edit).filter(other => isOwed(other) && !saw.includes(other) && this.#values.mustCount(other))
     if (missed.length > 0 && !scene.hadFailingDisk(device.name))
