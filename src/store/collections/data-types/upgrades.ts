@@ -80,10 +80,11 @@ export function upgradersOf(...stores: readonly DotStore[]): ReadonlyMap<string,
 }
 
 /**
- * Drops what the losing upgrades wrote, with two exceptions that would lose what people wrote.
+ * Drops what the losing upgrades wrote, with three exceptions that would lose what people wrote.
  *
  * - A map's entry in which the winner wrote nothing keeps the best upgrade that it has.
  * - A loser that has replaced elements or keys keeps its own, if it had seen edits that the winner had not. The originals are gone.
+ * - A register that a loser has converted in place keeps that value, if the winner had not seen the edit that it was made of.
  */
 export function withOneUpgrade(store: DotStore): DotStore {
   const upgrades = upgradesIn(store)
@@ -93,19 +94,27 @@ export function withOneUpgrade(store: DotStore): DotStore {
   const winnerSaw = upgrades[0]?.source ?? store.seen
   const knewMore = upgrades.filter(({ source }) => [...source].some(([actor, counter]) => !hasSeen(winnerSaw, [actor, counter, 0, ''])))
   const keepsMembers = new Set(knewMore.flatMap(({ actors }) => actors))
-  const kept = (node: DotNode, hasLost: (actor: string) => boolean): DotNode =>
+  const kept = (node: DotNode, winner: Upgrade | undefined): DotNode =>
     withEachChild(node, (child, name) => {
       if (name === '^') return child
-      if (name === '=') return registerWithout(hasLost, child)
+      const hasLost = losesTo(winner)
+      if (name === '=') return registerWithout(hasLost, child, (value, rest) => convertsUnseenEdit(upgrades, winner, value, rest))
       const rest = without(actor => hasLost(actor) && !(isMember(name) && keepsMembers.has(actor)), child)
-      if (!isEntry(name)) return kept(rest, hasLost)
+      if (!isEntry(name)) return kept(rest, winner)
       if (rest.values.length === 0) return emptyNode
       const authors = actorsIn(rest)
-      return kept(rest, losesTo(upgrades.find(({ actors }) => actors.some(actor => authors.has(actor)))))
+      return kept(
+        rest,
+        upgrades.find(({ actors }) => actors.some(actor => authors.has(actor)))
+      )
     })
   const hasLost = losesTo(upgrades[0])
   // A loser is not "seen": it counts again if a later upgrade was built on it.
-  return { version: store.version, seen: new Map([...store.seen].filter(([actor]) => !hasLost(actor))), root: kept(store.root, hasLost) }
+  return {
+    version: store.version,
+    seen: new Map([...store.seen].filter(([actor]) => !hasLost(actor))),
+    root: kept(store.root, upgrades[0])
+  }
 }
 
 function without(isDropped: (actor: string) => boolean, node: DotNode): DotNode {
@@ -113,12 +122,34 @@ function without(isDropped: (actor: string) => boolean, node: DotNode): DotNode 
 }
 
 /** An edit of a map's entry copies its registers, and the copies go too. A value that has replaced an earlier one leaves no gap. */
-function registerWithout(hasLost: (actor: string) => boolean, register: DotNode): DotNode {
+function registerWithout(
+  hasLost: (actor: string) => boolean,
+  register: DotNode,
+  stays: (value: Dotted, rest: readonly Dotted[]) => boolean
+): DotNode {
   const lost = register.values.filter(([actor]) => hasLost(actor))
   const isCopy = ([actor, , timeMs, json]: Dotted): boolean =>
     originOf(actor) !== undefined && lost.some(value => value[2] === timeMs && value[3] === json)
   const rest = register.values.filter(value => !lost.includes(value) && !isCopy(value))
-  return rest.length === 0 && lost.some(([, , timeMs]) => timeMs > 1) ? register : leafOf(...rest)
+  const mustStay = (value: Dotted): boolean => (rest.length === 0 ? value[2] > 1 : stays(value, rest))
+  const staying = lost.filter(mustStay)
+  return rest.length === 0 && staying.length > 0 ? register : leafOf(...rest, ...staying)
+}
+
+/**
+ * An upgrade dates a register one millisecond after the value that it replaces, so the time tells which edit it has converted. Only an
+ * upgrade to the winner's version has the winner's units. Times up to that version are of values that no person wrote.
+ */
+function convertsUnseenEdit(
+  upgrades: readonly Upgrade[],
+  winner: Upgrade | undefined,
+  [actor, , timeMs]: Dotted,
+  rest: readonly Dotted[]
+): boolean {
+  if (winner === undefined || timeMs <= winner.to) return false
+  if (!upgrades.some(({ to, actors }) => to === winner.to && actors.includes(actor))) return false
+  const isConverted = rest.some(([other]) => other === winner.name)
+  return rest.every(([, , otherMs]) => otherMs < (isConverted ? timeMs : timeMs - 1))
 }
 
 /**

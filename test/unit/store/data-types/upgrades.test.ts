@@ -158,3 +158,35 @@ test('two upgrades that rename elements and keys lose none that only one of them
   for (const siblings of [siblingsOf(...upgrades), siblingsOf(merged), siblingsOf(merged, ...upgrades)])
     expect(shown(next, siblings)).toEqual({ tags: ['a', 'b', 'c'], stock: { a: 5, b: 1, c: 1 } })
 })
+
+test('an edit that only a losing upgrade has converted in place is kept, in whichever order the copies meet', () => {
+  const of = record({ note: text(), price: number(), name: text() })
+  const old = dataTypeFormat({ of })
+  const convert = (item: { note: string; price: number; name: string }) => ({ ...item, price: item.price * 100, name: item.name.trim() })
+  const next = dataTypeFormat({ of, version: 2, upgrade: convert })
+  const last = dataTypeFormat({ of, version: 3, upgrade: (item, version) => (version < 2 ? convert(item) : item) })
+  const world = new World(prng(1))
+  const common = world.open('old').put(old, [], { note: '', price: 5, name: 'tea' })
+  const edits = [{ price: 7, name: ' milk ' }, { note: 'later' }].map(edit =>
+    world.open('old').update(old, siblingsOf(common), item => ({ ...item, ...edit }))
+  )
+  const [loser, winner] = edits.map(bytes => world.open('new').update(next, siblingsOf(bytes), item => item))
+  const merged = next.merge(siblingsOf(loser, winner))
+  const expected = { note: 'later', price: 700, name: 'milk' }
+  for (const siblings of [siblingsOf(loser, winner), siblingsOf(merged), siblingsOf(merged, winner, common)])
+    expect(shown(next, siblings)).toEqual(expected)
+  expect(shown(next, siblingsOf(merged, ...edits)).price).toBe(700)
+  const upgradedAgain = world.open('newer').update(last, siblingsOf(merged), item => item)
+  expect(shown(last, siblingsOf(upgradedAgain, loser, winner))).toEqual(expected)
+})
+
+test('a losing upgrade does not convert a field that the winner saw and left alone', () => {
+  const of = record({ unit: text(), weight: number() })
+  const old = dataTypeFormat({ of })
+  const next = dataTypeFormat({ of, version: 2, upgrade: item => (item.unit === 'kg' ? { unit: 'g', weight: item.weight * 1000 } : item) })
+  const world = new World(prng(1))
+  const wrong = world.open('old').put(old, [], { unit: 'kg', weight: 500 })
+  const corrected = world.open('old').update(old, siblingsOf(wrong), item => ({ ...item, unit: 'g' }))
+  const upgrades = [wrong, corrected].map(bytes => world.open('new').update(next, siblingsOf(bytes), item => item))
+  expect(shown(next, siblingsOf(...upgrades))).toEqual({ unit: 'g', weight: 500 })
+})
