@@ -16,8 +16,8 @@ export const misconductReportsMax = 64
 /** Latest writes whose coordinator is remembered, as evidence against one that uses a dot twice. */
 export const claimsMax = 256
 /**
- * Bytes of all values of a key that a put may leave; at the bound the put is refused with `ERR_TOO_MANY_SIBLINGS`. Repair and handoff are
- * not refused by it.
+ * Bytes of all values of a key that a put may leave; at the bound the put is refused with `ERR_TOO_MANY_SIBLINGS`. It has the same
+ * exceptions as `siblingsMax`.
  */
 export const recordBytesMax: number = 8 * 1024 * 1024
 /**

@@ -6,7 +6,7 @@ export const keyBytesMax = 1024
 export const valueBytesMax: number = 1024 * 1024
 /**
  * Most siblings that a put may leave; at the bound the put is refused with `ERR_TOO_MANY_SIBLINGS`. Repair and handoff are not refused by
- * it.
+ * it, and neither are offline writes: all those of a member, and one of each client.
  */
 export const siblingsMax = 64
 /**

@@ -185,13 +185,16 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     const seen = value === undefined ? withTombstones(write.seen, record) : write.seen
     const delta = deltaOf(record, seen, { dot, request, wallTime, clusterMs, value, ...expiring(write.expiresAtMs) })
     const merged = mergeRecords(record, delta)
-    // A member's write that was accepted offline has as much room as the copies that it hands off.
-    const wasAccepted = write.madeAtMs > 0 && this.parts.gate.isMember(from)
-    if (!wasAccepted && crowded(merged, record)) return 'too-many-siblings'
+    if (crowded(merged, record) && !this.#mayCrowd(from, write, merged)) return 'too-many-siblings'
     const limit = this.#limitOf({ peer: from, as: 'own' }, write.key, row, merged, listener)
     if (limit !== undefined) return limit
     this.#noteSuperseded(write.key, record, merged)
     return storing({ epoch: mint.epoch, minted: mint.minted, record: merged }, dot, delta, wallTime, listener)
+  }
+
+  /** A write that its device accepted offline is not refused like a put. A member's has as much room as the copies that it hands off. */
+  #mayCrowd(from: PeerId, { key, request, madeAtMs }: PutCall, merged: StoredRecord): boolean {
+    return madeAtMs > 0 && (this.parts.gate.isMember(from) || this.parts.reserves.takeExcess(from, key, request, merged))
   }
 
   #ownId(random: ReplicaId): ReplicaId {

@@ -4,9 +4,12 @@
  * The last part of each limit is a reserve for new writes. A peer may use as much of it as is still free, so one alone gets half. Handoff
  * gets none of it, because honest peers hand on a flood too. What is refused stays with its sender.
  */
-import type { PeerId } from '../../core/identifiers.ts'
-import { heldSiblingsMax, reservedShare, reserveUsersMax } from '../../core/limits.ts'
+import { toMapKey } from '../../core/bytes.ts'
+import type { PeerId, RequestId } from '../../core/identifiers.ts'
+import { heldSiblingsMax, readBytesMax, reservedShare, reserveUsersMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
+import type { StoredRecord } from '../../core/versions/record.ts'
+import { valueBytes } from '../../core/versions/record-size.ts'
 import { Machine } from '../machine/io.ts'
 import type { Witness } from '../machine/witness.ts'
 
@@ -33,10 +36,25 @@ export class Reserves extends Machine<{ readonly self: PeerId; readonly witness:
   siblingsMax: number = heldSiblingsMax
   /** What each peer has taken of each reserve. */
   readonly #taken = new RecentMap<string, number>(reserveUsersMax)
+  /** By client and key, the offline write that was last let past the limits of a put. */
+  readonly #excess = new RecentMap<string, RequestId>(reserveUsersMax)
 
   /** True for so many siblings that a copy may have refused further ones, which a reader would then miss. */
   mayHaveRefused(siblings: number): boolean {
     return siblings > this.siblingsMax / 2
+  }
+
+  /**
+   * True if a client's offline write may leave `record`, although a put may not. Any number of devices may have edited one key while they
+   * were apart. But a client can call every put an offline write, so each has one such sibling, and a read must still return them all.
+   */
+  takeExcess(client: PeerId, key: Uint8Array, request: RequestId, record: StoredRecord): boolean {
+    const user = [client, toMapKey(key)].join()
+    const earlier = this.#excess.get(user)
+    if (earlier !== request && record.siblings.some(sibling => sibling.request === earlier)) return false
+    if (this.mayHaveRefused(record.siblings.length) || valueBytes(record) > readBytesMax) return false
+    this.#excess.set(user, request)
+    return true
   }
 
   /** True if there is room, which then counts as taken. */

@@ -163,6 +163,13 @@ test('a client cannot hand off more siblings than a put may leave', async () => 
   expect(cluster.copy(ada, 'k')?.siblings).toHaveLength(siblingsMax)
 })
 
+test('a client that calls all its puts offline writes gets one sibling more than a put may leave', async () => {
+  const cluster = await guardedCluster(1)
+  const client = await cluster.client(own('k'))
+  for (let index = 0; index < 100; index++) await cluster.raw(client, ada, { ...put('k'), madeAtMs: 1 } as Message)
+  expect(cluster.copy(ada, 'k')?.siblings).toHaveLength(siblingsMax + 1)
+})
+
 test('a grant to write shows no value, and no version of another writer', async () => {
   const cluster = await guardedCluster()
   const client = await cluster.client({ grants: [{ prefix: 'inbox', write: true }] })

@@ -1,11 +1,14 @@
 import { describe, expect, test } from 'vitest'
 import { emptyContext, withDots } from '../../../src/core/versions/causal-context.ts'
 import type { Seen } from '../../../src/core/versions/record.ts'
-import type { Actor } from '../../../src/core/identifiers.ts'
-import { contextActorsMax, counterMax, siblingsMax } from '../../../src/core/limits.ts'
+import type { Actor, PeerId } from '../../../src/core/identifiers.ts'
+import { contextActorsMax, counterMax, siblingsMax, valueBytesMax } from '../../../src/core/limits.ts'
+import { counter } from '../../../src/entry/nodejs.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
+import type { Peer } from '../../../src/store/api/peer.ts'
 import { ada, ben, clusterOf, cyd, dee } from '../../setup/cast.ts'
 import { inTurn } from '../../setup/in-turn.ts'
+import { guardedCluster, own } from './authority.ts'
 
 describe('two peers that wrote the same key while partitioned', () => {
   test('show two siblings after they meet, and one after a merge with the context', async () => {
@@ -126,6 +129,31 @@ describe('siblings that many peers acknowledged while they were cut off from eac
       read = await cluster.get(ada, 'k', { quorum: 3 })
     }
     expect([read.status, merged()]).toEqual(['ok', values])
+  })
+})
+
+describe('offline edits of clients', () => {
+  async function editApart(count: number, edit: (peer: Peer, index: number) => Promise<unknown>) {
+    const cluster = await guardedCluster(2)
+    const [server] = cluster.peers as [PeerId]
+    const clients: PeerId[] = []
+    for (let index = 0; index < count; index++) clients.push(await cluster.client(own([])))
+    for (const client of clients) await cluster.ask(client, async peer => peer.cutNetwork(true))
+    for (const [index, client] of clients.entries()) await cluster.ask(client, peer => edit(peer, index))
+    for (const client of clients) await cluster.ask(client, async peer => peer.cutNetwork(false))
+    await cluster.run(60_000)
+    return { cluster, server }
+  }
+
+  test('all count, also beyond the siblings that a put may leave', async () => {
+    const votes = (peer: Peer) => peer.collection('votes', { of: counter() })
+    const { cluster, server } = await editApart(siblingsMax + 6, peer => votes(peer).put('soup', 1))
+    expect((await cluster.ask(server, peer => votes(peer).get('soup'))).value).toBe(siblingsMax + 6)
+  })
+
+  test('all arrive, also beyond the bytes that a put may leave', async () => {
+    const { cluster, server } = await editApart(10, (peer, index) => peer.put('k', null, new Uint8Array(valueBytesMax).fill(index)))
+    expect((await cluster.ask(server, peer => peer.get('k'))).values).toHaveLength(10)
   })
 })
 
