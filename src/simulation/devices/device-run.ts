@@ -151,10 +151,14 @@ class DeviceRun {
   #noteStored(peer: PeerId, batch: readonly BatchOperation[]): void {
     const { edits, nowMs } = this.#scene
     const isServer = this.#deviceOf(peer) === undefined
-    for (const edit of edits.marked(batch.flatMap(operation => (operation.type === 'put' ? marksIn(operation.value) : [])))) {
-      if (isServer && !edit.holders.has(peer)) edit.holders.set(peer, nowMs)
-      if (peer !== edit.device) continue
-      edit.storedAtMs = Math.min(edit.storedAtMs, nowMs)
+    for (const operation of batch) {
+      const inRow = operation.type === 'put' ? edits.marked(marksIn(operation.value)) : []
+      for (const edit of inRow) {
+        if (isServer && !edit.holders.has(peer)) edit.holders.set(peer, nowMs)
+        if (peer !== edit.device) continue
+        edit.storedAtMs = Math.min(edit.storedAtMs, nowMs)
+        if (edit.holders.size === 0) for (const other of inRow) if (other.device !== peer) edit.mayCarry.add(other)
+      }
     }
   }
 

@@ -21,6 +21,8 @@ export interface Edit extends Place {
   change: Change
   /** The edits in the value that it was made to. For a put or a delete these are the ones on the screen, and there may be more. */
   saw: ReadonlySet<Edit>
+  /** What its write may contain beyond `saw`: what only one of two attempts saw, and what its device merged into it before sending it. */
+  readonly mayCarry: Set<Edit>
   /** Whether it was made to no value, and if so, whether by the second version of the app. */
   begins: 'no' | 'without stock' | 'with stock'
   /** By this time it was settled what the edit is made to. */
@@ -95,6 +97,7 @@ export class Edits {
       calledAtMs: nowMs,
       change: {},
       saw: new Set(),
+      mayCarry: new Set(),
       begins: 'no',
       madeAtMs: Infinity,
       expiresAtMs: Infinity,

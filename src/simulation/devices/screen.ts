@@ -142,7 +142,10 @@ export class Screen {
     const missing = [...shown.keys()].filter(edit => !edits.includes(edit))
     // Concurrent values expire together, so one that arrives late brings an overdue one back.
     const isRevived = (edit: Edit): boolean => isOverdue([edit], scene.nowMs + 1) && !isOverdue(edits, scene.nowMs)
-    const back = newestOf(edits).filter(edit => gone.has(edit) && !isRevived(edit))
+    // An edit that wins over a delete brings all that it contains. One of this device must have begun before the delete was shown.
+    const isCarried = (edit: Edit): boolean =>
+      edits.some(other => other.mayCarry.has(edit) && (other.device !== this.#device || other.calledAtMs <= (gone.get(edit) ?? 0)))
+    const back = newestOf(edits).filter(edit => gone.has(edit) && !isRevived(edit) && !isCarried(edit))
     if (missing.length + back.length > 0) this.#judgeSoon(place, edits, missing, back)
     for (const edit of missing) {
       shown.delete(edit)

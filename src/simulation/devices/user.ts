@@ -95,6 +95,7 @@ export class User {
         const saw = this.#checks.madeTo(this.device, calling, edit, value)
         // Of an edit that was made twice, either version may be the one that counts.
         edit.saw = new Set(isRepeated ? saw.filter(seen => edit.saw.has(seen)) : saw)
+        for (const seen of saw) if (seen !== edit) edit.mayCarry.add(seen)
         edit.madeAtMs = this.#scene.nowMs
         if (value === undefined && !mayCreate) return undefined
         if (value === undefined) edit.begins = hasStock(place.list, calling.version) ? 'with stock' : 'without stock'
