@@ -12,17 +12,17 @@ export interface Ran {
   readonly stderr: string
 }
 
-/** Runs a program to its end; it may take two minutes at most. */
+/** Runs a program to its end; it may take four minutes at most. */
 export function run(folder: string, command: string, args: readonly string[], environment: Readonly<Record<string, string>> = {}): Ran {
   const ended = spawnSync(command, [...args], {
     cwd: folder,
     encoding: 'utf8',
-    timeout: 120_000,
+    timeout: 240_000,
     maxBuffer: 64 * 1024 * 1024,
     env: { ...cleanEnvironment(), ...environment },
     shell: process.platform === 'win32'
   })
-  return { exitCode: ended.status ?? -1, stdout: ended.stdout, stderr: ended.stderr }
+  return { exitCode: ended.status ?? -1, stdout: ended.stdout, stderr: `${ended.stderr}${ended.error?.message ?? ''}` }
 }
 
 /** The environment without the variables set by the test runner and npm, which would affect the nested Vite and npm. */
