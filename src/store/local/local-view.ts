@@ -16,7 +16,7 @@ import { hiding } from './hiding.ts'
 import type { KeptCopies } from './kept-copies.ts'
 import type { Overlay } from './overlay.ts'
 import { isIn, spanOf } from './spans.ts'
-import { StoredView, type RangeParts, type StoredRange } from './stored-view.ts'
+import { hasValue, StoredView, type RangeParts, type StoredRange } from './stored-view.ts'
 
 /** A watch, which holds the confirmed state of its subject in memory. */
 export interface Holder {
@@ -161,6 +161,11 @@ export class LocalView {
     this.#overtake(key)
     for (const holder of this.holdersOf(key)) holder.acknowledged(key, record)
     await this.kept.add(key, record)
+  }
+
+  /** Gives up the kept copy of a delete that the owners have reaped. It stays while it hides a value that the replica here still has. */
+  forgetDelete(key: Uint8Array): void {
+    void this.kept.forgetIf(key, async copy => !hasValue(copy) && !hasValue((await this.stored.replica(key)) ?? emptyRecord))
   }
 
   /** The own writes of a key have changed. */

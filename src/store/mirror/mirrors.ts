@@ -101,7 +101,7 @@ export class Mirrors {
     }
     if (isShared) catchUp()
     const isReady = (): boolean =>
-      !isBehind && !projection.isBusy && (shown !== undefined || (projection.snapshot().isKnown && (!isShared || projection.isFull)))
+      !isBehind && !projection.isBusy && (shown !== undefined || (projection.snapshot().isKnown && !(isShared && projection.isGrowing)))
     try {
       while (!end.isReached) {
         if (isReady() && projection.snapshot() !== shown) {

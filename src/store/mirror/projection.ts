@@ -88,10 +88,10 @@ export class Projection<Row, Fault> implements Reader {
     return projected
   }
 
-  /** True unless it waits for the rest of a larger limit, which the mirror is still loading. */
-  get isFull(): boolean {
+  /** True while the owners have told a shorter range than this one, and the mirror is loading the rest. */
+  get isGrowing(): boolean {
     const { state, items } = this.#parts.mirror
-    return items.names.length >= this.limit || state?.next === undefined || state.from === 'kept'
+    return state?.from === 'owners' && !(state.isWhole && (state.next === undefined || items.names.length >= this.limit))
   }
 
   /** True between two slices of a large change. */
@@ -110,7 +110,8 @@ export class Projection<Row, Fault> implements Reader {
     this.#moveReach()
     const slice = new Slice(clock)
     if (this.#turnTouched(slice) && this.#fill(slice)) {
-      this.#state = mirror.state
+      // A part must not pass for the whole range, or an app would show a wrong total.
+      this.#state = mirror.state && this.isGrowing ? { ...mirror.state, from: 'kept', isWhole: false } : mirror.state
       this.#events.changed()
     } else this.#cancelSlice = clock.schedule(0, () => this.refresh())
   }

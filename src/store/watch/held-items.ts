@@ -161,7 +161,7 @@ export class HeldItems {
     const forgetAtMs = record.siblings.length === 0 ? 0 : item.learnedMs + peer.run.protocol.tombstoneGraceMs
     if (isGone && forgetAtMs <= peer.run.clock.wallMs()) {
       this.drop(name)
-      if (record.siblings.length > 0) peer.view.kept.forget(key)
+      if (record.siblings.length > 0) peer.view.forgetDelete(key)
     } else this.#reviewAt(item, isGone ? forgetAtMs : this.#expiryMs(record, shown))
     if (isSameState(item.shown, shown) && maximalSiblings(item.shown).length === maximalSiblings(shown).length) return
     item.shown = shown

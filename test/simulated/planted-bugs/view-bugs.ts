@@ -150,6 +150,14 @@ export const viewBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'old-delete-uncovers-replica',
+    breaks: 'a deleted item is back when its old delete is forgotten',
+    file: 'store/local/local-view.ts',
+    find: '!hasValue((await this.stored.replica(key)) ?? emptyRecord)',
+    replace: '!hasValue((await this.kept.find(key)) ?? emptyRecord)',
+    foundBy
+  },
+  {
     name: 'dropped-copy-outranks-absence',
     breaks: 'a deleted item is back when the replica gives up its copy',
     file: 'store/local/kept-copies.ts',

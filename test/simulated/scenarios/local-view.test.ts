@@ -279,6 +279,25 @@ describe('a live list', () => {
 })
 
 describe('a window', () => {
+  test('lends its items to a reader of the whole list, but not as the whole list of the owners', async () => {
+    const { cluster, device } = await withNotes(30)
+    await show(cluster, device, { limit: 2 })
+    const { states } = await show(cluster, device)
+    const trusted = states.filter(({ from, isWhole }) => from === 'owners' || isWhole)
+    expect(states[0]?.entries).toHaveLength(2)
+    expect(trusted.map(({ entries, from, isWhole }) => [entries.length, from, isWhole])).toEqual([[30, 'owners', true]])
+  })
+
+  test('does not shorten the first value of a watch of the whole list', async () => {
+    const { cluster, device } = await withNotes(30)
+    await show(cluster, device, { limit: 2 })
+    const first = await cluster.ask(device, async peer => {
+      for await (const { entries, from, isWhole } of peer.collection('notes', { of: text() }).watch())
+        return [entries.length, from, isWhole]
+    })
+    expect(first).toEqual([30, 'owners', true])
+  })
+
   test('loads little more than its limit, and only the rest when it grows', async () => {
     const { cluster, device } = await withNotes(300)
     const whole = await bytesOf(cluster, async () => notesAt(cluster, await addTab(cluster, 0), notes => notes.entries()))
@@ -587,4 +606,24 @@ test('a device that owns a list does not call its own replica current while its 
   cluster.withholds = () => false
   expect(await cluster.runUntil(() => screen.last().from === 'owners' && screen.ids().length === 1)).toBe(true)
   expect(screen.states.slice(since).filter(({ from, entries }) => from === 'owners' && entries.length === 2)).toEqual([])
+})
+
+test('an old delete is not forgotten while the replica here still has its value', async () => {
+  const cluster = await clusterOf(2, { tombstoneGraceMs: 120_000 })
+  const device = await addTab(cluster, 1)
+  await add(cluster, 0, 2)
+  await cluster.run(2000)
+  await cluster.stop(device)
+  cluster.peer(ada).evict(device)
+  await notesAt(cluster, ada, notes => notes.delete(idOf(0)))
+  cluster.withholds = ({ message }, from) => from === device && message.type !== 'fetch' && message.type !== 'ping'
+  cluster.start(device)
+  expect((await notesAt(cluster, device, notes => notes.get(idOf(0)))).value).toBeUndefined()
+  for (const awayMs of [200_000, 0]) {
+    await cluster.stop(device)
+    cluster.partition([device], [ada, ben])
+    await cluster.run(awayMs)
+    cluster.start(device)
+    expect((await show(cluster, device)).ids()).toEqual([idOf(1)])
+  }
 })
