@@ -62,7 +62,6 @@ import { checkJoinList, checkRange, checkRequestOptions, type CheckedRequestOpti
 import { checkRangeWatch } from './input/watch-input.ts'
 import { Mirrors } from './mirror/mirrors.ts'
 import { watchKey, watchRange } from './mirror/raw-watches.ts'
-import { refusedWrites } from './outbox/refused-writes.ts'
 import type { PlannedWrite, UpdateRound } from './requests/update.ts'
 import type { Live } from './runtime/live.ts'
 import { kindOf } from './runtime/text.ts'
@@ -74,7 +73,6 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #mirrors: Mirrors
   readonly #clearings: Clearings
   readonly #collections: Collections
-  #refused: Live<readonly RefusedWrite[]> | undefined
 
   constructor(link: Link) {
     super()
@@ -122,19 +120,22 @@ export class PublicPeer extends EventTarget implements Peer {
 
   put(key: KeyInput, context: ContextInput, value: ValueInput, options?: PutOptions): Promise<PutResult> {
     return rejecting(() => {
-      const bytes = keyBytes(key)
-      const stored = preparing(this.#link, bytes, () => valueBytes(value))
-      const request = this.#writeRequest('put', bytes, options)
-      const seen = contextInput(context)
+      const [bytes, stored, request, seen] = preparing(
+        this.#link,
+        key,
+        () => [keyBytes(key), valueBytes(value), this.#request('put', options), contextInput(context)] as const
+      )
       return this.#clearings.inTurn(bytes, () => this.#link.call('put', request, bytes, seen, stored, request))
     })
   }
 
   delete(key: KeyInput, context: ContextInput, options?: DeleteOptions): Promise<DeleteResult> {
     return rejecting(() => {
-      const bytes = keyBytes(key)
-      const request = this.#writeRequest('delete', bytes, options)
-      const seen = contextInput(context)
+      const [bytes, request, seen] = preparing(
+        this.#link,
+        key,
+        () => [keyBytes(key), this.#request('delete', options), contextInput(context)] as const
+      )
       return this.#clearings.inTurn(bytes, () => this.#link.call('delete', request, bytes, seen, request))
     })
   }
@@ -145,10 +146,12 @@ export class PublicPeer extends EventTarget implements Peer {
 
   update(key: KeyInput, change: UpdateChange, options?: UpdateOptions): Promise<PutResult> {
     return rejecting(() => {
-      const bytes = keyBytes(key)
-      if (typeof change !== 'function')
-        throw new StoreError('ERR_OPTIONS', `update needs a function that makes the new value of the old ones, got ${kindOf(change)}.`)
-      const request = this.#writeRequest('update', bytes, options)
+      const [bytes, request] = preparing(this.#link, key, () => {
+        const checked = keyBytes(key)
+        if (typeof change !== 'function')
+          throw new StoreError('ERR_OPTIONS', `update needs a function that makes the new value of the old ones, got ${kindOf(change)}.`)
+        return [checked, this.#request('update', options)] as const
+      })
       const back = async ({ siblings, plan }: UpdateRound): Promise<PlannedWrite> => {
         const values = siblings.flatMap(({ value }) => (value === undefined ? [] : [value]))
         const value = change(values, siblings)
@@ -204,10 +207,7 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 
   refused(): Live<readonly RefusedWrite[]> {
-    return (this.#refused ??= refusedWrites({
-      follow: back => rejecting(() => this.#link.call('refused', { back })),
-      decide: (id, decision) => rejecting(() => this.#link.call('decideRefused', {}, id, decision))
-    }))
+    return this.#link.refused()
   }
 
   members(): readonly MemberInfo[] {
@@ -326,10 +326,6 @@ export class PublicPeer extends EventTarget implements Peer {
   #request(kind: keyof typeof requestOptions, options: unknown): CheckedRequestOptions {
     this.#link.mustRun()
     return checkRequestOptions(this.#link.options, kind, options)
-  }
-
-  #writeRequest(kind: keyof typeof requestOptions, key: Uint8Array, options: unknown): CheckedRequestOptions {
-    return preparing(this.#link, key, () => this.#request(kind, options))
   }
 }
 

@@ -52,6 +52,10 @@ export class Collections {
     return id => (isEncrypted(codec) ? codec.wrap(format, this.#parts, [list, checkedId(id)]) : format)
   }
 
+  #keyToWrite(list: string, id: string): Key {
+    return this.#parts.editor.preparing([list, id], () => entryKey(list, id))
+  }
+
   #ofDataType<Value>(list: string, given: DataTypeCollectionOptions<Value>): DataTypeCollection<Value> {
     const { editor, clearings } = this.#parts
     const formats = this.#formats(list, given.of, dataTypeFormat(given))
@@ -61,13 +65,14 @@ export class Collections {
       in: group => this.#ofDataType(groupOf(list, group), given),
       clear: options => clearings.clearCollection(list, group => groupOf(list, group), options),
       put: async (id, value, options) => {
-        const copy = editor.preparing(entryKey(list, id), () => jsonCopy(value))
+        const key = this.#keyToWrite(list, id)
+        const copy = editor.preparing(key, () => jsonCopy(value))
         const change = { isPut: true, valueAfter: () => copy }
-        return editor.write(entryKey(list, id), formats(id), change, { ...options, expiresAt: options?.expiresAt ?? Infinity })
+        return editor.write(key, formats(id), change, { ...options, expiresAt: options?.expiresAt ?? Infinity })
       },
       update: this.#updateOf(list, formats),
       delete: async (id, options) => {
-        const [key, format] = [entryKey(list, id), formats(id)]
+        const [key, format] = [this.#keyToWrite(list, id), formats(id)]
         if (!isEncrypted(given.of)) return editor.delete(key, options)
         const staying: Expected['staying'] = shown => (format.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : [])
         return editor.showing(key, { staying }, options, () => this.#deleteOpened(key, format, options))
@@ -83,22 +88,21 @@ export class Collections {
       in: group => this.#ofCodec(groupOf(list, group), given),
       clear: options => clearings.clearCollection(list, group => groupOf(list, group), options),
       put: async (id, context, value, options) => {
-        const bytes = editor.preparing(entryKey(list, id), () =>
-          plain(given.codec).encode(validated(given.schema, value, 'ERR_VALUE_TYPE'))
-        )
-        const [key, { sealed }] = [entryKey(list, id), formats(id)]
+        const [key, { sealed }] = [this.#keyToWrite(list, id), formats(id)]
+        const bytes = editor.preparing(key, () => plain(given.codec).encode(validated(given.schema, value, 'ERR_VALUE_TYPE')))
         const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> =>
           editor.showing(key, { staying: stayingBeside(context), value: stored }, options, () => peer.put(key, context, stored, named))
         if (sealed === undefined) return put(bytes, options)
-        usableContext(context)
+        editor.preparing(key, () => usableContext(context))
         const requestId = (options?.requestId ?? retryIdOf((peer.replicaId + toHex(random.bytes(4))) as RequestId)) as RequestId
         return put(sealedFor(requestId, bytes, sealed), { ...options, requestId })
       },
       update: this.#updateOf(list, formats),
       delete: async (id, context, options) => {
-        const key = entryKey(list, id)
-        const staying = options?.force === true ? () => [] : stayingBeside(usableContext(context))
-        return editor.showing(key, { staying }, options, () => peer.delete(key, usableContext(context), options))
+        const key = this.#keyToWrite(list, id)
+        editor.preparing(key, () => usableContext(context))
+        const staying = options?.force === true ? () => [] : stayingBeside(context)
+        return editor.showing(key, { staying }, options, () => peer.delete(key, context, options))
       }
     }
   }
@@ -125,7 +129,7 @@ export class Collections {
 
   #updateOf<Value>(list: string, formats: Formats<Value>): Collection<Value>['update'] {
     const update = async (id: string, change: Change<Value>, options?: UpdateOptions): Promise<PutResult | undefined> =>
-      this.#update(entryKey(list, id), formats(id), change, options)
+      this.#update(this.#keyToWrite(list, id), formats(id), change, options)
     // It answers `undefined` only if the change does.
     return update as Collection<Value>['update']
   }
@@ -136,8 +140,10 @@ export class Collections {
     change: Change<Value>,
     options: UpdateOptions | undefined
   ): Promise<PutResult | undefined> {
-    if (typeof change !== 'function')
-      throw new StoreError('ERR_OPTIONS', `update needs a function that makes the new value of the old one, got ${kindOf(change)}.`)
+    this.#parts.editor.preparing(key, () => {
+      if (typeof change !== 'function')
+        throw new StoreError('ERR_OPTIONS', `update needs a function that makes the new value of the old one, got ${kindOf(change)}.`)
+    })
     const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
       const { value, error } = format.read(siblings)
       // The write would supersede the sibling that could not be read.

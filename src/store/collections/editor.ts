@@ -74,7 +74,7 @@ export class Editor {
 
   /** Writes the value that `change` makes. */
   async write<Value>(key: Key, format: Format<Value>, change: Change<Value>, options: unknown): Promise<PutResult> {
-    const edit = new Edit(keyBytes(key))
+    const edit = this.#editOf(key)
     const request = this.#request(edit, 'update', options, change.isPut ? 'put' : 'update')
     const name = request.requestId && withoutValue(folded(request.requestId))
     // A put may be made several times: for the screen, as a draft, and for the owners. It is one edit, so it has one writer.
@@ -131,14 +131,14 @@ export class Editor {
     return result
   }
 
-  /** Checks or encodes the value of a write. If that fails, the sync state tells. */
+  /** Checks the input of a write, or encodes its value. If that fails, the sync state tells. */
   preparing<Value>(key: Key, prepare: () => Value): Value {
-    return preparing(this.#link, keyBytes(key), prepare)
+    return preparing(this.#link, key, prepare)
   }
 
   /** Deletes whatever an entry has. One that is fit for an edit is deleted without waiting, or the edits behind it would wait too. */
   async delete(key: Key, options: WriteOptions | undefined): Promise<DeleteResult> {
-    const edit = new Edit(keyBytes(key))
+    const edit = this.#editOf(key)
     const request = this.#request(edit, 'delete', { ...options, force: true })
     const shown = this.#shown(edit, request)
     const isMade = shown !== undefined && hasValue(shown) && this.#isFit(edit, shown)
@@ -149,7 +149,7 @@ export class Editor {
 
   /** Makes a call whose value does not depend on what is stored, and shows what it is expected to leave. */
   async showing<Result>(key: Key, { staying, value }: Expected, options: unknown, call: () => Promise<Result>): Promise<Result> {
-    const edit = new Edit(keyBytes(key))
+    const edit = this.#editOf(key)
     const request = this.#request(edit, value === undefined ? 'delete' : 'put', options)
     const shown = this.#shown(edit, request)
     // The running peer may not know an entry that shows no value. Its delete then fails, so no later edit is made to the result.
@@ -157,6 +157,10 @@ export class Editor {
     if (shown !== undefined)
       edit.leadsTo([...staying(shown.siblings), ...(value === undefined ? [] : [this.#sibling(value, shown.siblings)])], isSure)
     return this.#during(edit, request, call)
+  }
+
+  #editOf(key: Key): Edit {
+    return new Edit(this.preparing(key, () => keyBytes(key)))
   }
 
   /** Shows an edit during its call, but not beyond the expiry that the call names. */

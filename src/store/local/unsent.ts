@@ -14,24 +14,33 @@ import type { Run } from '../engine/run.ts'
  * Whether the copies of the keys in `scope` have reached a server. A key has not while the device holds a hint for each of its
  * durable owners. Hints are on disk, so the answer is also right after a reload.
  */
-export function whereCopiesAre({ ringPeer, options, connectivity }: Run, scope: (name: string) => boolean): SyncState {
+export function whereCopiesAre(run: Run, scope: (name: string) => boolean): SyncState {
+  const { ringPeer, options, connectivity } = run
   if (options.durable) return 'on the server'
-  const servers = ringPeer
-    .rings()
-    .serving.members.map(({ peerId }) => peerId)
-    .filter(peer => ringPeer.isDurable(peer))
   // A peer that has just met the cluster may not have made its hints yet.
-  if (servers.length === 0 || ringPeer.status === 'joining' || holdsUnhinted(ringPeer))
+  if (serversOf(ringPeer).length === 0 || ringPeer.status === 'joining' || holdsUnhinted(ringPeer))
     return peerState(ringPeer, connectivity) === 'isolated' ? 'waiting for the network' : 'saved here'
-  for (const server of servers) {
+  for (const [, state] of hintedCopies(run, scope)) return state
+  return 'on the server'
+}
+
+/** The keys in `scope` for which the device holds a hint for each durable owner, with their states. */
+export function* hintedCopies({ ringPeer, options }: Run, scope: (name: string) => boolean): Generator<readonly [Uint8Array, SyncState]> {
+  for (const server of options.durable ? [] : serversOf(ringPeer)) {
     for (const [name, { key }] of ringPeer.hints.targets.get(server)?.hints ?? []) {
       if (!scope(name)) continue
       const owners = ownersOf(ringPeer, key).filter(owner => ringPeer.isDurable(owner))
       if (owners.every(owner => ringPeer.hints.find(owner, key) !== undefined))
-        return owners.some(owner => ringPeer.isReachable(owner)) ? 'saved here' : 'waiting for the network'
+        yield [key, owners.some(owner => ringPeer.isReachable(owner)) ? 'saved here' : 'waiting for the network']
     }
   }
-  return 'on the server'
+}
+
+function serversOf(ringPeer: RingPeer): readonly PeerId[] {
+  return ringPeer
+    .rings()
+    .serving.members.map(({ peerId }) => peerId)
+    .filter(peer => ringPeer.isDurable(peer))
 }
 
 /** True while a settling device may hold writes from before it met the cluster, which have no hints. */

@@ -5,28 +5,33 @@ import { isStoreError } from '../../core/errors.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
 import { failedKeysMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
-import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
+import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { isRoomKey } from '../../core/room-key.ts'
 import { presencePrefix } from '../../core/room-prefix.ts'
 import type { SyncState } from '../api/sync.ts'
 import type { Run } from '../engine/run.ts'
 import { hasServers, reachableServers } from '../engine/servers.ts'
 import type { CheckedScope } from '../input/call-input.ts'
-import { whereCopiesAre } from '../local/unsent.ts'
+import { hintedCopies, whereCopiesAre } from '../local/unsent.ts'
 import { live, type Live } from '../runtime/live.ts'
 import { pause, untilAborted } from '../runtime/wait.ts'
 import type { Entry, Stage } from './entry.ts'
 import type { Outbox } from './outbox.ts'
+import { scopesOf, scopesOfClear, type SyncNews } from './sync-scopes.ts'
 
 /** How often subscribed states are computed. Too many events bear on them to follow each. */
 const checkEveryMs = 250
 /** A longer list of refused writes is compared only that often too. */
 const promptRefusalsMax = 2000
+/** Finding the states of all scopes takes a walk through the outbox. So the next walk waits this long for each scope that it has found. */
+const pauseMsPerScope = 0.1
 
 /** One key, or all keys that begin with a prefix. Both are given by {@link toMapKey}. */
 interface Scope {
   readonly name: string
   readonly isKey: boolean
+  /** Its name among all scopes (`sync-scopes.ts`). */
+  readonly id: string
 }
 
 /** A peer outlives the loss of its storage, and with it its outbox. */
@@ -39,12 +44,16 @@ export class SyncStates {
   readonly #peer: SyncedPeer
   /** The keys of the calls under way. */
   readonly #saving = new InFlightMap<number, Uint8Array>()
-  /** For each clear under way, what the keys of its lists begin with. */
-  readonly #clears = new Set<readonly string[]>()
+  /** For each clear under way, what the keys of its lists begin with, and the scopes that are saving. */
+  readonly #clears = new Map<readonly string[], readonly string[]>()
   /** The scopes in which a call has failed, and no write has begun since. */
   readonly #failed = new RecentMap<string, true>(failedKeysMax)
   readonly #states = new Map<(state: SyncState) => void, Scope>()
   readonly #listeners = new Set<() => void>()
+  /** The following tabs, and the states that they know. */
+  readonly #followers = new Set<(news: SyncNews) => void>()
+  #told: { readonly rest: SyncState; readonly states: Map<string, SyncState> } = { rest: 'saving', states: new Map() }
+  #nextWalkMs = 0
   /** The Yjs documents whose edits may be in this outbox. Only for their keys must all entries be looked through. */
   readonly #documents = new WeakMap<Outbox, Set<string>>()
   #calls = 0
@@ -56,8 +65,10 @@ export class SyncStates {
     this.#peer = peer
   }
 
-  live({ key, list }: CheckedScope): Live<SyncState> {
-    const scope = { name: toMapKey(key ?? (list === undefined ? new Uint8Array(0) : listPrefix(list))), isKey: key !== undefined }
+  live(asked: CheckedScope): Live<SyncState> {
+    const { key, list } = asked
+    const name = toMapKey(key ?? (list === undefined ? new Uint8Array(0) : listPrefix(list)))
+    const scope = { name, isKey: key !== undefined, id: scopesOf(asked)[0] }
     const { subscribe } = live<SyncState>('saving', (set, signal) => {
       this.#states.set(set, scope)
       signal.addEventListener('abort', () => this.#states.delete(set))
@@ -65,6 +76,15 @@ export class SyncStates {
       this.#schedule()
     })
     return { subscribe, snapshot: () => this.#state(scope) }
+  }
+
+  /** Tells a following tab the states of all scopes, and then each change. Returns a function that unsubscribes. */
+  follow(tell: (news: SyncNews) => void): () => void {
+    this.#tellChanges()
+    this.#followers.add(tell)
+    tell({ rest: this.#told.rest, states: [...this.#told.states] })
+    this.#schedule()
+    return () => void this.#followers.delete(tell)
   }
 
   /** Calls `listener` now, and whenever the outbox has news. Returns a function that unsubscribes. */
@@ -84,7 +104,7 @@ export class SyncStates {
 
   /** All news of one step are told together. */
   readonly news = (): void => {
-    if (this.#hasNews || this.#states.size + this.#listeners.size === 0) return
+    if (this.#hasNews || this.#states.size + this.#listeners.size + this.#followers.size === 0) return
     this.#hasNews = true
     const { run, outbox } = this.#peer
     const isLong = outbox.entries.at.refused.size > promptRefusalsMax && !this.#isStopped
@@ -99,7 +119,8 @@ export class SyncStates {
   began(key: Uint8Array): number {
     if (isRoomKey(key)) return 0
     this.#saving.set(++this.#calls, key)
-    if (this.#failed.size > 0) for (const scope of scopesOf(key)) this.#failed.take(scope)
+    if (this.#failed.size > 0) for (const scope of scopesOf({ key })) this.#failed.take(scope)
+    if (this.#followers.size > 0) this.#tellAtOnce(scopesOf({ key }), 'saving')
     const document = this.#peer.run.options.durable ? undefined : documentOf(key)
     if (document !== undefined) this.#documentsInOutbox().add(toMapKey(document))
     if (this.#states.size === 0) return this.#calls
@@ -111,8 +132,10 @@ export class SyncStates {
   /** A clear of these lists begins, and their writes wait for it. Returns the function that says when it has ended. */
   clearing(lists: readonly Uint8Array[]): () => void {
     const prefixes = lists.map(list => toMapKey(listPrefix(list)))
-    this.#clears.add(prefixes)
-    for (const name of ['', ...prefixes]) this.#failed.take(nameOf({ name, isKey: false }))
+    const scopes = scopesOfClear(lists)
+    this.#clears.set(prefixes, scopes)
+    for (const scope of scopes) this.#failed.take(scope)
+    this.#tellAtOnce(scopes, 'saving')
     this.#check()
     return () => void this.#clears.delete(prefixes)
   }
@@ -122,16 +145,20 @@ export class SyncStates {
   }
 
   /** A call that writes has failed. An error that the application's own function has thrown is its own affair. */
-  failed(key: Uint8Array, error: unknown): void {
-    if (!isStoreError(error) || isRoomKey(key)) return
+  failed(scope: CheckedScope, error: unknown): void {
+    const { key } = scope
+    if (!isStoreError(error) || (key !== undefined && isRoomKey(key))) return
     // A write that its caller has called off has not failed, and neither has one that goes on from the outbox.
     if (error.code === 'ERR_ABORTED' && error.outcome === 'none') return
-    if (error.outcome !== 'none' && this.#peer.outbox.entries.ofKey(key).some(({ stage }) => stage === 'waiting')) return
-    this.noteFailure(key)
+    const entries = key === undefined ? [] : this.#peer.outbox.entries.ofKey(key)
+    if (error.outcome !== 'none' && entries.some(({ stage }) => stage === 'waiting')) return
+    this.noteFailure(scope)
   }
 
-  noteFailure(key: Uint8Array): void {
-    for (const scope of scopesOf(key)) this.#failed.set(scope, true)
+  noteFailure(scope: CheckedScope): void {
+    const scopes = scopesOf(scope)
+    for (const each of scopes) this.#failed.set(each, true)
+    this.#tellAtOnce(scopes, 'refused')
     this.news()
   }
 
@@ -141,7 +168,7 @@ export class SyncStates {
   }
 
   #schedule(): void {
-    if (this.#isStopped || this.#states.size === 0) return
+    if (this.#isStopped || this.#states.size + this.#followers.size === 0) return
     this.#cancel ??= this.#peer.run.clock.schedule(checkEveryMs, () => {
       this.#cancel = undefined
       this.#schedule()
@@ -152,6 +179,42 @@ export class SyncStates {
   #check(): void {
     const saving = this.#savingNames()
     for (const [set, scope] of [...this.#states]) set(this.#state(scope, saving))
+    if (this.#followers.size > 0 && this.#peer.run.clock.monotonicMs() >= this.#nextWalkMs) this.#tellChanges()
+  }
+
+  /** A state that takes back `'on the server'` must reach a tab before the answer to its call does. The next walk corrects the rest. */
+  #tellAtOnce(scopes: readonly string[], state: SyncState): void {
+    if (this.#followers.size === 0) return
+    const { rest, states } = this.#told
+    const changed = scopes.filter(name => states.get(name) !== state && states.get(name) !== 'saving')
+    for (const name of changed) states.set(name, state)
+    if (changed.length > 0) for (const tell of this.#followers) tell({ rest, states: changed.map(name => [name, state]) })
+  }
+
+  #tellChanges(): void {
+    const { run } = this.#peer
+    const before = this.#told
+    const rest = whereCopiesAre(run, () => false)
+    const states = new Map<string, SyncState>()
+    for (const [scopes, state] of this.#reasons(rest)) for (const name of scopes) if (!states.has(name)) states.set(name, state)
+    this.#told = { rest, states }
+    this.#nextWalkMs = run.clock.monotonicMs() + states.size * pauseMsPerScope
+    const changed = [...new Set([...before.states.keys(), ...states.keys()])].filter(name => states.get(name) !== before.states.get(name))
+    if (changed.length === 0 && rest === before.rest) return
+    for (const tell of this.#followers) tell({ rest, states: changed.map(name => [name, states.get(name)]) })
+  }
+
+  /** All that gives scopes another state than `rest`, in the order in which `#state` looks at it. */
+  *#reasons(rest: SyncState): Generator<readonly [scopes: readonly string[], state: SyncState]> {
+    const { run, outbox } = this.#peer
+    const { refused, waiting, held } = outbox.entries.at
+    for (const key of this.#saving.values()) yield [scopesOf({ key }), 'saving']
+    for (const scopes of this.#clears.values()) yield [scopes, 'saving']
+    for (const [scope] of this.#failed.entries()) yield [[scope], 'refused']
+    for (const entry of refused.entries.values()) yield [scopesOf(entry), 'refused']
+    for (const { entries } of [waiting, held]) for (const entry of entries.values()) yield [scopesOf(entry), this.#stateOfUnsent(entry)]
+    if (rest !== 'on the server') return
+    for (const [key, state] of hintedCopies(run, name => !name.startsWith(presencePrefix))) yield [scopesOf({ key }), state]
   }
 
   #savingNames(): readonly string[] {
@@ -161,11 +224,16 @@ export class SyncStates {
   #state(scope: Scope, saving = this.#savingNames()): SyncState {
     const { run } = this.#peer
     const isCleared = (prefix: string): boolean => isIn(scope, prefix) || scope.name.startsWith(prefix)
-    if (saving.some(name => isIn(scope, name)) || [...this.#clears].flat().some(isCleared)) return 'saving'
-    if (this.#failed.get(nameOf(scope)) === true || this.#first(scope, 'refused') !== undefined) return 'refused'
+    if (saving.some(name => isIn(scope, name)) || [...this.#clears.keys()].flat().some(isCleared)) return 'saving'
+    if (this.#failed.get(scope.id) === true || this.#first(scope, 'refused') !== undefined) return 'refused'
     const unsent = this.#first(scope, 'waiting') ?? this.#first(scope, 'held')
     if (unsent === undefined) return whereCopiesAre(run, name => isIn(scope, name) && !name.startsWith(presencePrefix))
-    const isOnItsWay = run.connectivity.isReaching && (!hasServers(run) || reachableServers(run, unsent.key).length > 0)
+    return this.#stateOfUnsent(unsent)
+  }
+
+  #stateOfUnsent({ key }: Entry): SyncState {
+    const { run } = this.#peer
+    const isOnItsWay = run.connectivity.isReaching && (!hasServers(run) || reachableServers(run, key).length > 0)
     return isOnItsWay ? 'saved here' : 'waiting for the network'
   }
 
@@ -189,16 +257,4 @@ export class SyncStates {
 function isIn({ name, isKey }: Scope, key: string): boolean {
   const matches = (each: string | undefined): boolean => (isKey ? each === name : each?.startsWith(name) === true)
   return matches(key) || matches(documentNamed(key))
-}
-
-function nameOf({ name, isKey }: Scope): string {
-  return `${isKey ? '=' : '*'}${name}`
-}
-
-/** The names of all scopes that have this key. */
-function scopesOf(key: Uint8Array): readonly string[] {
-  const prefixes = ['', ...(partsOf(key)?.slice(0, 1) ?? []).map(list => toMapKey(listPrefix(list)))]
-  const own = [nameOf({ name: toMapKey(key), isKey: true }), ...prefixes.map(name => nameOf({ name, isKey: false }))]
-  const document = documentOf(key)
-  return document === undefined ? own : [...own, ...scopesOf(document)]
 }

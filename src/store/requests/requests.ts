@@ -95,7 +95,7 @@ export class Requests {
           : this.#writes.put(key, seen, value, request)
       return writeResult(this.#run, key, seen, await written)
     } catch (error) {
-      this.#sync.failed(key, error)
+      this.#sync.failed({ key }, error)
       throw error
     } finally {
       this.#sync.ended(call)
@@ -149,7 +149,7 @@ export class Requests {
       isAdmitted = true
       return await edit()
     } catch (error) {
-      this.#sync.failed(key, error)
+      this.#sync.failed({ key }, error)
       throw withRetryId(error)
     } finally {
       this.#sync.ended(call)

@@ -1,6 +1,5 @@
 /** Deletes all items of lists. Each delete has the context of its read, so a write that the read did not see stays. */
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { itemKey } from '../../core/ring/two-part-key.ts'
 import type { ClearResult } from '../api/clearing.ts'
 import type { RangeResult } from '../api/requests.ts'
 import { checkRequestOptions, type CheckedRequestOptions } from '../input/options.ts'
@@ -36,7 +35,7 @@ export async function clearLists(peer: Lifecycle, lists: readonly Uint8Array[], 
     }
   } catch (cause) {
     const error = isStoreError(cause) ? stoppedAt(textOf(list), deleted, cause) : cause
-    peer.sync.failed(itemKey(list, new Uint8Array(0)), error)
+    peer.sync.failed({ list }, error)
     throw error
   } finally {
     ended()

@@ -6,13 +6,14 @@ import type { Random } from '../../ports/random.ts'
 import type { MemberInfo } from '../api/members.ts'
 import type { Peer } from '../api/peer.ts'
 import type { PeerStatus } from '../api/status.ts'
-import type { SyncState } from '../api/sync.ts'
+import type { RefusedWrite, SyncState } from '../api/sync.ts'
 import type { PlanParts } from '../cluster/change-plan.ts'
 import { membersOf, metricsOf, plannerOf, ringOf } from '../cluster/status.ts'
 import type { PeerEventEmitter } from '../engine/peer-events.ts'
 import type { Run } from '../engine/run.ts'
 import type { CheckedScope } from '../input/call-input.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
+import { refusedWrites } from '../outbox/refused-writes.ts'
 import type { Live } from '../runtime/live.ts'
 import type { AnswerOf, CallerOf, CallName, InputOf } from './call-table.ts'
 import type { Lifecycle } from './lifecycle.ts'
@@ -34,6 +35,7 @@ export class DirectLink implements Link {
   readonly events: PeerEventEmitter
   readonly #peer: Lifecycle
   readonly #service: Service
+  #refused: Live<readonly RefusedWrite[]> | undefined
 
   constructor(peer: Lifecycle) {
     this.clock = peer.run.clock
@@ -87,6 +89,13 @@ export class DirectLink implements Link {
 
   sync(scope: CheckedScope): Live<SyncState> {
     return this.#peer.sync.live(scope)
+  }
+
+  refused(): Live<readonly RefusedWrite[]> {
+    return (this.#refused ??= refusedWrites({
+      follow: back => this.call('refused', { back }),
+      decide: (id, decision) => this.call('decideRefused', {}, id, decision)
+    }))
   }
 
   stop(): Promise<void> {

@@ -5,7 +5,7 @@ import type { Random } from '../../ports/random.ts'
 import type { MemberInfo } from '../api/members.ts'
 import type { Peer } from '../api/peer.ts'
 import type { PeerStatus } from '../api/status.ts'
-import type { SyncState } from '../api/sync.ts'
+import type { RefusedWrite, SyncState } from '../api/sync.ts'
 import type { PlanParts } from '../cluster/change-plan.ts'
 import type { PeerEventEmitter } from '../engine/peer-events.ts'
 import type { CheckedScope } from '../input/call-input.ts'
@@ -28,6 +28,7 @@ export interface Link {
   /** Makes sure that the events of this name reach `events`. */
   listen(name: string): void
   sync(scope: CheckedScope): Live<SyncState>
+  refused(): Live<readonly RefusedWrite[]>
   stop(): Promise<void>
 
   // These answer at once. In a follower they may be a second old.

@@ -17,6 +17,7 @@ import type { CheckedChanges } from '../input/changes-input.ts'
 import { checkJoin } from '../input/join-input.ts'
 import { sortAddresses, type CheckedRange, type CheckedRequestOptions as Request } from '../input/options.ts'
 import { refusalNews, refusedEntry, unsentWrites, type RefusalNews } from '../outbox/refusals.ts'
+import type { SyncNews } from '../outbox/sync-scopes.ts'
 import type { Patience } from '../requests/edit-basis.ts'
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
 import { untilAborted } from '../runtime/wait.ts'
@@ -89,7 +90,8 @@ export function serviceOf(peer: Lifecycle) {
         return () => peer.run.events.removeEventListener(name, listener)
       }),
     sync: (caller: AskedCaller<SyncState>, scope: CheckedScope) => notifying(caller, peer.sync.live(scope).subscribe),
-    writeFailed: (_caller: Caller, key: Uint8Array) => peer.sync.noteFailure(key),
+    syncNews: (caller: AskedCaller<SyncNews>) => notifying(caller, tell => peer.sync.follow(tell)),
+    writeFailed: (_caller: Caller, scope: CheckedScope) => peer.sync.noteFailure(scope),
     outbox: async (_caller: Caller) => {
       peer.mustRun()
       return unsentWrites(peer.outbox.entries)

@@ -9,8 +9,9 @@ import type { RequestId } from '../../core/identifiers.ts'
 import { joinAddressesMax } from '../../core/limits.ts'
 import { numberedRequest } from '../../core/request-names.ts'
 import type { KeyInfo } from '../api/status.ts'
-import { waitOf } from '../input/call-input.ts'
+import { waitOf, type CheckedScope } from '../input/call-input.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
+import { scopesOf, scopesOfClear } from '../outbox/sync-scopes.ts'
 import { untilAborted } from '../runtime/wait.ts'
 import { callTable, type AnswerOf, type CallerOf, type CallName, type InputOf } from '../service/call-table.ts'
 import type { Link } from '../service/link.ts'
@@ -162,20 +163,45 @@ function writes(tab: Tab): Careful {
   /** The tab makes the id, so that it outlives the leader. */
   const idOf = ({ requestId }: CheckedRequestOptions): RequestId =>
     requestId ?? numberedRequest(tab.mirror.replicaId, (count = (count + 1) >>> 0))
+  const failed = (scope: CheckedScope): void => {
+    const noting = tab.calls.run('writeFailed', [scope])
+    // If the tab stops before a leader has noted the failure, the state stays.
+    tab.unawaited(noting.then(tab.sync.hold('refused', scopesOf(scope))))
+  }
+  /** Lets the sync state tell of a write that no leader may have got. */
+  const counted = async <Result>(scope: CheckedScope, writing: Promise<Result>, scopes?: readonly string[]): Promise<Result> => {
+    const release = tab.direct === undefined ? tab.sync.hold('saving', scopes ?? scopesOf(scope)) : undefined
+    try {
+      return await writing
+    } catch (error) {
+      if (isStoreError(error) && ['ERR_OVERLOADED', 'ERR_NO_TAB', 'ERR_CLOSED'].includes(error.code)) failed(scope)
+      throw error
+    } finally {
+      release?.()
+    }
+  }
   return {
     put: (_, key, context, value, request) => {
       const requestId = idOf(request)
-      return tab.calls.run('put', [key, context, value, { ...sent(request), requestId }], {
+      const writing = tab.calls.run('put', [key, context, value, { ...sent(request), requestId }], {
         ...waitOf(request),
         bytes: value.length,
         requestId: () => requestId
       })
+      return counted({ key }, writing)
     },
     delete: (_, key, context, request) => {
       const requestId = idOf(request)
-      return tab.calls.run('delete', [key, context, { ...sent(request), requestId }], { ...waitOf(request), requestId: () => requestId })
+      const options = { ...waitOf(request), requestId: () => requestId }
+      return counted({ key }, tab.calls.run('delete', [key, context, { ...sent(request), requestId }], options))
     },
-    update: ({ back }, key, patience, request) => updates.carry(back, key, patience, request, sent(request))
+    update: ({ back }, key, patience, request) => counted({ key }, updates.carry(back, key, patience, request, sent(request))),
+    clear: (_, lists, request) => {
+      // A clear is a write, so it must not be repeated hours later. It has no request id of its own.
+      const clearing = tab.calls.run('clear', [lists, sent(request)], { ...waitOf(request), requestId: () => '' })
+      return counted({ list: lists[0] as Uint8Array }, clearing, scopesOfClear(lists))
+    },
+    writeFailed: (_, scope) => failed(scope)
   }
 }
 
@@ -189,10 +215,6 @@ function others(tab: Tab): Careful {
       tab.direct.call('join', caller, addresses)
       remember()
     },
-    // A clear is a write, so it must not be repeated hours later. It has no request id of its own.
-    clear: (_, lists, request) => tab.calls.run('clear', [lists, sent(request)], { ...waitOf(request), requestId: () => '' }),
-    // Each leader begins with all refused writes.
-    refused: ({ back, signal }) => tab.calls.run('refused', [], { signal, attempt: () => back }),
     leave: async ({ signal }) => {
       await tab.calls.run('leave', [], { signal })
       await tab.stop()

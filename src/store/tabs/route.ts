@@ -13,6 +13,7 @@ export interface Mirror {
   readonly status: PeerStatus
   readonly members: readonly MemberInfo[]
   readonly metrics: Readonly<Record<string, number>>
+  /** The state of the whole peer. It stands for every scope only until a leader has told their states (`followed-sync.ts`). */
   readonly sync: SyncState
   readonly hasRefused: boolean
   readonly clockLeadMs: number

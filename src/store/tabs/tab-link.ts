@@ -7,11 +7,12 @@ import type { PeerEvents } from '../api/events.ts'
 import type { MemberInfo } from '../api/members.ts'
 import type { Peer } from '../api/peer.ts'
 import type { PeerStatus } from '../api/status.ts'
-import type { SyncState } from '../api/sync.ts'
+import type { RefusedWrite, SyncState } from '../api/sync.ts'
 import type { PlanParts } from '../cluster/change-plan.ts'
 import type { PeerEventEmitter } from '../engine/peer-events.ts'
 import type { CheckedScope } from '../input/call-input.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
+import { scopesOf } from '../outbox/sync-scopes.ts'
 import { live, type Live } from '../runtime/live.ts'
 import type { AnswerOf, CallerOf, CallName, InputOf } from '../service/call-table.ts'
 import type { Link } from '../service/link.ts'
@@ -78,14 +79,22 @@ export class TabLink implements Link {
 
   sync(scope: CheckedScope): Live<SyncState> {
     const tab = this.#tab
-    let told: SyncState | undefined
-    const snapshot = (): SyncState => tab.direct?.sync(scope).snapshot() ?? told ?? tab.mirror.sync
+    const scopes = scopesOf(scope)
+    const snapshot = (): SyncState => tab.direct?.sync(scope).snapshot() ?? tab.sync.state(scopes) ?? tab.mirror.sync
     const { subscribe } = live<SyncState>('saving', (set, signal) => {
-      set(snapshot())
-      signal.addEventListener('abort', () => (told = undefined))
-      tab.unawaited(tab.calls.run('sync', [scope], { signal, attempt: () => async state => set((told = state)) }))
+      const look = (): void => set(snapshot())
+      look()
+      tab.sync.listeners.add(look)
+      signal.addEventListener('abort', () => tab.sync.listeners.delete(look))
+      // This call is for the time in which this tab leads.
+      const tell = async (state: SyncState): Promise<void> => (tab.direct === undefined ? undefined : set(state))
+      tab.unawaited(tab.calls.run('sync', [scope], { signal, attempt: () => tell }))
     })
     return { subscribe, snapshot }
+  }
+
+  refused(): Live<readonly RefusedWrite[]> {
+    return this.#tab.refusedWrites()
   }
 
   stop(): Promise<void> {

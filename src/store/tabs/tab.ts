@@ -5,11 +5,15 @@ import { sha256 } from '../../core/hash.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Random } from '../../ports/random.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
+import type { RefusedWrite } from '../api/sync.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import { PeerEventEmitter } from '../engine/peer-events.ts'
 import type { StoredRows } from '../local/stored-view.ts'
+import { refusedWrites } from '../outbox/refused-writes.ts'
+import type { Live } from '../runtime/live.ts'
 import { EarlyReads, type EarlyParts } from './early-reads.ts'
 import { Election } from './election.ts'
+import { FollowedSync } from './followed-sync.ts'
 import { readLastRun } from './last-run.ts'
 import type { Leader, Term } from './leader.ts'
 import { tickMs, type Route, type Mirror } from './route.ts'
@@ -47,6 +51,7 @@ export interface TabPlatform {
 export class Tab {
   readonly calls = new OpenCalls(() => this.platform.clock.wallMs())
   readonly events = new PeerEventEmitter()
+  readonly sync = new FollowedSync()
   readonly platform: TabPlatform
   readonly options: CheckedPeerOptions
   /** Addresses that this tab wants every leader to join by. */
@@ -60,6 +65,9 @@ export class Tab {
   #early: Promise<EarlyReads | undefined> | undefined
   #loading: Promise<Lead> | undefined
   readonly #isSlow = Promise.withResolvers<boolean>()
+  /** Aborts when the leader that this tab follows is gone. */
+  #following: AbortController | undefined
+  #refusedWrites: Live<readonly RefusedWrite[]> | undefined
   #wasLinked = false
   #lonelyTicks = 0
   #stopping: Promise<void> | undefined
@@ -116,6 +124,14 @@ export class Tab {
   /** True until this tab first reaches the peer. */
   get isEarly(): boolean {
     return !this.#wasLinked && !this.isStopped
+  }
+
+  /** Each leader begins with all refused writes. */
+  refusedWrites(): Live<readonly RefusedWrite[]> {
+    return (this.#refusedWrites ??= refusedWrites({
+      follow: back => this.calls.run('refused', [], { attempt: () => back }),
+      decide: (id, decision) => this.calls.run('decideRefused', [id, decision])
+    }))
   }
 
   /** Reads from the database; `undefined` if the peer has to answer. */
@@ -186,8 +202,11 @@ export class Tab {
     // The mirror of a peer that has resigned would say that it is stopped.
     this.#source = route ?? (before && { mirror: { ...before } })
     if (route !== undefined && before?.status.networkCut === true) this.direct?.call('cutNetwork', {}, true)
+    this.#following?.abort()
     this.calls.linked(route)
     if (route === undefined) return
+    if (this.direct === undefined) this.#follow()
+    else this.sync.forget()
     // Followers fetch the code too, so that a takeover is quick and works offline.
     const { load, clock, persist } = this.platform
     if (!this.#wasLinked && load !== undefined) clock.schedule(tickMs / 2, () => void this.#load(load))
@@ -201,6 +220,13 @@ export class Tab {
     // Events were missed while there was no route.
     const self = route.mirror.members.find(member => member.self)
     if (self !== undefined) this.events.emit('members:changed', self)
+  }
+
+  /** Snapshots must be right from the first on. These calls are answered before the join, for which the start waits. */
+  #follow(): void {
+    this.#following = new AbortController()
+    this.unawaited(this.sync.follow(this.calls, this.#following.signal))
+    this.refusedWrites()
   }
 
   /** The leader may be reopening a storage that was lost. That takes a moment, so it does not fail the start. */
