@@ -14,7 +14,7 @@ import type { DeleteResult, PutResult, SiblingInfo, WriteOptions } from '../api/
 import { keyBytes } from '../input/key-input.ts'
 import { checkRequestOptions, type CheckedRequestOptions, type requestOptions } from '../input/options.ts'
 import { Edit, type Edits, type Shown } from '../mirror/edits.ts'
-import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
+import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
 import { textOf } from '../runtime/text.ts'
 import { within } from '../runtime/wait.ts'
 import { preparing } from '../service/failing-early.ts'
@@ -92,13 +92,16 @@ export class Editor {
     }
     const shown = this.#shown(edit, request)
     let made: Made | undefined
+    let onScreen: Uint8Array | undefined
     if (shown !== undefined && !request.named.includes('r') && this.#isFit(edit, shown)) {
       made = preparing(this.#link, edit.key, () => make(shown.siblings, shown.isKept))
       edit.previous = shown.edit
+      onScreen = made.own.value
     } else if (shown !== undefined && change.isPut) {
       try {
         // The put is shown now. Its bytes will be made again, of the state that the running peer reads.
-        edit.leadsTo([this.#sibling(bytesAfter(shown.siblings), shown.siblings)], false)
+        onScreen = bytesAfter(shown.siblings)
+        edit.leadsTo([this.#sibling(onScreen, shown.siblings)], false)
       } catch {
         // What is shown may be stale. If the fault is real, the second attempt reports it.
       }
@@ -125,7 +128,8 @@ export class Editor {
     }
     // An edit that is made already gains nothing by waiting for a connection, and a reload meanwhile would lose it.
     const patience = made !== undefined ? 'never' : change.isPut ? 'if-known' : 'always'
-    const call = (): Promise<PutResult> => this.#link.call('update', { signal: request.signal, back }, edit.key, patience, request)
+    const asShown = shown && onScreen && shownEdit(onScreen, shown.siblings, request)
+    const call = (): Promise<PutResult> => this.#link.call('update', { signal: request.signal, back }, edit.key, patience, request, asShown)
     const result = await this.#during(edit, request, () => this.#clearings.inTurn(edit.key, call))
     writer?.answered()
     return result
@@ -240,6 +244,10 @@ export class Editor {
       dot: `${replicaId}:0`
     }
   }
+}
+
+function shownEdit(value: Uint8Array, base: Siblings, { expiresAtMs }: CheckedRequestOptions): ShownEdit {
+  return { value, base: base.map(sibling => sibling.value), expiresAtMs: expiresAtMs ?? keptExpiryMs(base) }
 }
 
 function hasValue({ siblings }: Shown): boolean {

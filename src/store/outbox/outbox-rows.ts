@@ -44,6 +44,8 @@ export class OutboxRows {
   readonly #delivered: Lingering
   #waiting: { readonly entry: Entry; readonly resolve: () => void }[] = []
   #flushing: Promise<void> | undefined
+  /** Resolves when the last of the writes that are expected has entered. */
+  #expected: Promise<void> | undefined
 
   constructor(parts: RowParts) {
     this.#parts = parts
@@ -97,6 +99,14 @@ export class OutboxRows {
     return this.#flushing === undefined ? Promise.resolve() : new Promise(resolve => this.#waiting.push({ entry, resolve }))
   }
 
+  /** Holds the next commit back until the returned function is called, or the next task begins. */
+  expect(): () => void {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    void promise.then(this.#parts.clock.schedule(0, resolve))
+    this.#expected = promise
+    return resolve
+  }
+
   /** The row of `earlier` stays until that of `later` is written. */
   replace(earlier: Entry, later: Entry): void {
     const isOnDisk = this.#stored.has(earlier.number) || this.#writing.has(earlier.number)
@@ -121,7 +131,7 @@ export class OutboxRows {
 
   async #flush(): Promise<void> {
     // The changes of one step share a commit.
-    await Promise.resolve()
+    await this.#expected
     while (this.#changed.size + this.#waiting.length > 0) {
       const changes = this.#nextChanges()
       const failure = changes.length === 0 ? undefined : await this.#write(changes)

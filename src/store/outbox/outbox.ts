@@ -202,6 +202,11 @@ export class Outbox implements Overlay, Dispatch {
     return outcome
   }
 
+  /** Another write is about to enter. The next commit waits until the returned function is called, but not beyond this task. */
+  expect(): () => void {
+    return this.#rows.expect()
+  }
+
   /** Owners may know a caller's id, and drop the write as a retry. So one that stands for other writes goes under an id of its own. */
   #renamed(entry: Entry): Entry {
     const { protocol, random } = this.#parts

@@ -114,7 +114,15 @@ export class Requests {
   }
 
   update(key: Uint8Array, change: Change, request: CheckedRequestOptions): Promise<PutResult> {
-    const update = (turn: Turn): Promise<PutResult> => this.#updates.run(key, change, request, turn)
+    // A page may not live to see a second commit. So an edit that a tab has shown shares the commit of the one before it.
+    const entered = change.shown?.requestId !== undefined && this.#turns.isTaken(key) ? this.#outbox.expect() : undefined
+    const update = (turn: Turn): Promise<PutResult> => {
+      const end = (): void => {
+        entered?.()
+        turn.end()
+      }
+      return this.#updates.run(key, change, request, { ...turn, end })
+    }
     // An update that has yet to run is not on the screen, and must not cost the one before it the owners' answer.
     const inTurn = (): Promise<PutResult> =>
       change.patience === 'always' ? this.#turns.run(key, waitOf(request), update) : this.#inTurn(key, request, update)

@@ -4,7 +4,7 @@
  * The caller gets a plan for the write and answers with the whole write. So a tab whose leader went away can give the next one the same
  * write again, and its change counts once.
  */
-import { toMapKey } from '../../core/bytes.ts'
+import { equalBytes, toMapKey } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { withoutValue, type RequestId } from '../../core/identifiers.ts'
 import { RecentMap } from '../../core/recent-map.ts'
@@ -13,11 +13,13 @@ import { storedRequest } from '../../core/stored-request.ts'
 import { indeterminateEditsMax, seenWritesMax } from '../../core/limits.ts'
 import { compareDots } from '../../core/versions/dot.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
-import { maximalSiblings, nothingSeen, type Seen } from '../../core/versions/record.ts'
+import { maximalSiblings, nothingSeen, type Seen, type WholeRecord } from '../../core/versions/record.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { Entry, Write } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
+import { withoutDots } from '../outbox/seen-without.ts'
+import { CallerGone } from '../runtime/caller-gone.ts'
 import type { EditBasis, Patience } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
 import { earlierUpdate } from './retries.ts'
@@ -57,12 +59,23 @@ export interface PlannedWrite extends WritePlan {
   readonly isMergedByReaders?: boolean
 }
 
+/** An edit as its caller's screen has it. It is written as it is if that tab has gone before it could be asked. */
+export interface ShownEdit {
+  readonly value: Uint8Array
+  /** The values that it was made to. */
+  readonly base: readonly (Uint8Array | undefined)[]
+  readonly expiresAtMs: number
+  /** The tab link adds it, so that a tab that comes back can repeat the call as a retry. */
+  readonly requestId?: RequestId
+}
+
 export interface Change {
   /** May answer with the plan of an earlier attempt, to repeat exactly that write. */
   readonly decide: (round: UpdateRound) => Promise<PlannedWrite>
   /** With any but `'always'`, a key that is not known yet counts as absent. */
   readonly patience: Patience
   readonly takesOffer: boolean
+  readonly shown: ShownEdit | undefined
 }
 
 export class Updates {
@@ -107,6 +120,9 @@ export class Updates {
       // The draft may yet count: the next leading tab finds it, and a backup has it. So the write supersedes it, and must contain it.
       const basis = draft === undefined ? reading : { ...reading, record: draft.onTopOf(reading.record) }
       written = await this.#round(key, basis, { ...change, decide }, request, turn, draft)
+    } catch (error) {
+      if (draft !== undefined && error instanceof CallerGone) this.#outbox.enterDraft(draft)
+      throw error
     } finally {
       if (draft !== undefined) await this.#basis.endDraft(draft, request)
     }
@@ -115,7 +131,12 @@ export class Updates {
     for (let round = 2; written.siblings > 1 && round <= updateRoundsMax; round++) {
       this.#run.metrics.count('update.conflict')
       try {
-        const merged = await this.#merge(key, change, { ...request, requestId: undefined, expiresAtMs: undefined }, turn)
+        const merged = await this.#merge(
+          key,
+          { ...change, shown: undefined },
+          { ...request, requestId: undefined, expiresAtMs: undefined },
+          turn
+        )
         if (merged === undefined) return written
         written = merged
       } catch (error) {
@@ -204,12 +225,29 @@ export class Updates {
   ): Promise<PutResult> {
     const isBlind = change.patience !== 'always' && reading.status === 'quorum' && !mustBeMet(request, 'r')
     const { siblings } = isBlind ? resultOf(this.#run, key, reading) : readResult(this.#run, key, reading, request)
-    const plan = this.#plan(reading, siblings, request)
+    const { shown } = change
+    const plan = this.#plan(reading, siblings, shown?.requestId === undefined ? request : { ...request, requestId: shown.requestId })
     const unsent = this.#outbox.entries.ofKey(key).filter(({ stage }) => stage === 'waiting')
-    const write = await change.decide({ siblings, plan, isKept: reading.from !== 'owners' })
+    let write: PlannedWrite
+    try {
+      write = await change.decide({ siblings, plan, isKept: reading.from !== 'owners' })
+    } catch (error) {
+      // A draft stands for the edit already.
+      if (!(error instanceof CallerGone) || shown === undefined || draft !== undefined) throw error
+      write = this.#asShown(shown, reading.record, plan)
+    }
     if (unsent.some(({ stage }) => stage === 'refused')) throw madeToRefused()
     // Another id than the plan's is that of an earlier attempt, which makes this write a retry.
     return this.#write(key, write, request, write.requestId === plan.requestId ? request.requestId : write.requestId, turn, draft)
+  }
+
+  /** Only the calling tab can merge. So the values that it had not seen stay beside the edit, and the readers merge them. */
+  #asShown({ value, base, expiresAtMs }: ShownEdit, record: WholeRecord, { requestId }: WritePlan): PlannedWrite {
+    const isSeen = (other: Uint8Array): boolean => base.some(seen => seen !== undefined && equalBytes(seen, other))
+    const unseen = maximalSiblings(record).filter(sibling => sibling.value !== undefined && !isSeen(sibling.value))
+    const dots = unseen.map(({ dot }) => dot)
+    const siblings = record.siblings.filter(sibling => !unseen.includes(sibling))
+    return { seen: seenIn(this.#run, { context: withoutDots(record.context, dots), siblings }), requestId, value, expiresAtMs }
   }
 
   async #write(

@@ -19,7 +19,7 @@ import { sortAddresses, type CheckedRange, type CheckedRequestOptions as Request
 import { refusalNews, refusedEntry, unsentWrites, type RefusalNews } from '../outbox/refusals.ts'
 import type { SyncNews } from '../outbox/sync-scopes.ts'
 import type { Patience } from '../requests/edit-basis.ts'
-import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
+import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
 import { untilAborted } from '../runtime/wait.ts'
 import type { RangePatch } from '../watch/patches.ts'
 import { Watches } from '../watch/watches.ts'
@@ -60,8 +60,14 @@ export function serviceOf(peer: Lifecycle) {
       peer.requests.put(key, context, value, served(request, caller)),
     delete: (caller: Caller, key: Uint8Array, context: ContextToken, request: Request) =>
       peer.requests.delete(key, context, served(request, caller)),
-    update: (caller: AskedCaller<UpdateRound, PlannedWrite>, key: Uint8Array, patience: Patience, request: Request, takesOffer?: boolean) =>
-      peer.requests.update(key, { decide: caller.back, patience, takesOffer: takesOffer === true }, served(request, caller)),
+    update: (
+      caller: AskedCaller<UpdateRound, PlannedWrite>,
+      key: Uint8Array,
+      patience: Patience,
+      request: Request,
+      shown?: ShownEdit,
+      takesOffer?: boolean
+    ) => peer.requests.update(key, { decide: caller.back, patience, shown, takesOffer: takesOffer === true }, served(request, caller)),
     clear: (caller: Caller, lists: readonly Uint8Array[], request: Request) => clearLists(peer, lists, served(request, caller)),
     hurry: (_caller: Caller, key: Uint8Array, made: PlannedWrite | undefined) => peer.requests.hurry(key, made),
     watch: ({ signal }: Caller, key: Uint8Array, id: string) => {

@@ -4,13 +4,14 @@
  *
  * A function that has not run cannot be stored, and a page that is being left gets no more messages. So while an update waits for the
  * owners, the leader *offers* the kept copy in advance. If the user leaves, the tab makes the update to that, and needs no answer.
+ * An edit that is on the screen needs no offer: its call has it, and the leader writes that if the tab has gone.
  */
 import { toMapKey } from '../../core/bytes.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { waitOf } from '../input/call-input.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
 import type { Patience } from '../requests/edit-basis.ts'
-import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
+import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
 import { textOf } from '../runtime/text.ts'
 import type { Tab } from './tab.ts'
 
@@ -36,7 +37,14 @@ export class CarriedUpdates {
   }
 
   /** `sent` is the request as it crosses to another tab. */
-  async carry(back: Decide, key: Uint8Array, patience: Patience, request: CheckedRequestOptions, sent: typeof request): Promise<PutResult> {
+  async carry(
+    back: Decide,
+    key: Uint8Array,
+    patience: Patience,
+    request: CheckedRequestOptions,
+    sent: typeof request,
+    shown: ShownEdit | undefined
+  ): Promise<PutResult> {
     const { calls, platform } = this.#tab
     let requestId: string | undefined
     let draftId: string | undefined
@@ -48,7 +56,11 @@ export class CarriedUpdates {
     }
     const mayWait = patience === 'always'
     const update: OpenUpdate = { name: toMapKey(key), decide, isPlain: mayWait && request.named.length === 0 }
+    const asked = { ...sent }
+    let attempts = 0
     const attempt = (): Decide => {
+      // An earlier leader may have written the edit without this tab's word.
+      if (attempts++ > 0) asked.requestId ??= shown?.requestId
       let rounds = 0
       return async round => {
         if (round.standIn === undefined) return round.isDraft !== true && rounds++ === 0 ? (update.first ??= decide(round)) : decide(round)
@@ -59,10 +71,10 @@ export class CarriedUpdates {
     const unsubscribe = mayWait ? platform.onLeaving?.(() => this.#leave(key, update)) : undefined
     this.#open.add(update)
     try {
-      return await calls.run('update', [key, patience, sent, mayWait], {
+      return await calls.run('update', [key, patience, asked, shown, mayWait], {
         ...waitOf(request),
         attempt,
-        requestId: () => requestId ?? draftId
+        requestId: isLeft => requestId ?? draftId ?? (isLeft ? shown?.requestId : undefined)
       })
     } finally {
       unsubscribe?.()

@@ -195,7 +195,8 @@ function writes(tab: Tab): Careful {
       const options = { ...waitOf(request), requestId: () => requestId }
       return counted({ key }, tab.calls.run('delete', [key, context, { ...sent(request), requestId }], options))
     },
-    update: ({ back }, key, patience, request) => counted({ key }, updates.carry(back, key, patience, request, sent(request))),
+    update: ({ back }, key, patience, request, shown) =>
+      counted({ key }, updates.carry(back, key, patience, request, sent(request), shown && { ...shown, requestId: idOf(request) })),
     clear: (_, lists, request) => {
       // A clear is a write, so it must not be repeated hours later. It has no request id of its own.
       const clearing = tab.calls.run('clear', [lists, sent(request)], { ...waitOf(request), requestId: () => '' })

@@ -2,7 +2,7 @@
 import { CallerGone } from '../runtime/caller-gone.ts'
 import { Channel, reply, settle, type FollowerMessage, type LeaderMessage } from './channel.ts'
 import type { Route } from './route.ts'
-import { callTable, frequentEvents, type CallName } from '../service/call-table.ts'
+import { callTable, frequentEvents, type CallName, type InputOf } from '../service/call-table.ts'
 
 /** Ticks of silence that end a session. Fewer while an update waits for the follower, because other updates of that key wait too. */
 const silentTicksMax = { idle: 10, updating: 2 } as const
@@ -11,11 +11,12 @@ export class LeaderSession {
   readonly #channel: Channel<LeaderMessage, FollowerMessage>
   readonly #route: Route
   readonly #closed: () => void
-  readonly #calls = new Map<number, AbortController>()
+  readonly #calls = new Map<number, { readonly controller: AbortController; readonly settledKey: Uint8Array | undefined }>()
   readonly #questions = new Map<number, PromiseWithResolvers<unknown> & { readonly name: string }>()
   #mirroring: Promise<void> | undefined
   #lastId = 0
   #silentTicks = 0
+  #isClosed = false
 
   constructor(name: string, route: Route, closed: () => void) {
     this.#route = route
@@ -32,7 +33,13 @@ export class LeaderSession {
   close(): void {
     this.#channel.post({ type: 'close' })
     this.#channel.close()
-    for (const call of this.#calls.values()) call.abort(new CallerGone())
+    this.#isClosed = true
+    for (const { controller, settledKey } of this.#calls.values()) {
+      const abort = (): void => controller.abort(new CallerGone())
+      // The tab may have shown such a write. So it gets its turn, and is in the outbox before its call ends.
+      if (settledKey === undefined) abort()
+      else this.#route.call('hurry', [settledKey], { back: async () => undefined }).then(abort, abort)
+    }
     for (const question of this.#questions.values()) question.reject(new CallerGone())
     this.#closed()
   }
@@ -43,7 +50,7 @@ export class LeaderSession {
       case 'call':
         return void reply(this.#channel, message.id, () => this.#serve(message.id, message.name, message.input))
       case 'abort':
-        return this.#calls.get(message.id)?.abort()
+        return this.#calls.get(message.id)?.controller.abort()
       case 'ping':
         return void this.#sendMirror()
       case 'close':
@@ -61,13 +68,13 @@ export class LeaderSession {
     const back = async (question: unknown): Promise<unknown> => {
       // A listener may call `members()`, and must see what the event announced.
       if (!isFrequent) await this.#sendMirror()
-      if (signal.aborted) throw new CallerGone()
+      if (signal.aborted || this.#isClosed) throw new CallerGone()
       const answer = { ...Promise.withResolvers(), name }
       this.#channel.post({ type: 'back', id: ++this.#lastId, call, question })
       this.#questions.set(this.#lastId, answer)
       return answer.promise
     }
-    this.#calls.set(call, controller)
+    this.#calls.set(call, { controller, settledKey: settledKeyOf(name, input) })
     try {
       return await this.#route.call(name, input, { signal, back })
     } finally {
@@ -84,4 +91,10 @@ export class LeaderSession {
     })
     return this.#mirroring
   }
+}
+
+/** The key of a write that can be made without its caller. */
+function settledKeyOf(name: CallName, input: readonly unknown[]): Uint8Array | undefined {
+  const [key, , , shown] = input as InputOf<'update'>
+  return name === 'put' || name === 'delete' || (name === 'update' && shown !== undefined) ? key : undefined
 }

@@ -25,8 +25,8 @@ interface CallOptions<Back> {
   readonly bytes?: number
   /** Makes the caller's function for one attempt. */
   readonly attempt?: () => Back
-  /** The write that an attempt may have made; empty if it may have made many. */
-  readonly requestId?: () => string | undefined
+  /** The write that an attempt may have made; empty if it may have made many. `isLeft` is true if a leader was left alone with the call. */
+  readonly requestId?: (isLeft: boolean) => string | undefined
 }
 
 interface OpenCall extends PromiseWithResolvers<unknown> {
@@ -34,6 +34,7 @@ interface OpenCall extends PromiseWithResolvers<unknown> {
   readonly input: readonly unknown[]
   readonly options: CallOptions<AskedCaller['back']>
   attempts: number
+  isLeft?: boolean
   /** Wall time of the first attempt. */
   sentMs?: number
   waitedMs: number
@@ -81,6 +82,7 @@ export class OpenCalls {
 
   linked(route: Route | undefined): void {
     this.#route = route
+    for (const call of this.#calls) call.isLeft = call.attempts > 0
     for (const call of [...this.#calls]) this.#send(call)
   }
 
@@ -100,6 +102,7 @@ export class OpenCalls {
   }
 
   close(reason: StoreError): void {
+    this.linked(undefined)
     for (const call of this.#calls) this.#fail(call, reason, call.attempts)
   }
 
@@ -109,7 +112,7 @@ export class OpenCalls {
     const earlier = call.attempts++
     call.sentMs ??= this.#wallMs()
     // A frozen tab may wake after hours. By then its request id may be forgotten, and a repeated write would undo later ones.
-    if (this.#wallMs() - call.sentMs > tombstoneGraceMsMin && call.options.requestId?.() !== undefined)
+    if (this.#wallMs() - call.sentMs > tombstoneGraceMsMin && call.options.requestId?.(true) !== undefined)
       return this.#fail(call, aborted(undefined), earlier)
     const isCurrent = (): boolean => this.#route === route && this.#calls.has(call)
     const answer = call.options.attempt?.()
@@ -128,7 +131,7 @@ export class OpenCalls {
   /** An attempt that was never answered may have written, whatever a later one says. */
   #fail(call: OpenCall, error: unknown, unanswered: number): void {
     this.#calls.delete(call)
-    const requestId = unanswered > 0 ? call.options.requestId?.() : undefined
+    const requestId = unanswered > 0 ? call.options.requestId?.(call.isLeft === true) : undefined
     if (requestId === undefined || !isStoreError(error) || error.outcome !== 'none') return call.reject(error)
     const message = `${error.message} An unanswered attempt may still become visible${requestId && '; a retry with details.requestId cannot count twice'}.`
     call.reject(
