@@ -182,8 +182,9 @@ export class Screen {
     const isShaky = (other: Edit): boolean => this.#isShaky(other)
     // A value that was shown only because a later edit contained it goes with that edit.
     const carriers = edits.at(edit).filter(other => other.saw.has(edit))
-    // A full disk drops the kept copies. All that the device then has of the value may be an own edit, which may yet be refused.
-    const isLastCopy = (own: Edit): boolean => own.device === this.#device && own.wasWithdrawn && this.#scene.hadFailingDisk(this.#device)
+    // A failing disk keeps no copies. All that the device then has of the value may be an own edit, which may yet fail or be refused.
+    const isLastCopy = (own: Edit): boolean =>
+      own.device === this.#device && (own.wasWithdrawn || own.fate === 'in doubt') && this.#scene.hadFailingDisk(this.#device)
     return (
       this.#checks.mayBeGone(edit) ||
       isShaky(edit) ||
