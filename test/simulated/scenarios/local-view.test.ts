@@ -292,10 +292,10 @@ describe('a window', () => {
     const { cluster, device } = await withNotes(30)
     await show(cluster, device, { limit: 2 })
     const first = await cluster.ask(device, async peer => {
-      const changes = peer.collection('notes', { of: text() }).watch()
-      return (await changes.next()).value
+      for await (const change of peer.collection('notes', { of: text() }).watch()) return change
+      return undefined
     })
-    expect([first.entries.length, first.from, first.isWhole]).toEqual([30, 'owners', true])
+    expect([first?.entries.length, first?.from, first?.isWhole]).toEqual([30, 'owners', true])
   })
 
   test('loads little more than its limit, and only the rest when it grows', async () => {
