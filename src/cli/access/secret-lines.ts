@@ -1,7 +1,8 @@
 /** The secrets in the text of a file or a variable: one a line, between comments. An error names the line, and never quotes it. */
 import { StoreError } from '../../core/errors.ts'
 import { exactMark, isCommentLine, trimmedLines } from '../../core/pasted-text.ts'
-import { isCreatedSecret, secretDoubt, secretProblem, secretRefusal } from '../../store/input/secret.ts'
+import { isCreatedSecret, secretDoubt } from '../../store/input/doubts.ts'
+import { secretProblem, secretRefusal } from '../../store/input/secret.ts'
 
 /** Tools that print base64 or hexadecimal digits wrap their lines at 60 to 80 characters. */
 const FULL_LINE = /^[\w+/-]{60,80}$/

@@ -5,7 +5,8 @@
 import { parseArgs } from 'node:util'
 import { suggestion } from '../../core/did-you-mean.ts'
 import { StoreError } from '../../core/errors.ts'
-import { nameDoubt, withoutExactMark } from '../../core/pasted-text.ts'
+import { withoutExactMark } from '../../core/pasted-text.ts'
+import { nameDoubt } from '../../core/stray-text.ts'
 import { Invocation, type Command, type Flag, type Flags, type FlagValue } from './command.ts'
 
 const DURATION_UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }

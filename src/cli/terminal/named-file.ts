@@ -5,7 +5,7 @@ import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { concatBytes } from '../../core/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { strayCharacters } from '../../core/pasted-text.ts'
+import { strayCharacters } from '../../core/stray-text.ts'
 import type { Terminal } from './terminal.ts'
 
 /**

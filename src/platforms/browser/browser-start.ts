@@ -26,8 +26,7 @@ export async function startInBrowser(
       'dynamesh needs a secure context for WebRTC, locks and lasting storage: serve this page over https, or from localhost.'
     )
   }
-  // Parsing addresses takes libp2p, so the engine checks those.
-  const checked = checkPeerOptions({ defaults: browserDefaults, isLocal: () => true, checkAddress: () => undefined }, given)
+  const checked = checkPeerOptions({ defaults: browserDefaults }, given)
   const options = { ...given }
   const engine = (): Promise<typeof Engine> => importEngine().catch(notLoaded)
   if (typeof checked.storage !== 'string' || checked.storage === 'memory' || options.tabs === 'each')

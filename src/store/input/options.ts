@@ -1,5 +1,4 @@
 /** The options of a peer and of its requests: read once, checked once, all problems reported together. */
-import { shownAddress } from '../../core/errors.ts'
 import { type RequestId, isKeyId, type PeerId } from '../../core/identifiers.ts'
 import {
   clusterKeysMax,
@@ -17,7 +16,7 @@ import {
   tombstoneGraceMsMin,
   weightMax
 } from '../../core/limits.ts'
-import { bareToken, nameDoubt, withoutExactMark } from '../../core/pasted-text.ts'
+import { bareToken, withoutExactMark } from '../../core/pasted-text.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { Storage } from '../../ports/storage.ts'
 import { iceServersOption, type IceServersOption } from './ice-servers.ts'
@@ -27,7 +26,7 @@ import { OptionReader } from './option-reader.ts'
 import type { Platform } from '../runtime/platform.ts'
 import { partBytes } from './key-input.ts'
 import { pastedAddresses } from './pasted-addresses.ts'
-import { meantSecret, secretDoubt, secretRefusal } from './secret.ts'
+import { meantSecret, secretRefusal } from './secret.ts'
 import { kindOf } from '../runtime/text.ts'
 
 /** {@link PeerOptions} with every default filled in. */
@@ -61,8 +60,8 @@ export interface CheckedPeerOptions {
   readonly settleMs: number
   readonly tombstoneGraceMs: number
   readonly logger: Logger
-  /** Why the secret or the zone seems to have picked up quotes, spaces or a name. */
-  readonly doubts: readonly string[]
+  /** The secrets and the zone as the caller wrote them, for `doubts.ts`. */
+  readonly written: { readonly secrets: readonly string[]; readonly zone: string | undefined }
 }
 
 const PEER_OPTIONS = [
@@ -99,14 +98,17 @@ const PEER_OPTIONS = [
 const silent: Logger = { debug: () => undefined, info: () => undefined, warn: () => undefined }
 
 /**
- * Checks the options of a peer.
+ * Checks the options of a peer. Parsing addresses takes libp2p, so only the engine gives `checkAddresses` (`address-checks.ts`).
  *
  * @throws `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR` (when no `join` address is usable): the code of the
  * first problem, with all problems in message and details
  */
-export function checkPeerOptions(platform: Pick<Platform, 'defaults' | 'isLocal' | 'checkAddress'>, options: unknown): CheckedPeerOptions {
+export function checkPeerOptions(
+  { defaults }: Pick<Platform, 'defaults'>,
+  options: unknown,
+  checkAddresses?: (reader: OptionReader, checked: CheckedPeerOptions) => void
+): CheckedPeerOptions {
   const reader = new OptionReader('createPeer options', options === undefined ? {} : options, PEER_OPTIONS)
-  const { defaults } = platform
   if (reader.get('cluster') === undefined) reader.problem('ERR_OPTIONS', 'cluster is missing: name the cluster')
   const replicas = reader.integer('replicas', 3, 1, replicasMax)
   const secrets = secretsOption(reader)
@@ -141,21 +143,11 @@ export function checkPeerOptions(platform: Pick<Platform, 'defaults' | 'isLocal'
     settleMs: reader.integer('settleMs', defaults.settleMs ?? 0, 0, Number.MAX_SAFE_INTEGER),
     tombstoneGraceMs: reader.integer('tombstoneGraceMs', tombstoneGraceMsDefault, tombstoneGraceMsMin, Number.MAX_SAFE_INTEGER),
     logger: loggerOption(reader),
-    doubts: doubtsOf(reader)
+    written: { secrets: [reader.get('secret') ?? []].flat() as string[], zone: reader.get('zone') as string | undefined }
   }
   if (![undefined, 'shared', 'each'].some(known => known === reader.get('tabs')))
     reader.problem('ERR_OPTIONS', "tabs must be 'shared' or 'each'")
-  if (isLocalOnly) {
-    const outside = [...checked.listen, ...checked.announce, ...checked.join].find(address => !platform.isLocal(address))
-    if (outside !== undefined) reader.problem('ERR_SECRET_REQUIRED', beyond(outside))
-  }
-  const { usable, problems } = sortAddresses(platform, checked.join)
-  if (checked.join.length > 0 && usable.length === 0) reader.problem('ERR_BOOTSTRAP_ADDR', noneUsable(problems))
-  const announced = sortAddresses(platform, checked.announce)
-  if (announced.usable.some(address => /^https?:/i.test(address)))
-    reader.problem('ERR_OPTIONS', 'announce takes multiaddrs like /dns4/edge.example/tcp/443/wss, not URLs')
-  if (announced.problems.length > 0)
-    reader.problem('ERR_OPTIONS', `announce has addresses that nobody can reach: ${announced.problems.join('; ')}`)
+  checkAddresses?.(reader, checked)
   reader.finish()
   return checked
 }
@@ -171,22 +163,10 @@ function addressesIn(reader: OptionReader, name: string, texts: readonly string[
   return addresses.slice(0, joinAddressesMax)
 }
 
-/** A program's options are taken as they are written, because a cluster may run with them. Only files and flags are refused for this. */
-function doubtsOf(reader: OptionReader): readonly string[] {
-  const zone = reader.get('zone')
-  const zoneDoubt = typeof zone === 'string' ? nameDoubt(zone) : undefined
-  const secrets = [reader.get('secret')].flat().filter(secret => typeof secret === 'string')
-  return [...secrets.flatMap(secret => secretDoubt(secret) ?? []), ...(zoneDoubt === undefined ? [] : [`zone ${zoneDoubt}`])]
-}
-
 function zoneOption(reader: OptionReader): string | undefined {
   const given = reader.get('zone')
   if (given === undefined) return undefined
   return reader.text('zone', 'unnamed', nameBytesMax, typeof given === 'string' ? withoutExactMark(given) : given)
-}
-
-export function beyond(address: string): string {
-  return `${JSON.stringify(shownAddress(address))} reaches beyond this machine, and this cluster has no secret: give all its peers the same one (option secret; "npx dynamesh secret" makes one), or say open: true to let in everybody`
 }
 
 /** A wrong authority is not quoted: it may be the key. */
@@ -222,24 +202,6 @@ function secretsOption(reader: OptionReader): readonly string[] {
     .map(meantSecret)
 }
 
-/** Addresses to join by that can be used, and what is wrong with the others. */
-export interface SortedAddresses {
-  readonly usable: readonly string[]
-  readonly problems: readonly string[]
-}
-
-/** Separates usable addresses from bad ones. A bad address is only logged if another is usable. */
-export function sortAddresses(platform: Pick<Platform, 'checkAddress'>, addresses: readonly string[]): SortedAddresses {
-  const usable: string[] = []
-  const problems: string[] = []
-  for (const address of addresses) {
-    const reason = platform.checkAddress(address)
-    if (reason === undefined) usable.push(address)
-    else problems.push(`${JSON.stringify(shownAddress(address))}: ${reason}`)
-  }
-  return { usable, problems }
-}
-
 /**
  * The addresses in the argument of `join`.
  *
@@ -250,10 +212,6 @@ export function checkJoinList(addresses: unknown): readonly string[] {
   const list = joinOption(reader, 'addresses')
   reader.finish()
   return list
-}
-
-export function noneUsable(problems: readonly string[]): string {
-  return `join has no usable address: ${problems.join('; ')}`
 }
 
 /** Options of one request with every default filled in. */

@@ -1,11 +1,11 @@
 /** Generates cluster secrets, and checks the strength of those that users supply. */
-import { eitherMeaning, exactMark, strayParts, withoutExactMark } from '../../core/pasted-text.ts'
+import { withoutExactMark } from '../../core/pasted-text.ts'
 import type { Random } from '../../ports/random.ts'
 
 /** Letters and digits that are hard to confuse; 5 bits each. */
-const LETTERS = '23456789abcdefghijkmnpqrstuvwxyz'
-const groups = 5
-const groupLetters = 5
+export const LETTERS = '23456789abcdefghijkmnpqrstuvwxyz'
+export const groups = 5
+export const groupLetters = 5
 /** Enough entropy to resist brute force, even with cheap guesses. */
 const bitsMin = 90
 /** A word is guessed as a whole, whatever its length. */
@@ -16,10 +16,6 @@ const KEYS =
 const WALKS = `${KEYS} ${KEYS.split('').reverse().join('')}`
 /** Matches {@link newSecret} output and padded base64. Any words in these are coincidence. */
 const MADE = new RegExp(`^([${LETTERS}]{${groupLetters}}(-|$)){${groups}}$|^[\\w+/]+=+$`)
-const GROUP = `[${LETTERS}]{${groupLetters}}`
-const CREATED = new RegExp(`^${GROUP}(-${GROUP}){${groups - 1}}$`)
-/** Output of {@link newSecret} between punctuation or after `name=`, perhaps with the dashes of a word processor. */
-const DECORATED = new RegExp(String.raw`^(\w+=)?[^\p{L}\p{N}]*${GROUP}(\p{Pd}${GROUP}){${groups - 1}}[^\p{L}\p{N}]*$`, 'u')
 /** Longest secret in characters. */
 export const secretLengthMax = 1024
 
@@ -29,20 +25,9 @@ export function newSecret(random: Random): string {
   return Array.from({ length: groups }, (_, group) => letters.slice(group * groupLetters, (group + 1) * groupLetters).join('')).join('-')
 }
 
-/** True for a text of exactly the form that {@link newSecret} gives. */
-export function isCreatedSecret(text: string): boolean {
-  return CREATED.test(text)
-}
-
 /** The secret that a text stands for. Spaces around it have never counted. */
 export function meantSecret(text: string): string {
   return withoutExactMark(text.trim()).trim()
-}
-
-/** Why a secret may not be what its user meant, and how to state either meaning; else `undefined`. The answer does not quote it. */
-export function secretDoubt(given: string): string | undefined {
-  const stray = strayInSecret(given.trim())
-  return stray === undefined ? undefined : `the secret has ${stray}. ${eitherMeaning}`
 }
 
 /** Why what a user gave is not taken as a secret, and what to do; `undefined` when it is taken. The answer does not quote it. */
@@ -52,14 +37,6 @@ export function secretRefusal(given: unknown): string | undefined {
     return 'the secret has more than one line. Leave out lines of comment, and give several secrets as a list'
   const problem = secretProblem(typeof given === 'string' ? meantSecret(given) : given)
   return problem === undefined ? undefined : `the secret ${problem}: "npx dynamesh secret" makes a strong one`
-}
-
-function strayInSecret(text: string): string | undefined {
-  // No cluster runs with a secret that is too long or has several lines, so these have only one meaning.
-  if (text.startsWith(exactMark) || text.length > secretLengthMax || /[\r\n]/.test(text)) return undefined
-  const words = text.split(/\s+/)
-  const isDecorated = !isCreatedSecret(text) && [words.join(''), ...words].some(word => DECORATED.test(word))
-  return strayParts(text) ?? (isDecorated ? 'spaces, punctuation or words added to what "dynamesh secret" makes' : undefined)
 }
 
 /** Why a text cannot protect a cluster, or `undefined` when it may. The answer tells nothing of the text but its length or kind. */

@@ -19,7 +19,9 @@ import { LocalView } from '../local/local-view.ts'
 import { adoptEarlierWrites } from '../outbox/earlier-writes.ts'
 import { Outbox } from '../outbox/outbox.ts'
 import { Lifecycle, type Started } from './lifecycle.ts'
-import { checkPeerOptions, sortAddresses, type CheckedPeerOptions } from '../input/options.ts'
+import { addressCheck, sortAddresses } from '../input/address-checks.ts'
+import { doubtsOf } from '../input/doubts.ts'
+import { checkPeerOptions, type CheckedPeerOptions } from '../input/options.ts'
 import { PeerEventEmitter } from '../engine/peer-events.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import type { Platform } from '../runtime/platform.ts'
@@ -48,8 +50,8 @@ const indexWaitMs = 100
  * `ERR_LISTEN` when an address cannot be listened on; `ERR_NOT_ADMITTED` and related codes when it is new and nobody lets it in
  */
 export async function startPeer(platform: Platform, options: unknown, { waitsForOthers = true } = {}): Promise<DirectLink> {
-  const given = checkPeerOptions(platform, options)
-  for (const doubt of given.doubts) given.logger.warn('an option may not be what was meant', { doubt })
+  const given = checkPeerOptions(platform, options, addressCheck(platform))
+  for (const doubt of doubtsOf(given)) given.logger.warn('an option may not be what was meant', { doubt })
   const checked = { ...given, logger: sparingLogger(given.logger, platform.clock) }
   const storage = typeof checked.storage === 'string' ? platform.storage(checked.storage, checked.storageBytesMax) : checked.storage
   const issuers = Promise.all(checked.secrets.map(secret => platform.clusterKey(secret, checked.cluster)))

@@ -9,6 +9,8 @@ import { authorityOf, createKey, issueTicket } from '../../../src/platforms/node
 import { createSecret } from '../../../src/platforms/secret.ts'
 import { parseTicketText, ticketText } from '../../../src/store/access/ticket-text.ts'
 import { issuesOf } from '../../../src/store/collections/data-types/schema.ts'
+import { addressCheck } from '../../../src/store/input/address-checks.ts'
+import { doubtsOf } from '../../../src/store/input/doubts.ts'
 import { checkPeerOptions, type CheckedPeerOptions } from '../../../src/store/input/options.ts'
 
 const [secret, key] = [createSecret(), createKey()]
@@ -16,8 +18,13 @@ const authority = authorityOf(key)
 const ticket = issueTicket(key, { cluster: 'shop', peerId: authority, role: 'replica' })
 const address = `/ip4/127.0.0.1/tcp/4301/p2p/${authority}`
 
-function checked(options: object): CheckedPeerOptions {
-  return checkPeerOptions({ defaults: browserDefaults, isLocal, checkAddress }, { cluster: 'shop', storage: 'memory', ...options })
+function checked(options: object): CheckedPeerOptions & { doubts: readonly string[] } {
+  const given = checkPeerOptions(
+    { defaults: browserDefaults },
+    { cluster: 'shop', storage: 'memory', ...options },
+    addressCheck({ isLocal, checkAddress })
+  )
+  return { ...given, doubts: doubtsOf(given) }
 }
 
 const wrapped = (text: string, gap: string): string => text.replace(/.{20}(?=.)/g, `$&${gap}`)
