@@ -3,7 +3,7 @@ import { createElement, StrictMode } from 'react'
 import { flushSync } from 'react-dom'
 import { createRoot } from 'react-dom/client'
 import { expect, onTestFinished, test } from 'vitest'
-import type { Peer } from '../../src/entry/browser-split.ts'
+import { createPeer, type Peer } from '../../src/entry/browser-split.ts'
 import { usePeer } from '../../src/entry/react.ts'
 import { authorityOf, createKey, issueTicket } from '../../src/platforms/nodejs/authority.ts'
 
@@ -84,4 +84,49 @@ test('a peer in memory keeps its unsent writes while no component uses it', asyn
   void render(undefined)
   await expect.poll(() => later.status().state).toBe('stopped')
   expect((await (await render(options)).get('note')).texts).toEqual(['only here'])
+})
+
+test('a peer in memory stops when it has nothing to send, although its last write has failed', async () => {
+  const render = mountApp()
+  const peer = await render({ ...cluster, storage: 'memory', ticket: ({ peerId }) => ticketOf('ada', peerId) })
+  await expect(peer.put('ben', null, 'not hers')).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
+  expect(peer.sync().snapshot()).toBe('refused')
+  void render(undefined)
+  await expect.poll(() => peer.status().state).toBe('stopped')
+})
+
+test.each([
+  ['in its outbox', { ...cluster, ticket: ({ peerId }: { peerId: string }) => ticketOf('ada', peerId) }],
+  ['in its replica', { cluster: 'alone' }]
+])('a failed write does not make a peer in memory give up what is %s', async (_where, named) => {
+  const render = mountApp()
+  const peer = await render({ ...named, storage: 'memory', storageBytesMax: 1_000_000 })
+  await peer.put('ada', null, 'only here')
+  await expect(peer.put('ben', null, new Uint8Array(1_000_000))).rejects.toHaveProperty('code')
+  expect(peer.sync().snapshot()).toBe('refused')
+  const later = await render({ cluster: 'other', storage: crypto.randomUUID() })
+  void render(undefined)
+  await expect.poll(() => later.status().state).toBe('stopped')
+  expect(peer.status().state).not.toBe('stopped')
+})
+
+test.each(['before', 'while'])('a leading tab that ceases to use its peer %s another tab renews the ticket hands over', async when => {
+  const render = mountApp()
+  const options = { ...cluster, storage: crypto.randomUUID() }
+  let login = 'ada'
+  let asked = (): void => undefined
+  const ticket = async ({ peerId }: { peerId: string }): Promise<string> => (asked(), ticketOf(login, peerId))
+  const leader = await render({ ...options, ticket })
+  await leader.put('ada', null, 'unsent')
+  await using other = await createPeer({ ...options, ticket: ({ peerId }) => ticketOf('ada', peerId) })
+  await other.renewTicket()
+  const signOut = (): void => {
+    void render(undefined)
+    login = 'ben'
+  }
+  if (when === 'before') signOut()
+  else asked = signOut
+  await other.renewTicket()
+  await expect(other.get('ben')).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
+  expect([other.status().tab, (await other.outbox()).length]).toEqual(['leader', 1])
 })

@@ -16,6 +16,9 @@ const lingerMs = 1000
 /** After this time it stops although it has unsent writes. They are on its disk, and are sent when it runs again. */
 const sendingMs = 10_000
 
+/** No call has failed for this key, so its sync state says only whether the peer's replica has been given to a server. */
+const unwrittenKey = Uint8Array.of(0xff, 0xff, 0xff)
+
 const peers = new Map<string, PagePeer>()
 
 export function pagePeer(name: string): PagePeer {
@@ -28,6 +31,7 @@ class PagePeer {
   /** The options of each mounted component. The one that rendered last is at the end. */
   readonly #components = new Map<symbol, NamedPeerOptions>()
   #starting: Promise<Peer> | undefined
+  #started: Peer | undefined
   /** Counts the times that the last component has gone. */
   #releases = 0
   #cancelStop: () => void = () => undefined
@@ -60,31 +64,48 @@ class PagePeer {
     await peer?.stop()
     // Imported here, so that the hooks load no network code on a server.
     const { createPeer } = await import('../../entry/browser-split.ts')
-    return createPeer(typeof options.ticket === 'function' ? { ...options, ticket: request => this.#ticket(request) } : options)
+    const ticket: PeerOptions['ticket'] = request => this.#ticket(request)
+    this.#started = await createPeer(typeof options.ticket === 'function' ? { ...options, ticket } : options)
+    return this.#started
   }
 
   async #ticket(request: Parameters<TicketSource>[0]): Promise<string> {
+    const peer = this.#started
+    // Other tabs get their tickets through the leading one. When it stops, one of them leads, and repeats its calls with its own function.
+    if (this.#components.size === 0 && peer !== undefined && (await hasSuccessor(peer)) && this.#components.size === 0) await peer.stop()
     const releases = this.#releases
     const source = [...this.#components.values()].map(({ ticket }) => ticket).findLast(ticket => typeof ticket === 'function')
-    if (source === undefined) throw unusedError()
+    if (source === undefined || request.signal.aborted) throw new StoreError('ERR_ABORTED', 'no component uses this peer any more')
     const ticket = await source(request)
     // The login may also have changed while the request was under way.
-    if (releases !== this.#releases) throw unusedError()
-    return ticket
+    return releases === this.#releases ? ticket : this.#ticket(request)
   }
 }
 
-function unusedError(): StoreError {
-  return new StoreError('ERR_ABORTED', 'no component uses this peer any more')
+/** True if this tab runs the peer, and another one waits for the lock of its database. */
+async function hasSuccessor(peer: Peer): Promise<boolean> {
+  const { tab, storage } = peer.status()
+  const { pending = [] } = tab === 'leader' ? await navigator.locks.query() : {}
+  return pending.some(({ name }) => name === storage.location)
 }
 
 /** A peer without a disk has the only copy of its unsent and refused writes, so it runs until they are sent or discarded. */
 async function stopWhenSent(peer: Peer, { storage, join }: NamedPeerOptions, signal: AbortSignal): Promise<void> {
-  const sync = peer.sync()
   for (let unusedMs = lingerMs; ; unusedMs += lingerMs) {
     await new Promise(resolve => setTimeout(resolve, lingerMs))
     if (signal.aborted || peer.status().state === 'stopped') return
     const isAlone = join === undefined && peer.members().length <= 1
-    if (sync.snapshot() === 'on the server' || (storage !== 'memory' && (isAlone || unusedMs >= sendingMs))) return peer.stop()
+    const mayStop = (storage !== 'memory' && (isAlone || unusedMs >= sendingMs)) || (await hasSentAll(peer).catch(() => false))
+    if (mayStop && !signal.aborted) return peer.stop()
   }
+}
+
+/** The sync state alone does not tell: a failed call leaves it at `'refused'`, whether or not anything is unsent. */
+async function hasSentAll(peer: Peer): Promise<boolean> {
+  const unsent = await peer.outbox()
+  const state = peer.sync().snapshot()
+  if (state === 'saving' || unsent.length > 0) return false
+  const { keys, hints } = peer.status()
+  if (state === 'on the server' || keys === 0) return true
+  return hints.length === 0 && peer.sync({ key: unwrittenKey }).snapshot() === 'on the server'
 }
