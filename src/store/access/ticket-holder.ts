@@ -4,14 +4,15 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { grantsKey, grantsList, keepsReading, type Right } from '../../core/members/grants.ts'
+import { grantsKey, grantsList, keepsReading, type Grant, type Right } from '../../core/members/grants.ts'
 import { checkTicket, type TicketTerms } from '../../core/members/ticket.ts'
-import type { Storage } from '../../ports/storage.ts'
+import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import type { Platform } from '../runtime/platform.ts'
 import { reasonOf, textOf, utf8 } from '../runtime/text.ts'
 import type { TicketInfo } from '../api/access.ts'
+import { lastRunKey } from '../disk/last-run-key.ts'
 import { parseTicketText, ticketText, type TicketParts } from './ticket-text.ts'
 import { atMost } from '../runtime/wait.ts'
 
@@ -36,6 +37,8 @@ export class TicketHolder {
   held: HeldTicket | undefined
   /** Fixed at the start, because the role decides what a peer owns. A device without a ticket starts as a client. */
   isClient = false
+  /** Counts the new tickets of this run. */
+  changes = 0
   readonly #platform: Platform
   readonly #options: CheckedPeerOptions
   readonly #storage: Storage
@@ -63,6 +66,12 @@ export class TicketHolder {
   get info(): TicketInfo | undefined {
     const terms = this.held?.terms
     return terms && { role: terms.role, expiresAt: terms.expiresMs > 0 ? terms.expiresMs : undefined }
+  }
+
+  /** The grants under which this peer may read. */
+  get readGrants(): readonly Grant[] {
+    const terms = this.held?.terms
+    return terms?.role === 'client' ? terms.grants.filter(({ read }) => read) : [everything]
   }
 
   /** True while the ticket function is being retried. A device works offline meanwhile. */
@@ -166,11 +175,16 @@ export class TicketHolder {
     if (this.#hasStarted && this.isClient !== (held.terms.role === 'client'))
       throw new StoreError('ERR_NOT_ADMITTED', `its new role ${held.terms.role} needs a restart`)
     if (this.#stopped.signal.aborted || (this.held !== undefined && ticketText(held) === ticketText(this.held))) return
-    const readsLess = this.isClient && !keepsReading(this.held?.terms.grants ?? [everything], held.terms.grants)
+    const before = this.readGrants
     this.held = held
+    this.changes += 1
+    const readsLess = !keepsReading(before, this.readGrants)
     this.#listener?.renewed(held.ticket, readsLess)
-    // Without the row, the next start waits for a ticket.
-    await this.#storage.write([{ type: 'put', key: ticketKey, value: utf8(ticketText(held)) }]).catch(() => undefined)
+    const batch: StorageOperation[] = [{ type: 'put', key: ticketKey, value: utf8(ticketText(held)) }]
+    // That row would let the next page show what the earlier ticket could read. The leading tab writes a new one.
+    if (readsLess) batch.push({ type: 'delete', key: lastRunKey })
+    // Without the ticket's row, the next start waits for a ticket.
+    await this.#storage.write(batch).catch(() => undefined)
   }
 
   async #ask(): Promise<unknown> {

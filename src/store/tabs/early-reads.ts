@@ -1,4 +1,5 @@
 /** Reads the local view straight from the database, while no tab runs the peer yet. Results say `from: 'kept'`. Nothing is written. */
+import { grantsKey, grantsList } from '../../core/members/grants.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { sealContext } from '../../core/versions/context-seal.ts'
 import { emptyRecord, seenOf, type WholeRecord } from '../../core/versions/record.ts'
@@ -29,7 +30,7 @@ export interface EarlyParts {
 
 const noWrites: OwnWrites = { onTop: (_key, confirmed) => confirmed, has: () => false, keys: () => [] }
 
-/** Each read gives `undefined` for what this device does not know. That is left to the peer. */
+/** Each read gives `undefined` for what this device does not know, or may not read. That is left to the peer. */
 export class EarlyReads {
   readonly run: LastRun
   readonly #rows: StoredRows
@@ -45,6 +46,7 @@ export class EarlyReads {
   }
 
   async get(key: Uint8Array): Promise<GetResult | undefined> {
+    if (!grantsKey(this.run.grants, 'read', key)) return undefined
     const view = await this.#view(() => undefined)
     const confirmed = await view.confirmed(key)
     const record = view.shown(key, confirmed?.record ?? emptyRecord)
@@ -79,6 +81,7 @@ export class EarlyReads {
   }
 
   async #range(range: CheckedRange): Promise<StoredRange | undefined> {
+    if (!grantsList(this.run.grants, listPrefix(range.list))) return undefined
     const damaged: Uint8Array[] = []
     const view = await this.#view(row => damaged.push(row))
     const marks: Uint8Array[] = []

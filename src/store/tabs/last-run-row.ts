@@ -1,11 +1,12 @@
 /** Makes the row that `last-run.ts` describes and reads. A page does not need this before its engine has loaded. */
-import type { ContextSeal } from '../../core/versions/context-seal.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
+import { lastRunKey } from '../disk/last-run-key.ts'
+import type { Run } from '../engine/run.ts'
 import { utf8 } from '../runtime/text.ts'
-import { lastRunKey, type LastRunRow } from './last-run.ts'
+import type { LastRunRow } from './last-run.ts'
 import type { Mirror } from './route.ts'
 
-export function lastRunRow(runName: string, running: Mirror, seal: ContextSeal): StorageOperation {
+export function lastRunRow(runName: string, running: Mirror, { seal, tickets }: Run): StorageOperation {
   const mirror: Mirror = {
     ...running,
     status: { ...running.status, state: 'isolated', addresses: [], connections: [], links: [], joinFailures: [], networkCut: false },
@@ -13,6 +14,7 @@ export function lastRunRow(runName: string, running: Mirror, seal: ContextSeal):
     metrics: {},
     sync: 'waiting for the network'
   }
-  const row: LastRunRow = { runName, mirror, seal: [seal.tag, [...seal.key]] }
+  const readable = tickets?.readGrants.map(({ prefix }) => [...prefix])
+  const row: LastRunRow = { runName, mirror, seal: [seal.tag, [...seal.key]], ...(readable && { readable }) }
   return { type: 'put', key: lastRunKey, value: utf8(JSON.stringify(row)) }
 }

@@ -100,12 +100,12 @@ export class Leader {
   }
 
   #save(): void {
-    const { seal, storage } = this.link.run
+    const { seal, storage, tickets } = this.link.run
     const { state, replicaId, ringDigest } = this.link.status()
-    const version = `${replicaId} ${ringDigest} ${seal.tag}`
+    const version = `${replicaId} ${ringDigest} ${seal.tag} ${tickets?.changes}`
     if (version === this.#saved || state === 'stopped' || state === 'storage-lost') return
     this.#saved = version
-    storage.write([lastRunRow(this.#term.runName, this.route.mirror, seal)]).catch((error: unknown) => {
+    storage.write([lastRunRow(this.#term.runName, this.route.mirror, this.link.run)]).catch((error: unknown) => {
       // After any other failure, the next page only has to wait for the peer.
       if (isStoreError(error) && error.code === 'ERR_STORE_LOCKED') this.#term.fenced()
     })
