@@ -77,7 +77,10 @@ async function handOver(
     for (peer.mustRun(); !isSo() && clock.monotonicMs() < untilMs; peer.mustRun()) await pause(clock, lookEveryMs)
   }
   const isOnline = (): boolean => connectivity.isOnline && protocol.knowsMembers
-  await until(() => outbox.isDelivered && (isOnline() || (connectivity.isOnItsOwn && unsentKeys(run) === 0)))
+  const isAnswered = outbox.askAfterDelivered()
+  // An acknowledged write counts as safe unless the owners say otherwise. If they are silent, leaving still needs some of the time.
+  const hasAsked = (): boolean => isAnswered() || clock.monotonicMs() >= untilMs - timeoutMs / 2
+  await until(() => outbox.isDelivered && (isOnline() ? hasAsked() : connectivity.isOnItsOwn && unsentKeys(run) === 0))
   // Leaving cannot deliver the outbox, so the peer stays if that will stop the call anyway.
   if (!isOnline() || (!isForced && outbox.entries.undelivered().length > 0)) return false
   let isOver = false

@@ -341,6 +341,12 @@ export class Outbox implements Overlay, Dispatch {
     return this.entries.at.waiting.size + this.entries.at.held.size === 0
   }
 
+  /** Asks the owners after the delivered writes, and sends again what they have lost. Returns a check that all are answered. */
+  askAfterDelivered(): () => boolean {
+    this.#sender.doubtAll()
+    return () => this.#sender.doubts().length === 0
+  }
+
   // Refusals.
 
   /** Sends a refused entry again, with the same bytes and id. Resolves when that is on the disk. */

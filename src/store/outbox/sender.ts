@@ -100,6 +100,17 @@ export class Sender {
     this.#pause(entry.name)
   }
 
+  /** Asks the owners now whether they still have the kept entries. The latest go first, because a rollback loses those. */
+  doubtAll(): void {
+    for (const entry of this.#outbox.entries.at.delivered.entries.values()) if (entry.isKept) this.#doubted.add(entry)
+    this.restart()
+  }
+
+  /** The delivered entries that the owners have yet to be asked about, latest first. */
+  doubts(): readonly Entry[] {
+    return [...this.#outbox.entries.at.delivered.entries.values()].filter(entry => this.#doubted.has(entry)).reverse()
+  }
+
   trust(entry: Entry): void {
     this.#doubted.delete(entry)
   }
@@ -111,7 +122,7 @@ export class Sender {
     this.#urgent.clear()
     this.#backlog.clear()
     this.#bulky.clear()
-    for (const entry of [...waiting.entries.values(), ...held.entries.values()])
+    for (const entry of [...waiting.entries.values(), ...held.entries.values(), ...this.doubts()])
       (this.#outbox.optionsOf(entry) === undefined ? this.#backlog : this.#urgent).push(entry.name)
     this.#pauseMs = pauseMs.first
     this.#resume()
@@ -272,6 +283,11 @@ export class Sender {
     const { key, name, stage } = entry
     const isUnchanged = (): boolean => !this.#isStopped && entry.stage === stage && this.#outbox.entries.contains(entry)
     const mayRead = this.#isGranted('read', entry)
+    if (stage === 'delivered' && !mayRead) {
+      // Only a read could show that the owners have lost it.
+      this.trust(entry)
+      return true
+    }
     if (stage === 'held' && mayRead) {
       const isSafe = !hasServers(this.#parts) || (await serverCopies(this.#parts, key)).some(copy => entry.isIn(copy))
       if (!isUnchanged()) return true

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest'
+import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, ben, clusterOf, cutOff, cyd as tab } from '../../setup/cast.ts'
+import { guardedCluster, own } from './authority.ts'
 
 const rowsLeft = (cluster: Cluster, peer = tab): number => cluster.peer(peer).storage.rows(new Uint8Array(0)).length
 
@@ -60,4 +62,69 @@ test('the only owner does not forget the only copies, and is a member again afte
   await expect(cluster.ask(ben, peer => peer.forget())).rejects.toMatchObject({ code: 'ERR_UNSENT_WRITES' })
   expect(await cluster.settle()).toBe(true)
   expect((await cluster.get(ada, 'cart')).values).toEqual(['milk'])
+})
+
+describe('forget() after a server has lost acknowledged writes', () => {
+  /** The device writes and is closed, and the only server goes back to the time before that. */
+  async function lose(cluster: Cluster, device: PeerId): Promise<void> {
+    const { storage } = cluster.peer(ada)
+    await cluster.ask(ada, peer => peer.put('u:gone', null, 'old'))
+    await cluster.run(5000)
+    const snapshot = storage.snapshot()
+    await cluster.ask(device, peer => Promise.all([peer.put('u:new', null, 'milk'), peer.delete('u:gone', null, { force: true })]))
+    await cluster.run(5000)
+    await cluster.stop(device)
+    cluster.crash(ada)
+    storage.restore(snapshot)
+    await cluster.restart(ada)
+    await cluster.restart(device)
+  }
+
+  const atServer = (cluster: Cluster): Promise<unknown> =>
+    cluster.ask(ada, peer => Promise.all(['u:new', 'u:gone'].map(async key => (await peer.get(key)).texts)))
+
+  test('a client that has read nothing gives them back first', async () => {
+    const cluster = await guardedCluster(1)
+    const client = await cluster.client(own('u'))
+    await lose(cluster, client)
+    expect(await cluster.ask(client, peer => peer.forget())).toEqual({ givenUp: 0 })
+    expect(await atServer(cluster)).toEqual([['milk'], []])
+  })
+
+  test.each([600_000, 0])('so does a member with settleMs %d', async settleMs => {
+    const cluster = await clusterOf(1, { trace: false })
+    const device = cluster.add({ durable: false, settleMs })
+    await cluster.run(5000)
+    await lose(cluster, device)
+    expect(await cluster.ask(device, peer => peer.forget())).toEqual({ givenUp: 0 })
+    expect(await atServer(cluster)).toEqual([['milk'], []])
+  })
+
+  test('those that the server no longer takes are in the way', async () => {
+    const cluster = await guardedCluster(1)
+    let write = true
+    const client = await cluster.client(() => ({ grants: [{ prefix: 'u', read: true, write }] }))
+    await lose(cluster, client)
+    write = false
+    await cluster.ask(client, peer => peer.renewTicket())
+    await expect(cluster.ask(client, peer => peer.forget())).rejects.toMatchObject({ details: { keys: 2, refused: 2 } })
+  })
+})
+
+test('acknowledged writes do not hold up a sign-out on a link that has gone silent', async () => {
+  const cluster = await guardedCluster(1)
+  const client = await cluster.client(own('u'))
+  await cluster.ask(client, peer => peer.put('u:note', null, 'milk'))
+  cluster.withholds = ({ to }) => to === client
+  expect(await cluster.ask(client, peer => peer.forget())).toEqual({ givenUp: 0 })
+})
+
+test('an acknowledged write is not in the way when its grant has gone', async () => {
+  const cluster = await guardedCluster(1)
+  let prefix = 'u'
+  const client = await cluster.client(() => own(prefix))
+  await cluster.ask(client, peer => peer.put('u:note', null, 'milk'))
+  prefix = 'other'
+  await cluster.ask(client, peer => peer.renewTicket())
+  expect(await cluster.ask(client, peer => peer.forget())).toEqual({ givenUp: 0 })
 })
