@@ -8,14 +8,12 @@ import { storagesOfTabs } from '../../adapters/indexeddb/storages-of-tabs.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
 import type { workerClock } from '../../adapters/system/worker-clock.ts'
 import { leasedStorage } from '../../adapters/indexeddb/indexeddb-storage.ts'
-import type { Storage } from '../../ports/storage.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
-import { sendForClosedTabs } from '../../store/tabs/closed-tabs.ts'
 import { PublicPeer } from '../../store/peer.ts'
 import { startPeer } from '../../store/service/start.ts'
 import type { CheckedPeerOptions } from '../../store/input/options.ts'
-import type { Platform } from '../../store/runtime/platform.ts'
+import type { OtherTabs, Platform } from '../../store/runtime/platform.ts'
 import { lead, type Leader, type Term } from '../../store/tabs/leader.ts'
 import { pageParts, type EngineParts, type PageParts } from './page-platform.ts'
 
@@ -50,36 +48,27 @@ export function prepareToLead(
   { secrets, cluster }: CheckedPeerOptions
 ): (term: Term) => Promise<Leader> {
   const keys = new Map(secrets.map(secret => [secret, clusterKey(secret, cluster)]))
-  const platform: Platform = { ...browserPlatform(clock), clusterKey: secret => keys.get(secret) ?? clusterKey(secret, cluster) }
-  return async term => {
-    const leader = await lead({ ...platform, storage: (_name, bytesMax) => leasedStorage(location, bytesMax, term) }, options, term)
+  const platform: Platform = {
+    ...browserPlatform(clock),
+    clusterKey: secret => keys.get(secret) ?? clusterKey(secret, cluster),
     // In the first release each further tab had a database of its own, which may still hold writes. The shared one has the number 1.
-    sendForOtherTabs(leader.link, options, 2)
-    return leader
+    otherTabs: otherTabs(options, 2)
   }
+  return term => lead({ ...platform, storage: (_name, bytesMax) => leasedStorage(location, bytesMax, term) }, options, term)
 }
 
 /** Runs a peer for this tab alone. */
 export async function ownPeer(options: PeerOptions): Promise<Peer> {
-  const peer = new PublicPeer(await startPeer(browserPlatform(), options))
-  sendForOtherTabs(peer, options, 1)
-  return peer
+  return new PublicPeer(await startPeer({ ...browserPlatform(), otherTabs: otherTabs(options, 1) }, options))
 }
 
-/** Hands off, in the background, the writes that wait in the databases of closed tabs, from the tab with the number `first` on. */
-function sendForOtherTabs(peer: Pick<Peer, 'status'>, { storage, storageBytesMax, ...others }: PeerOptions, first: number): void {
-  if (typeof storage !== 'string' || storage === 'memory') return
-  const find = (): Promise<readonly Storage[]> =>
-    storagesOfTabs(storage, storageBytesMax === undefined ? {} : { bytesMax: storageBytesMax }, first)
-  const closedTabs = {
+/** The databases of tabs, from the one with the number `first` on. */
+function otherTabs({ storage, storageBytesMax }: PeerOptions, first: number): OtherTabs | undefined {
+  if (typeof storage !== 'string' || storage === 'memory') return undefined
+  const limits = storageBytesMax === undefined ? {} : { bytesMax: storageBytesMax }
+  return {
     clock: systemClock(),
-    async *storages() {
-      yield* await find()
-    },
-    start: (left: Storage) => startPeer(browserPlatform(), { ...others, storage: left, weight: 0 })
+    storages: lockWaitMs => storagesOfTabs(storage, { ...limits, lockWaitMs }, first),
+    platform: () => browserPlatform()
   }
-  // Where it fails, the next tab tries again.
-  find()
-    .then(found => (found.length > 0 ? sendForClosedTabs(peer, closedTabs) : undefined))
-    .catch(() => undefined)
 }

@@ -63,7 +63,7 @@ export interface DeviceCalls {
   import(backup: BackupSource, options?: ImportOptions): Promise<ImportResult>
   /**
    * For a sign-out: delivers unsent writes, leaves the cluster, stops, and deletes this peer's data and key pair. It ends the peer in all
-   * tabs that share it. With nothing unsent it works offline, too.
+   * tabs that share it, and does the same for the databases of closed tabs. With nothing unsent it works offline, too.
    *
    * @throws StoreError `ERR_UNSENT_WRITES` with `details.keys`, their number, and `details.refused`, the writes among them that the
    * owners have refused: nothing is deleted, and the peer keeps running

@@ -54,11 +54,20 @@ export function mayBeUnsent({ ringPeer, options }: Pick<Run, 'ringPeer' | 'optio
   return ringPeer.hints.holds(key) || !isInCharge(ringPeer, key) || isLoneDevice
 }
 
-/** Keys with writes that no other owner is known to have. In doubt a key counts. Those that are named in `counted` do not. */
-export function unsentKeys({ ringPeer }: Pick<Run, 'ringPeer'>, counted: ReadonlySet<string> = new Set()): number {
+/**
+ * Keys with writes that no other owner is known to have. In doubt a key counts. Those that are named in `counted` do not. The copies of
+ * `doomed` peers are about to be deleted, and make nothing safe.
+ */
+export function unsentKeys(
+  { ringPeer }: Pick<Run, 'ringPeer'>,
+  counted: ReadonlySet<string> = new Set(),
+  doomed: readonly PeerId[] = []
+): number {
   const { index, hints, coordinator } = ringPeer
   const ring = ringPeer.ring()
-  const holders = Array.from({ length: ring.partitions }, (_, partition) => holdersOf(ringPeer, partition))
+  const holders = Array.from({ length: ring.partitions }, (_, partition) =>
+    holdersOf(ringPeer, partition).filter(peer => !doomed.includes(peer))
+  )
   const isOnlyHere = (key: Uint8Array): boolean => {
     const partition = partitionOfKey(ring, key)
     const others = holders[partition] ?? []

@@ -108,7 +108,7 @@ export class Sender {
 
   /** The delivered entries that the owners have yet to be asked about, latest first. */
   doubts(): readonly Entry[] {
-    return [...this.#outbox.entries.at.delivered.entries.values()].filter(entry => this.#doubted.has(entry)).reverse()
+    return [...this.#outbox.entries.at.delivered.entries.values()].filter(entry => this.#isInDoubt(entry)).reverse()
   }
 
   trust(entry: Entry): void {
@@ -168,7 +168,7 @@ export class Sender {
     const mayAsk = ({ key }: Entry): boolean => !hasServers(this.#parts) || reachableServers(this.#parts, key).length > 0
     return (
       entries.find(({ stage }) => stage === 'waiting') ??
-      entries.find(entry => (entry.stage === 'held' ? mayAsk(entry) : entry.stage === 'delivered' && this.#doubted.has(entry)))
+      entries.find(entry => (entry.stage === 'held' ? mayAsk(entry) : entry.stage === 'delivered' && this.#isInDoubt(entry)))
     )
   }
 
@@ -283,11 +283,6 @@ export class Sender {
     const { key, name, stage } = entry
     const isUnchanged = (): boolean => !this.#isStopped && entry.stage === stage && this.#outbox.entries.contains(entry)
     const mayRead = this.#isGranted('read', entry)
-    if (stage === 'delivered' && !mayRead) {
-      // Only a read could show that the owners have lost it.
-      this.trust(entry)
-      return true
-    }
     if (stage === 'held' && mayRead) {
       const isSafe = !hasServers(this.#parts) || (await serverCopies(this.#parts, key)).some(copy => entry.isIn(copy))
       if (!isUnchanged()) return true
@@ -314,6 +309,11 @@ export class Sender {
       protocol.read(call, { key, r, timeoutMs, sloppy: true, known: undefined }, failed)
     )
     return outcome as Promise<GetOutcome>
+  }
+
+  /** Only a read can show that the owners have lost a write, and the grant for that may have gone since the doubt arose. */
+  #isInDoubt(entry: Entry): boolean {
+    return this.#doubted.has(entry) && this.#isGranted('read', entry)
   }
 
   #isGranted(right: 'read' | 'write', { key }: Entry): boolean {

@@ -3,6 +3,7 @@ import type { Storage } from '../../ports/storage.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import type { OwnWrites } from '../local/overlay.ts'
 import { Entries } from './entries.ts'
+import type { RefusalReason } from './entry.ts'
 import { decodeEntry } from './entry-row.ts'
 
 /** Delivered writes are left out. The kept copies have them, and only a running peer can tell their age. */
@@ -15,11 +16,11 @@ export async function storedOverlay(rows: Pick<Storage, 'scan'>): Promise<OwnWri
   return entries
 }
 
-/** True if an entry waits for a server, or with `orGrant` for a ticket that has its grant. */
-export async function hasUnsentEntries(rows: Pick<Storage, 'scan'>, orGrant = false): Promise<boolean> {
+/** True if an entry waits for a server, or was refused for one of these reasons. */
+export async function hasUnsentEntries(rows: Pick<Storage, 'scan'>, refused: readonly RefusalReason[] = []): Promise<boolean> {
   for await (const row of rows.scan({ prefix: prefixes.outbox })) {
     const { stage, reason } = decodeEntry(row) ?? {}
-    if (stage === 'waiting' || stage === 'held' || (orGrant && reason === 'forbidden')) return true
+    if (stage === 'waiting' || stage === 'held' || refused.some(each => each === reason)) return true
   }
   return false
 }

@@ -80,6 +80,16 @@ export interface Inspection extends Pick<RingPeerOptions, 'ringOf' | 'recordOf'>
   threw(error: StoreError): void
 }
 
+/** The storages of the same name that tabs with a peer of their own have, or have left behind. */
+export interface OtherTabs {
+  /** Outlives every peer. */
+  readonly clock: Clock
+  /** One that is still in use after `lockWaitMs` fails to open with `ERR_STORE_LOCKED`. */
+  storages(lockWaitMs: number): Promise<readonly Storage[]>
+  /** The platform for a further peer, on one of those storages. */
+  platform(): Platform
+}
+
 export interface Platform {
   readonly defaults: PlatformDefaults
   readonly clock: Clock
@@ -98,6 +108,8 @@ export interface Platform {
   onGoodbye(goodbye: () => void): () => void
   /** Makes the part that serves operators. A page does without it. */
   readonly inspector?: (ringPeer: RingPeer) => RingPeer['inspector']
+  /** @default none */
+  readonly otherTabs?: OtherTabs | undefined
   /** @default none */
   readonly inspection?: Inspection
 }

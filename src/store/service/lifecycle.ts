@@ -5,7 +5,7 @@ import type { Outbox } from '../outbox/outbox.ts'
 import { SyncStates } from '../outbox/sync-state.ts'
 import { depart, heirsOf, type Departure } from '../cluster/departure.ts'
 import type { ForgetResult } from '../api/device.ts'
-import { forgetDevice, type Forgetting } from '../device/forget.ts'
+import { forgetDevice, type Forgetting, type LeftBehind } from '../device/forget.ts'
 import { Persistence } from '../device/persistence.ts'
 import type { Reads } from '../requests/reads.ts'
 import { Requests } from '../requests/requests.ts'
@@ -47,6 +47,8 @@ export interface Started {
 interface Origin {
   /** Reopens the storage and restarts the peer on it. Uses `remembered` if the storage is empty. */
   restart(remembered: RememberedPeer): Promise<Started>
+  /** Runs peers on the storages of closed tabs while `use` lasts. */
+  withClosedTabs(use: (left: LeftBehind) => Promise<ForgetResult>): Promise<ForgetResult>
   /** The peer was stopped. */
   ended(): void
 }
@@ -166,15 +168,22 @@ export class Lifecycle {
   /** Calls take turns: one that follows a failure tries again, and one that follows a success gets its result. */
   forget(options: CheckedForgetting): Promise<ForgetResult> {
     const forget = async (): Promise<ForgetResult> => {
-      const peer: Forgetting = {
-        mustRun: this.thisRun(),
-        leave: () => (this.#departure ??= depart(this.run)).left(undefined),
-        end: erase => this.#endForGood(erase)
-      }
-      return forgetDevice(this.run, this.outbox, peer, options)
+      const own = this.forgetting()
+      return this.#origin.withClosedTabs(left => forgetDevice(own, left, options))
     }
     this.#forgetting = this.#forgetting?.catch(forget) ?? forget()
     return this.#forgetting
+  }
+
+  /** What `forget` needs of the current run. */
+  forgetting(): Forgetting {
+    return {
+      run: this.run,
+      outbox: this.outbox,
+      mustRun: this.thisRun(),
+      leave: () => (this.#departure ??= depart(this.run)).left(undefined),
+      end: erase => this.#endForGood(erase)
+    }
   }
 
   async #endForGood(erase: () => Promise<void>): Promise<void> {

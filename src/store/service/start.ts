@@ -6,6 +6,9 @@ import type { Storage } from '../../ports/storage.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
 import { TicketHolder } from '../access/ticket-holder.ts'
+import type { PeerOptions } from '../api/options.ts'
+import { nothingLeft } from '../device/forget.ts'
+import { ClosedTabs } from './closed-tabs.ts'
 import { Calls } from '../engine/calls.ts'
 import { counters } from '../runtime/counters.ts'
 import { Driver } from '../engine/driver.ts'
@@ -50,6 +53,10 @@ const indexWaitMs = 100
  * `ERR_LISTEN` when an address cannot be listened on; `ERR_NOT_ADMITTED` and related codes when it is new and nobody lets it in
  */
 export async function startPeer(platform: Platform, options: unknown, { waitsForOthers = true } = {}): Promise<DirectLink> {
+  return new DirectLink(await startLifecycle(platform, options, waitsForOthers))
+}
+
+async function startLifecycle(platform: Platform, options: unknown, waitsForOthers: boolean): Promise<Lifecycle> {
   const given = checkPeerOptions(platform, options, addressCheck(platform))
   for (const doubt of doubtsOf(given)) given.logger.warn('an option may not be what was meant', { doubt })
   const checked = { ...given, logger: sparingLogger(given.logger, platform.clock) }
@@ -62,17 +69,22 @@ export async function startPeer(platform: Platform, options: unknown, { waitsFor
     started.run.protocol.releaseSpares()
     started.run.network.goodbye()
   })
-  const peer = new Lifecycle(started, {
+  const { otherTabs } = platform
+  const closedTabs =
+    otherTabs && new ClosedTabs(otherTabs, more => startLifecycle(otherTabs.platform(), { ...(options as PeerOptions), ...more }, false))
+  const peer: Lifecycle = new Lifecycle(started, {
     restart: async remembered => {
       started = await startRun(platform, checked, storage, { ...lasting, added: started.run.connectivity.added }, remembered)
       started.run.connectivity.started()
       return started
     },
+    withClosedTabs: use => closedTabs?.reopened(peer, use) ?? use(nothingLeft),
     ended: forgetGoodbye
   })
+  closedTabs?.send(peer)
   if (!waitsForOthers) {
     connectivity.started()
-    return new DirectLink(peer)
+    return peer
   }
   await started.indexed
   // A returning device can serve its local copies at once.
@@ -88,7 +100,7 @@ export async function startPeer(platform: Platform, options: unknown, { waitsFor
     (await someRows(storage, prefixes.row)) > 0
   ) {
     connectivity.started()
-    return new DirectLink(peer)
+    return peer
   }
   try {
     await forgetCluster(storage)

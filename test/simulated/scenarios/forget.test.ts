@@ -91,6 +91,17 @@ describe('forget() after a server has lost acknowledged writes', () => {
     expect(await atServer(cluster)).toEqual([['milk'], []])
   })
 
+  test('also if it is still dialling', async () => {
+    const cluster = await guardedCluster(1)
+    const client = await cluster.client(own('u'))
+    await lose(cluster, client)
+    cluster.partition([client], [ada])
+    await cluster.restart(client)
+    cluster.time.after(1500, () => cluster.heal())
+    expect(await cluster.ask(client, peer => peer.forget())).toEqual({ givenUp: 0 })
+    expect(await atServer(cluster)).toEqual([['milk'], []])
+  })
+
   test.each([600_000, 0])('so does a member with settleMs %d', async settleMs => {
     const cluster = await clusterOf(1, { trace: false })
     const device = cluster.add({ durable: false, settleMs })
