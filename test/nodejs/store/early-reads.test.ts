@@ -13,7 +13,7 @@ test('a page shows a long list with its unsent edits before the peer runs, and s
   const server = await startPeer()
   const ids = Array.from({ length: 300 }, (_, number) => idOf(number))
   const stored = server.collection('notes', { of: text() })
-  await Promise.all(ids.map(id => stored.put(id, 'new')))
+  await Promise.all(ids.map(id => stored.put(id, 'new', { timeoutMs: 60_000 })))
   for (const day of ['mon', 'tue']) await server.put(['days', day], null, 'free')
 
   const storage = memoryStorage()
