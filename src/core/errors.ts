@@ -139,15 +139,6 @@ export function isStoreError(error: unknown): error is StoreError {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' && Object.hasOwn(CODES, error.code)
 }
 
-/** An address as errors and logs may show it: bounded, and without the parts of a URL that may be secret, as in an invite link. */
-export function shownAddress(address: string): string {
-  const shown = address
-    .slice(0, 100)
-    .replace(/[#?].*$/s, '')
-    .replace(/\/\/[^/]*@/, '//')
-  return shown === address ? shown : `${shown}…`
-}
-
 /** Every code with its class, for documentation and tests. */
 export function errorCodes(): readonly { readonly code: ErrorCode; readonly class: ErrorClass; readonly retryable: boolean }[] {
   return (Object.keys(CODES) as ErrorCode[]).map(code => ({ code, class: CODES[code][0], retryable: CODES[code][1] }))

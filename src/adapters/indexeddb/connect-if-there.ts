@@ -1,7 +1,7 @@
 /** Opens a database without creating or upgrading it. A page loads this file before the engine. */
 import { openDB, type IDBPDatabase } from 'idb'
 import { unavailableError } from './indexeddb-error.ts'
-import { unwatched } from './transactions.ts'
+import { unwatched } from './requests.ts'
 
 /** Opens a database of any version; `undefined` if there is none. */
 export async function connectIfThere(name: string): Promise<IDBPDatabase | undefined> {

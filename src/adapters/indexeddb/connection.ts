@@ -6,8 +6,10 @@ import { deleteDB, openDB, unwrap, type IDBPDatabase, type IDBPTransaction } fro
 import { StoreError } from '../../core/errors.ts'
 import { readableSince, storedLabel, unknownFormatError } from '../../core/stored-format.ts'
 import { evictedError } from './evicted-error.ts'
-import { isConnectionLost, unavailableError } from './indexeddb-error.ts'
-import { unwatched, abort } from './transactions.ts'
+import { unavailableError } from './indexeddb-error.ts'
+import { isConnectionLost } from './open-database-error.ts'
+import { abort } from './transactions.ts'
+import { unwatched } from './requests.ts'
 
 /** Browsers have been seen to leave an open request unanswered for ever. */
 const OPEN_TIMEOUT_MS = 10_000

@@ -25,3 +25,9 @@ export function reading<Result>(
   transaction.commit()
   return result
 }
+
+/** Keeps a failure from being reported as unhandled; whoever awaits the promise still gets it. */
+export function unwatched<Result>(done: Promise<Result>): Promise<Result> {
+  done.catch(() => undefined)
+  return done
+}

@@ -15,9 +15,3 @@ export function abort(transaction: IDBTransaction): void {
     // The transaction has already ended.
   }
 }
-
-/** Keeps a failure from being reported as unhandled; whoever awaits the promise still gets it. */
-export function unwatched<Result>(done: Promise<Result>): Promise<Result> {
-  done.catch(() => undefined)
-  return done
-}

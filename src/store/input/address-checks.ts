@@ -1,5 +1,5 @@
 /** The checks of addresses, which only the engine can make. They are apart from `options.ts`, which a page loads before the engine. */
-import { shownAddress } from '../../core/errors.ts'
+import { shownAddress } from '../../core/shown-address.ts'
 import type { Platform } from '../runtime/platform.ts'
 import { OptionReader } from './option-reader.ts'
 import type { CheckedPeerOptions } from './options.ts'
