@@ -18,6 +18,7 @@ import { drawDeviceRun, type DeviceProfile, type DeviceRunProfile } from './devi
 import { Device } from './device.ts'
 import { EditChecks } from './edit-checks.ts'
 import { checkEnding } from './ending.ts'
+import type { Edit } from './edits.ts'
 import { entryBy, grantsOf } from './login.ts'
 import { Scene } from './scene.ts'
 import { User } from './user.ts'
@@ -149,16 +150,17 @@ class DeviceRun {
   }
 
   #noteStored(peer: PeerId, batch: readonly BatchOperation[]): void {
-    const { edits, nowMs } = this.#scene
+    for (const operation of batch) if (operation.type === 'put') this.#noteRow(peer, this.#scene.edits.marked(marksIn(operation.value)))
+  }
+
+  #noteRow(peer: PeerId, inRow: readonly Edit[]): void {
+    const { nowMs } = this.#scene
     const isServer = this.#deviceOf(peer) === undefined
-    for (const operation of batch) {
-      const inRow = operation.type === 'put' ? edits.marked(marksIn(operation.value)) : []
-      for (const edit of inRow) {
-        if (isServer && !edit.holders.has(peer)) edit.holders.set(peer, nowMs)
-        if (peer !== edit.device) continue
-        edit.storedAtMs = Math.min(edit.storedAtMs, nowMs)
-        if (edit.holders.size === 0) for (const other of inRow) if (other.device !== peer) edit.mayCarry.add(other)
-      }
+    for (const edit of inRow) {
+      if (isServer && !edit.holders.has(peer)) edit.holders.set(peer, nowMs)
+      if (peer !== edit.device) continue
+      edit.storedAtMs = Math.min(edit.storedAtMs, nowMs)
+      if (edit.holders.size === 0) for (const other of inRow) if (other.device !== peer) edit.mayCarry.add(other)
     }
   }
 
