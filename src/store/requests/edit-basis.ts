@@ -152,8 +152,9 @@ export class EditBasis {
     // An edit that the calling tab has made already is on the screen, so it must reach the disk whatever the link does.
     const isSettled = patience === 'never' || this.#isFresh(key, request)
     const answer = connectivity.isReaching && !isSettled ? await this.#ask(key, request) : undefined
-    // A put needs no earlier value, so owners that are too busy for a read must not make it fail.
-    if (answer !== undefined && (answer.status !== 'overloaded' || patience === 'always')) return answer
+    // A put needs no earlier value, so it must not fail because the owners are too busy for a read, or their value is late.
+    const isLacking = answer?.status === 'overloaded' || answer?.status === 'unfinished'
+    if (answer !== undefined && (!isLacking || patience === 'always')) return answer
     const reading = await this.#local(key, request)
     // An owner whose own word is enough can tell that a key is absent, also offline.
     return reading.status === 'ok' || patience !== 'always' || connectivity.isOnline ? reading : this.#reads.read(key, request)

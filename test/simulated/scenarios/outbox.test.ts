@@ -539,3 +539,15 @@ test('the value that a repeated write had replaced does not come back when that 
   await cutOff(cluster, device)
   expect(await texts(cluster, device, 'u:k')).toEqual([])
 })
+
+test('a put is taken although the value that it replaces does not arrive in time', async () => {
+  const cluster = await guardedCluster(1)
+  const notes = (peer: Peer) => peer.collection('u', { of: text() })
+  await cluster.ask(cluster.peers[0] as PeerId, peer => notes(peer).put('long', 'x'.repeat(100_000)))
+  const device = await cluster.client(own('u'))
+  cluster.withholds = ({ message }) => message.type === 'fetch' && message.from !== undefined
+  expect(await cluster.code(device, peer => notes(peer).put('long', 'short'))).toBe('ok')
+  cluster.withholds = () => false
+  await cluster.run(10_000)
+  expect((await cluster.ask(device, peer => notes(peer).get('long'))).value).toBe('short')
+})
