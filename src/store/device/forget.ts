@@ -12,6 +12,7 @@ import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { prefixes, spareKey } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from '../disk/intact-rows.ts'
 import type { ForgetResult } from '../api/device.ts'
+import { ringOf } from '../cluster/status.ts'
 import type { Run } from '../engine/run.ts'
 import { pause } from '../runtime/wait.ts'
 import { unsentKeys } from '../local/unsent.ts'
@@ -72,7 +73,7 @@ export async function forgetDevice(own: Forgetting, left: LeftBehind, checked: C
   }
   for (const peer of left.peers) if (!isBlocked && isOnline(peer)) leave(peer)
   // If all owners leave at once, any of them may be left with the copies. That must be the peer that runs on after a failure.
-  const mayLeave = (): boolean => leaving.size === 0 || own.run.ringPeer.ring().members.some(({ peerId }) => !doomed.includes(peerId))
+  const mayLeave = (): boolean => leaving.size === 0 || ringOf(own.run).members.some(({ peerId }) => !doomed.includes(peerId))
   await until(mayLeave)
   const isLeaving = !isBlocked && isOnline(own) && (isForced || mayLeave())
   if (isLeaving) leave(own)
