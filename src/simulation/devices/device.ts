@@ -151,12 +151,14 @@ export class Device {
   }
 
   #open(): void {
-    const { version } = this
+    const { version, login } = this
     const opened = this.host.call(async peer => {
       const opens = Object.fromEntries(lists.map(list => [list, openList(peer, list, version)])) as Page['lists']
       const page: Page = { peer, version, openedAtMs: this.#scene.nowMs, lists: opens, isAlive: true }
       this.page = page
       this.#scene.note(this.name, () => `version ${version} is open`)
+      // The user has logged in while the peer was starting, so its ticket may be from before that.
+      if (login !== 'user' && this.login === 'user') peer.renewTicket().catch(() => undefined)
       for (const listener of this.onOpen) listener(page)
       for (const screen of this.screens) if (this.#random.below(4) > 0) this.show(screen)
     })
