@@ -91,8 +91,9 @@ export class Entries implements OwnWrites {
     return keys
   }
 
+  /** An unread write stands in for the kept copy of its key, which is shown at any age too. */
   #isShown(entry: Entry): boolean {
-    return entry.stage !== 'refused' && !(entry.stage === 'delivered' && this.#isOutlived(entry))
+    return entry.stage !== 'refused' && (entry.isUnread || !(entry.stage === 'delivered' && this.#isOutlived(entry)))
   }
 
   #shelve(entry: Entry): void {

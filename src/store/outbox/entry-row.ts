@@ -31,7 +31,8 @@ const fields = {
   wallTime: uint(14),
   wallMs: uint(15),
   clusterMs: uint(16),
-  echo: nested(17, 'Dot', writeDot, readDot)
+  echo: nested(17, 'Dot', writeDot, readDot),
+  isRepeated: bool(18)
 }
 const entryRow = rowCodec('an entry of the outbox', fields)
 /** Rows are encoded one at a time and then copied, so small ones share a buffer. */
@@ -46,7 +47,7 @@ export function entryKey({ number }: Entry): Uint8Array {
 
 export function encodeEntry(entry: Entry): Uint8Array {
   const { key, seen, value, request, isUpdate, expiresAtMs, madeAtMs, follows, stage, mayBeStored, receipt } = entry
-  const { stamp = 0, wallTime = 0, wallMs = 0, clusterMs = 0 } = receipt ?? {}
+  const { stamp = 0, wallTime = 0, wallMs = 0, clusterMs = 0, isRepeated = false } = receipt ?? {}
   const reason = entry.reason === undefined ? 0 : refusalReasons.indexOf(entry.reason) + 1
   const row = {
     key,
@@ -65,7 +66,8 @@ export function encodeEntry(entry: Entry): Uint8Array {
     wallTime,
     wallMs,
     clusterMs,
-    echo: receipt === undefined ? entry.echo : undefined
+    echo: receipt === undefined ? entry.echo : undefined,
+    isRepeated
   }
   if (entry.bytes > scratch.bytesMax) return entryRow.encode(row)
   scratch.out.reset()
@@ -90,7 +92,8 @@ export function decodeEntry({ key, value }: StorageRow): Entry | undefined {
   entry.isAccepted = true
   if (row.dot === undefined) return entry
   entry.receipt = new Receipt(row.dot, row.stamp, row.wallTime)
-  // The row does not say whether the owners had known the request.
+  entry.receipt.isRepeated = row.isRepeated
+  // After a read, the row no longer says whether the owners had known the request.
   entry.mayBeOtherAttempt = entry.isUpdate
   entry.receipt.wallMs = row.wallMs
   entry.receipt.clusterMs = row.clusterMs

@@ -121,6 +121,11 @@ export class Entry implements Write {
     return this.key.length + (this.value?.length ?? 0)
   }
 
+  /** True for a kept write that the confirmed state lacks, because the owners' answer to a repetition does not say what they hold. */
+  get isUnread(): boolean {
+    return this.isKept && this.receipt?.isRepeated === true
+  }
+
   /** True if its writer had seen the other write, so that it supersedes it. */
   hasSeen({ request, receipt }: Entry): boolean {
     if (this.follows.includes(request) || this.seen.writes.some(write => write.request === request)) return true

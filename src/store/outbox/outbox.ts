@@ -97,7 +97,10 @@ export class Outbox implements Overlay, Dispatch {
       this.#last = Math.max(this.#last, entry.number)
       this.entries.add(entry)
     }
-    for (const entry of [...this.entries.at.delivered.entries.values()]) if (isOutlived(this.#parts, entry)) this.#remove(entry)
+    for (const entry of [...this.entries.at.delivered.entries.values()]) {
+      if (entry.isUnread) this.#sender.doubt(entry)
+      else if (isOutlived(this.#parts, entry)) this.#remove(entry)
+    }
     this.ticketChanged()
     connectivity.onChange(() => {
       this.#sender.restart()
@@ -152,6 +155,7 @@ export class Outbox implements Overlay, Dispatch {
     const wasRepeated = receipt.isRepeated
     receipt.isRepeated = entry.wasMissed = false
     this.#sender.trust(entry)
+    if (wasRepeated) this.#rows.update(entry)
     if (record.siblings.some(({ request }) => request === entry.request)) {
       if (wasRepeated) this.view?.confirm(entry.key, entry.recordWith(receipt))
       return
@@ -469,6 +473,7 @@ export class Outbox implements Overlay, Dispatch {
 
   delivered(entry: Entry): void {
     this.entries.move(entry, 'delivered')
+    if (entry.isUnread) this.#sender.doubt(entry)
     this.#changed(entry)
     trim(this.entries, this.isDevice, this.#forget)
   }

@@ -17,6 +17,12 @@ export function unasked({ protocol, options }: Parts, { key, request }: Entry, s
   return { ...nothingWritten, ...outcome, n: protocol.owners(key).length }
 }
 
+/** The outcome of a write that a read has found at the owners. The view has that read, so the entry needs no dot and leaves. */
+export function foundAtOwners(parts: Parts, entry: Entry): PutOutcome {
+  const found = { mayHaveHappened: true, dot: provisionalDot(entry.request), stamp: 1, siblings: 1, durable: hasServers(parts) }
+  return { ...unasked(parts, entry, 'ok'), ...found }
+}
+
 /** The outcome of a write that is on this device's disk. `request` is that of the entry, or of a write that the entry stands for. */
 export function storedHere(parts: Parts, entries: Entries, entry: Entry, request: RequestId, w: number): PutOutcome {
   const { protocol } = parts

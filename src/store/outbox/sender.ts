@@ -5,7 +5,7 @@
  */
 import { isStoreError } from '../../core/errors.ts'
 import { contextActorsMax, outboxInFlightMax, timeoutMsMax } from '../../core/limits.ts'
-import type { WholeRecord } from '../../core/versions/record.ts'
+import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import type { PutCall } from '../../protocol/wire/messages.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
 import { WritePace } from '../access/write-pace.ts'
@@ -16,6 +16,7 @@ import { pause } from '../runtime/wait.ts'
 import type { Entries } from './entries.ts'
 import { refusalReasons, type Entry, type RefusalReason } from './entry.ts'
 import { isProvisional } from './nobody.ts'
+import { foundAtOwners } from './outcomes.ts'
 import { UploadWindow } from './upload-window.ts'
 
 /** The pause before keys that have failed are tried again. It doubles, because a full disk stays full. */
@@ -30,6 +31,8 @@ const smallBytesMax = 4096
 const streamWritesMin = 12
 /** Attempts after which owners are believed that deny a grant which the ticket here has. */
 const forbiddenTriesMax = 6
+/** Attempts after which a write is refused although its key could not be read. Its user must hear of it in the end. */
+const refusalTriesMax = 12
 
 /** What the sender asks of the outbox, and tells it. */
 export interface Dispatch {
@@ -203,15 +206,15 @@ export class Sender {
   async #send(entry: Entry): Promise<boolean> {
     const wasSent = entry.mayBeStored
     if (!this.#isGranted('write', entry)) {
-      this.#outbox.refused(entry, 'forbidden', undefined)
-      // This takes no request, so a week of refused work would otherwise be one long step.
+      const isDone = await this.#refuse(entry, 'forbidden', undefined)
+      // This may take no request, so a week of refused work would otherwise be one long step.
       await pause(this.#parts.clock, 0)
-      return true
+      return isDone
     }
     const marked = wasSent ? undefined : this.#outbox.markSent(entry)
     if (marked !== undefined) await marked
     const outcome = await this.#put(entry, wasSent)
-    const mayLeave = outcome.dot === undefined || !isProvisional(outcome.dot) || (await this.#readSuccessor(entry))
+    const mayLeave = outcome.dot === undefined || !isProvisional(outcome.dot) || (await this.#readBeforeLeaving(entry)) !== undefined
     if (this.#isStopped) return true
     if (!mayLeave) return false
     const { status, acknowledged, dot, mayHaveHappened } = outcome
@@ -222,21 +225,31 @@ export class Sender {
     }
     entry.mayBeStored = wasSent || mayHaveHappened
     const reason = refusalReasons.find(each => each === status)
-    const isFinal = reason !== undefined && !this.#mayPass(entry, reason)
-    if (isFinal) this.#outbox.refused(entry, reason, outcome)
-    else this.#outbox.postponed(entry, outcome)
-    return isFinal
+    if (reason !== undefined && !this.#mayPass(entry, reason)) return this.#refuse(entry, reason, outcome)
+    this.#outbox.postponed(entry, outcome)
+    return false
+  }
+
+  /** The owners may have the write from an attempt whose answer was lost, or that a restored disk knows nothing of. Then it is done. */
+  async #refuse(entry: Entry, reason: RefusalReason, outcome: PutOutcome | undefined): Promise<boolean> {
+    const wasGranted = this.#isGranted('write', entry)
+    const record = await this.#readBeforeLeaving(entry)
+    if (record === undefined && (this.#failures.get(entry.name) ?? 0) < refusalTriesMax) return false
+    if (this.#isStopped || entry.stage !== 'waiting' || !this.#outbox.entries.contains(entry)) return true
+    if (record !== undefined && entry.isIn(record)) this.#outbox.acknowledged(entry, foundAtOwners(this.#parts, entry), true)
+    else if (wasGranted || !this.#isGranted('write', entry)) this.#outbox.refused(entry, reason, outcome)
+    return true
   }
 
   /**
-   * An entry that the owners know only as superseded leaves the view. What has taken its place must be there first, as for an old draft.
-   * False if that could not be read.
+   * An entry leaves the view if it is refused, or the owners know it only as superseded. What they have must be there first, since it may
+   * contain the write. The record is empty where no read is due, and `undefined` if the read has failed.
    */
-  async #readSuccessor(entry: Entry): Promise<boolean> {
-    if (this.#isStopped || this.#outbox.optionsOf(entry) !== undefined || !this.#isGranted('read', entry)) return true
+  async #readBeforeLeaving(entry: Entry): Promise<WholeRecord | undefined> {
+    if (this.#isStopped || this.#outbox.optionsOf(entry) !== undefined || !this.#isGranted('read', entry)) return emptyRecord
     const read = await this.#read(entry.key)
     if (read.status === 'ok' && !this.#isStopped) this.#outbox.read(entry.key, read)
-    return read.status === 'ok' || read.status === 'too-large'
+    return read.status === 'ok' || read.status === 'too-large' ? read.record : undefined
   }
 
   #mayPass(entry: Entry, reason: RefusalReason): boolean {

@@ -6,12 +6,12 @@ import { Entries } from './entries.ts'
 import type { RefusalReason } from './entry.ts'
 import { decodeEntry } from './entry-row.ts'
 
-/** Delivered writes are left out. The kept copies have them, and only a running peer can tell their age. */
+/** Delivered writes that the kept copies have are left out, because only a running peer can tell their age. */
 export async function storedOverlay(rows: Pick<Storage, 'scan'>): Promise<OwnWrites> {
   const entries = new Entries(() => true)
   for await (const row of rows.scan({ prefix: prefixes.outbox })) {
     const entry = decodeEntry(row)
-    if (entry !== undefined && entry.stage !== 'delivered') entries.add(entry)
+    if (entry !== undefined && (entry.stage !== 'delivered' || entry.isUnread)) entries.add(entry)
   }
   return entries
 }

@@ -1,5 +1,6 @@
 /** A device's writes on their way through its outbox: offline, on silent links, over reloads, and after the owners have lost them. */
 import { describe, expect, test } from 'vitest'
+import { encodeUtf8 } from '../../../src/core/codec.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { contextActorsMax, outboxBytesMax, seenWritesMax, supersededWritesMax, valueBytesMax } from '../../../src/core/limits.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
@@ -9,6 +10,7 @@ import type { Peer } from '../../../src/store/api/peer.ts'
 import { counter, flag, record, text } from '../../../src/store/collections/data-types/data-types.ts'
 import { json } from '../../../src/store/collections/json-codec.ts'
 import { isProvisional } from '../../../src/store/outbox/nobody.ts'
+import { storedOverlay } from '../../../src/store/outbox/stored-overlay.ts'
 import { ada, addTab, aRequest, ben, clusterOf, cutOff, hintsLeft } from '../../setup/cast.ts'
 import { long } from '../../setup/sample.ts'
 import { guardedCluster, own } from './authority.ts'
@@ -538,6 +540,28 @@ test('the value that a repeated write had replaced does not come back when that 
   await cluster.run(5000)
   await cutOff(cluster, device)
   expect(await texts(cluster, device, 'u:k')).toEqual([])
+})
+
+test.each(['goes on', 'is reloaded'])('a repeated write stays on a page that %s, until a read tells what became of it', async page => {
+  const scene = await (kinds['a client'] as (options: ClusterOptions) => Promise<Scene>)({ tombstoneGraceMs: 60_000 })
+  const { cluster, device } = scene
+  let results = 0
+  cluster.withholds = ({ message: { type } }) => (type === 'put-result' ? ++results === 1 : type === 'fetched')
+  await cluster.ask(device, peer => peer.put('u:k', null, 'mine'))
+  await deliver(scene)
+  await cutOff(cluster, device)
+  cluster.withholds = () => false
+  await cluster.ask(ada, peer => peer.delete('u:k', null, { force: true }))
+  expect(await cluster.runUntil(() => cluster.copy(ada, 'u:k') === undefined, 600_000)).toBe(true)
+  if (page === 'is reloaded') await cluster.restart(device)
+  expect(await texts(cluster, device, 'u:k')).toEqual(['mine'])
+  const { storage } = cluster.peer(device)
+  const early = await cluster.ask(device, () => storedOverlay(storage))
+  expect(early.has(encodeUtf8('u:k'))).toBe(true)
+  cluster.heal()
+  expect(await cluster.runUntil(() => storage.rows(prefixes.outbox).length === 0)).toBe(true)
+  await cutOff(cluster, device)
+  expect([await texts(cluster, device, 'u:k'), cluster.copyValues(ada, 'u:k')]).toEqual([[], []])
 })
 
 test('a put is taken although the value that it replaces does not arrive in time', async () => {

@@ -94,6 +94,51 @@ test('a login that has expired discards nothing, and the next login delivers the
   expect([await cluster.texts(ada, 'shared:price'), await refused(), await state()]).toEqual([['0.30', '4.00'], [], 'on the server'])
 })
 
+test.each(['has missed the answer', 'is restored from a backup'])(
+  'a write that the owners have is not refused, and stays in the view of a device that %s and loses its grant',
+  async story => {
+    const { cluster, client, grant, refused, state, heal } = await begin()
+    const { storage } = cluster.peer(client)
+    await cutOff(cluster, client)
+    await cluster.ask(client, peer => peer.put('shared:price', null, '3.00'))
+    const backup = storage.snapshot()
+    cluster.withholds = ({ message }) => message.type === 'put-result'
+    await heal()
+    await cutOff(cluster, client)
+    cluster.withholds = () => false
+    if (story === 'is restored from a backup') {
+      await cluster.stop(client)
+      storage.restore(backup)
+      await cluster.restart(client)
+    }
+    await grant(false)
+    await heal()
+    expect([await refused(), await state()]).toEqual([[], 'on the server'])
+    await cutOff(cluster, client)
+    expect(await cluster.texts(client, 'shared:price')).toEqual(['3.00'])
+  }
+)
+
+test('a write whose grant comes back while the owners are asked about it is sent', async () => {
+  const { cluster, grant, refused } = await withRefusedEdit()
+  const asked = Promise.withResolvers<void>()
+  cluster.withholds = ({ message }) => message.type === 'fetched' && (asked.resolve(), true)
+  cluster.heal()
+  await cluster.ask(ada, () => asked.promise)
+  await grant(true)
+  cluster.withholds = () => false
+  expect(await cluster.runUntil(() => cluster.copyValues(ada, 'shared:price').includes('0.30'))).toBe(true)
+  expect(await refused()).toEqual([])
+})
+
+test('a write is refused in the end even if the owners answer no read', async () => {
+  const { cluster, client } = await withRefusedEdit()
+  const refused = await cluster.ask(client, async peer => peer.refused())
+  cluster.withholds = ({ message }) => message.type === 'fetched'
+  cluster.heal()
+  expect(await cluster.runUntil(() => refused.snapshot().length === 1, 600_000)).toBe(true)
+})
+
 test('owners that have not seen the new ticket yet do not refuse a write for good', async () => {
   const { cluster, grant, refused, heal } = await withRefusedEdit()
   await heal()
