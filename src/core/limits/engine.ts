@@ -58,8 +58,6 @@ export const logRowsMin = 1000
 export const logMsMax: number = 30 * 86_400_000
 /** Minimum bytes charged for a kept copy; this also bounds their number. */
 export const keptRowBytesMin = 1024
-/** Large copies that were handed off and wait to be read back as kept copies; further ones are not kept. */
-export const keptReadsMax = 64
 /** Writes in a device's outbox that no server has, refused ones included; past it a write fails with `ERR_HINTS_FULL`. */
 export const outboxWritesMax = 100_000
 /** Bytes of the keys and values of those writes; past it a write fails with `ERR_HINTS_FULL`. */

@@ -123,6 +123,14 @@ export type Then<Result> = (result: Result) => void
 
 export type Lane = 'request' | 'bulk'
 
+/** A copy that the replica is about to drop. */
+export interface Drop {
+  readonly key: Uint8Array
+  readonly record: StoredRecord
+  /** A `spare` copy is right, and only no longer needed here. The others are of writes that owners have deleted, or may have. */
+  readonly cause: 'spare' | 'deleted' | 'maybe-deleted'
+}
+
 export type Effect =
   | { readonly kind: 'send'; readonly to: PeerId; readonly lane: Lane; readonly message: Message }
   /** Spread to every peer of the cluster, best effort. */
@@ -143,6 +151,8 @@ export type Effect =
       readonly done?: () => void
       readonly fail?: Then<StorageFailure>
     }
+  /** Let the store keep what it needs of a copy. The copy stays on the disk until `done`. */
+  | (Drop & { readonly kind: 'keep'; readonly done: () => void })
   /** Answer a caller of this peer. */
   | { readonly kind: 'settle'; readonly call: number; readonly outcome: CallOutcome }
   | { readonly kind: 'disconnect'; readonly peer: PeerId }

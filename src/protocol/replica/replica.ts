@@ -14,7 +14,7 @@ import type { Position } from '../../core/ring/position.ts'
 import { appended, none } from '../../core/short-list.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import { valueBytes } from '../../core/versions/record-size.ts'
-import type { BatchOperation, Effect, StorageFailure } from '../machine/effect.ts'
+import type { BatchOperation, Drop, Effect, StorageFailure } from '../machine/effect.ts'
 import { Machine, type Io } from '../machine/io.ts'
 import { wait, type Task } from '../machine/task.ts'
 import type { IndexChange, KeyIndex } from '../partition/key-index.ts'
@@ -285,7 +285,18 @@ export class Replica extends Machine<ReplicaParts> {
       if (change.then !== undefined) then = then === none ? change.then : [...then, ...change.then]
       applied = appended(applied, operation)
     }
-    this.#write(slot, { row, applied, batch, then })
+    if (row === undefined && slot.row !== undefined) this.#drop(slot, slot.row.record, { row, applied, batch, then })
+    else this.#write(slot, { row, applied, batch, then })
+  }
+
+  /** What a device has shown must be on its disk at every moment, so a copy goes only after the store has kept it. */
+  #drop(slot: Slot, record: StoredRecord, result: Applied): void {
+    slot.writing = { row: undefined, operations: result.applied, change: undefined, logged: undefined }
+    const done = (): void => {
+      slot.writing = undefined
+      this.#write(slot, result)
+    }
+    this.io.emit({ kind: 'keep', key: slot.key, record, cause: causeOfDrop(result.then), done })
   }
 
   #write(slot: Slot, { row: changed, applied, batch, then }: Applied): void {
@@ -401,6 +412,13 @@ export class Replica extends Machine<ReplicaParts> {
   #leave(operations: readonly Asked[]): void {
     for (const operation of operations) if (operation.from !== undefined) this.#work.giveBack(operation.from, workOf(operation))
   }
+}
+
+function causeOfDrop(then: readonly Effect[]): Drop['cause'] {
+  for (const effect of then)
+    if (effect.kind === 'report' && effect.event.type === 'key-discarded')
+      return effect.event.isBuried === true ? 'deleted' : 'maybe-deleted'
+  return 'spare'
 }
 
 function workOf({ bytes = 0 }: Asked): number {

@@ -14,7 +14,7 @@ import { none } from '../../core/short-list.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Metrics } from '../../ports/metrics.ts'
 import type { ScanRange, Storage, StorageRow } from '../../ports/storage.ts'
-import type { CallOutcome, Effect, ProtocolEvent, StorageFailure, Then } from '../../protocol/machine/effect.ts'
+import type { CallOutcome, Drop, Effect, ProtocolEvent, StorageFailure, Then } from '../../protocol/machine/effect.ts'
 import type { Instant } from '../../protocol/machine/io.ts'
 import { readMessage, writeMessage } from '../../protocol/wire/messages.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
@@ -31,6 +31,8 @@ export interface DriverParts {
   /** Answers a caller. */
   settle(call: number, outcome: CallOutcome): void
   report(event: ProtocolEvent): void
+  /** Resolves when the replica may drop the copy. */
+  keep(drop: Drop): Promise<void>
   /** Reports an internal error. Must not throw. */
   threw(error: StoreError): void
   /** The storage is unusable until it is reopened. Must not throw. */
@@ -149,6 +151,8 @@ export class Driver {
         return void this.#scan(effect)
       case 'write':
         return this.#write(effect)
+      case 'keep':
+        return this.#keep(effect)
       case 'settle':
         return this.#parts.settle(effect.call, effect.outcome)
       case 'disconnect':
@@ -227,6 +231,18 @@ export class Driver {
       storage => storage.write(batch),
       () => this.#writeEnded(written),
       error => this.#writeEnded(this.#failure(error, fail))
+    )
+  }
+
+  #keep(drop: Extract<Effect, { kind: 'keep' }>): void {
+    const kept = (): void => this.#answered(none, drop.done)
+    this.#callStorage(
+      () => this.#parts.keep(drop),
+      kept,
+      error => {
+        this.#threw(error)
+        kept()
+      }
     )
   }
 

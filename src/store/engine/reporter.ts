@@ -8,7 +8,6 @@ import type { MoveProgress } from '../../protocol/machine/move-progress.ts'
 import { watchNamesOf } from '../../protocol/requests/watch-server.ts'
 import type { Expiry } from './expiry.ts'
 import type { SpaceReclaimer } from '../disk/space-reclaimer.ts'
-import type { StoredRecord } from '../../core/versions/record.ts'
 import type { Metrics } from '../../ports/metrics.ts'
 import type { Misconduct } from '../../protocol/machine/misconduct.ts'
 import type { MemberInfo } from '../api/members.ts'
@@ -30,7 +29,7 @@ interface Audience {
   readonly reclaimer: SpaceReclaimer
   readonly expiry: Expiry
   /** Whoever keeps copies beside the replica. */
-  readonly copies: { stored(key: Uint8Array): void; dropped(key: Uint8Array, record: StoredRecord): void; lacks(key: Uint8Array): void }
+  readonly copies: { replicaStored(key: Uint8Array): void }
   readonly describe: Describer
 }
 
@@ -73,17 +72,14 @@ export function reporter(
     if (watchers.size > 0) watchNamesOf(key).forEach(tellWatchers)
     if (events.hears('key:changed')) events.emit('key:changed', { key: key.slice() })
   }
-  /** Records that the replica drops because they were deleted, or may have been. They must not live on as kept copies. */
-  const discarded = new WeakSet<StoredRecord>()
   return event => {
     switch (event.type) {
       case 'key-changed':
-        copies.stored(event.key)
+        copies.replicaStored(event.key)
         expiry.stored(event.record)
         return keyChanged(event.key)
       case 'key-dropped':
         reclaimer.dropped()
-        if (!discarded.delete(event.record)) copies.dropped(event.key, event.record)
         return keyChanged(event.key)
       case 'watched-changed':
         return tellWatchers(event.name)
@@ -125,8 +121,6 @@ export function reporter(
       case 'key-kept':
         return metrics.count('absence.kept-keys')
       case 'key-discarded':
-        discarded.add(event.record)
-        if (event.isBuried !== true) copies.lacks(event.key)
         return metrics.count('absence.discarded-keys')
       case 'tombstone-reaped':
         return metrics.count('tombstone.reaped')

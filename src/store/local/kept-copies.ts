@@ -204,12 +204,12 @@ export class KeptCopies {
     this.keep(key, before === undefined ? record : mergeRecords(before, record))
   }
 
-  /** Keeps a copy that the replica dropped, unless it is outdated or the cache is full. A tombstone only updates a key that is already kept. */
-  dropped(key: Uint8Array, record: WholeRecord): void {
+  /** Keeps a copy that the replica drops, unless it is outdated or the cache is full. A tombstone only updates a key that is already kept. */
+  async dropped(key: Uint8Array, record: WholeRecord): Promise<void> {
     const known = this.#entries.get(toMapKey(key))
     if (known?.hash === absentHash && isOutdated(record, known.usedMs)) return
     const isNews = !isDeleted(record) && this.hasRoom(keptRowBytesMin)
-    if (isNews || this.has(key)) void this.add(key, record)
+    if (isNews || this.has(key)) await this.add(key, record)
     else if (!isDeleted(record)) this.distrust(key)
   }
 
@@ -247,6 +247,11 @@ export class KeptCopies {
           ? storage.write(batch)
           : this.#writeWithRoom(batch)
     }
+  }
+
+  /** Resolves when the disk has the latest change of this key, and has lost the claims that were removed, or a commit has failed to. */
+  stored(key: Uint8Array): Promise<void> | undefined {
+    return this.#writes.committed(toMapKey(key))
   }
 
   /** Resolves when all pending writes are on disk. */

@@ -26,6 +26,8 @@ export class KeptWrites {
   readonly #rows = new Map<string, KeptRow>()
   /** By the name of their row. */
   readonly #claims = new Map<string, StorageOperation>()
+  /** Those who wait for the commit of a row, by its name. */
+  readonly #awaited = new Map<string, PromiseWithResolvers<void>>()
 
   constructor(storage: Storage, failed: Failed) {
     this.#storage = storage
@@ -47,11 +49,33 @@ export class KeptWrites {
     this.writing ??= this.#writeAll()
   }
 
+  /** Resolves when the present change of this row, if any, and the present deletions of claims have had their commit. */
+  committed(name: string): Promise<void> | undefined {
+    if (this.writing === undefined) return undefined
+    const awaited = this.#awaited.get(name) ?? Promise.withResolvers<void>()
+    this.#awaited.set(name, awaited)
+    return awaited.promise
+  }
+
   async #writeAll(): Promise<void> {
     // Collect all changes of one step into one batch.
     await Promise.resolve()
-    while (this.#rows.size + this.#claims.size > 0) await this.#commit(this.#nextRows())
+    while (this.#rows.size + this.#claims.size + this.#awaited.size > 0) {
+      const rows = this.#nextRows()
+      const served = this.#takeAwaited(rows)
+      if (rows.length + this.#claims.size > 0) await this.#commit(rows)
+      for (const resolve of served) resolve()
+    }
     this.writing = undefined
+  }
+
+  /** Takes out those who need no commit after that of `rows`. */
+  #takeAwaited(rows: readonly NamedRow[]): readonly (() => void)[] {
+    if (this.#awaited.size === 0) return []
+    const names = new Set(rows.map(([name]) => name))
+    const served = [...this.#awaited].filter(([name]) => names.has(name) || !this.#rows.has(name))
+    for (const [name] of served) this.#awaited.delete(name)
+    return served.map(([, { resolve }]) => resolve)
   }
 
   async #commit(rows: readonly NamedRow[]): Promise<void> {

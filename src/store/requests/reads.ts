@@ -4,14 +4,10 @@
  * Only the owners can report a key as absent, now or in a cached answer. Otherwise the key is unknown, which is an error and never an empty
  * result: an application must not show an empty list because the network is slow.
  */
-import { toMapKey } from '../../core/bytes.ts'
-import { keptReadsMax } from '../../core/limits.ts'
-import { emptyRecord, mergeRecords, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
-import { valueBytes } from '../../core/versions/record-size.ts'
-import { isWhole } from '../../core/versions/record-values.ts'
+import { emptyRecord, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
 import type { GetOutcome } from '../../protocol/machine/effect.ts'
 import { aborted } from '../engine/calls.ts'
-import { checkRequestOptions, mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
+import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { Answer, LocalView } from '../local/local-view.ts'
 import type { Run } from '../engine/run.ts'
 
@@ -27,8 +23,6 @@ export interface Reading extends GetOutcome {
 export class Reads {
   readonly #parts: ReadParts
   readonly #view: LocalView
-  /** Keys of large copies that the replica gave up, by {@link toMapKey}. */
-  readonly #toReadAgain = new Map<string, Uint8Array>()
 
   constructor(parts: ReadParts, view: LocalView) {
     this.#view = view
@@ -92,34 +86,6 @@ export class Reads {
   /** The source to report. An owner that is cut off from the other owners may be stale. */
   sourceOf(key: Uint8Array): Reading['from'] {
     return !this.#parts.connectivity.isOnline && this.#parts.protocol.countedOwners(key).length > 1 ? 'kept' : 'owners'
-  }
-
-  /** Called when the local replica stores a change of the key. */
-  stored(key: Uint8Array): void {
-    this.#view.replicaStored(key)
-  }
-
-  /** Turns a copy that the replica dropped into a kept copy. A large copy loses its values when dropped, so they are read again. */
-  dropped(key: Uint8Array, record: StoredRecord): void {
-    const { kept } = this.#view
-    if (isWhole(record)) return kept.dropped(key, record)
-    if (this.#toReadAgain.size >= keptReadsMax || !kept.hasRoom(valueBytes(record))) return kept.distrust(key)
-    this.#toReadAgain.set(toMapKey(key), key)
-    if (this.#toReadAgain.size === 1) void this.#readAgain()
-  }
-
-  /** Called when the replica discards a copy that may still be alive. Its list is then no longer known whole. */
-  lacks(key: Uint8Array): void {
-    this.#view.kept.distrust(key)
-  }
-
-  async #readAgain(): Promise<void> {
-    const request = checkRequestOptions(this.#parts.options, 'get', undefined)
-    for (const [mapKey, key] of this.#toReadAgain) {
-      // Best effort: if the read fails, no copy is kept.
-      await this.read(key, request).catch(() => undefined)
-      this.#toReadAgain.delete(mapKey)
-    }
   }
 
   #ask(key: Uint8Array, { r, timeoutMs, sloppy, signal }: CheckedRequestOptions, known: WholeRecord | undefined): Promise<GetOutcome> {

@@ -17,6 +17,7 @@ import { Connectivity } from '../engine/connectivity.ts'
 import { notAdmitted } from '../engine/refusals.ts'
 import { helloSeal } from '../engine/hello-seal.ts'
 import { handlers } from '../engine/network-handlers.ts'
+import { DroppedCopies } from '../local/dropped-copies.ts'
 import { KeptCopies } from '../local/kept-copies.ts'
 import { LocalView } from '../local/local-view.ts'
 import { adoptEarlierWrites } from '../outbox/earlier-writes.ts'
@@ -205,6 +206,7 @@ async function startOn(
     clock: platform.clock,
     metrics,
     report,
+    keep: drop => dropped.keep(drop),
     threw,
     storageGone: gone.resolve,
     settle: (call, outcome) => calls.settle(call, outcome),
@@ -232,9 +234,10 @@ async function startOn(
   const outbox = new Outbox(parts, kept.makingRoom())
   const view = new LocalView(parts, kept, outbox)
   outbox.view = view
+  const dropped: DroppedCopies = new DroppedCopies(view)
   const reads = new Reads(parts, view)
   const expiry = new Expiry(parts)
-  const tell = reporter(parts, { watchers, reclaimer, expiry, copies: reads, describe: describer(parts) })
+  const tell = reporter(parts, { watchers, reclaimer, expiry, copies: view, describe: describer(parts) })
   kept.onFailure = error => driver.checkGone(error)
   void kept.load()
   protocol.start()

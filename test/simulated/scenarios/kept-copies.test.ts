@@ -4,7 +4,9 @@
  */
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
+import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
+import type { StorageSnapshot } from '../../../src/simulation/cluster/simulated-storage.ts'
 import { ada, ben, clusterOf, eve } from '../../setup/cast.ts'
 
 const keys = Array.from({ length: 60 }, (_, index) => `key-${index}`)
@@ -60,6 +62,34 @@ test('a device that owned large records goes on showing them when others own the
   await cluster.run(10_000)
   const lost = owned.filter(key => cluster.copy(ben, key) === undefined)
   expect(lost.length).toBeGreaterThan(3)
+  await cutOff(cluster, ben)
+  for (const key of lost) expect(await shownOffline(cluster, key), key).toEqual(values)
+})
+
+test.each([
+  ['small', undefined],
+  ['large', 100]
+])('a device that crashes as soon as its replica has given up a %s copy still shows it', async (_size, partBytesMax) => {
+  const cluster = await withDevice(partBytesMax)
+  const values = ['a', 'b', 'c'].map(letter => letter.repeat(80))
+  for (const value of values) await write(cluster, keys, value)
+  await cluster.settle()
+  const owned = keys.filter(key => cluster.copy(ben, key) !== undefined)
+  const { storage } = cluster.peer(ben)
+  let disk: StorageSnapshot | undefined
+  cluster.observer = {
+    becameDurable: (peer, batch) => {
+      if (peer === ben && batch.some(({ type, key }) => type === 'delete' && key[0] === prefixes.row[0])) disk ??= storage.snapshot()
+    }
+  }
+  for (let joined = 0; joined < 3; joined++) cluster.add({ weight: 8 })
+  expect(await cluster.runUntil(() => disk !== undefined)).toBe(true)
+  await cutOff(cluster, ben)
+  cluster.crash(ben)
+  storage.restore(disk as StorageSnapshot)
+  const lost = owned.filter(key => cluster.copy(ben, key) === undefined)
+  expect(lost).not.toEqual([])
+  await cluster.restart(ben)
   await cutOff(cluster, ben)
   for (const key of lost) expect(await shownOffline(cluster, key), key).toEqual(values)
 })
