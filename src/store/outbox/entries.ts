@@ -71,7 +71,9 @@ export class Entries implements OwnWrites {
     for (const entry of this.ofKey(key)) {
       // The record may come from the disk, and the next one may no longer name the write.
       if (entry.stage === 'waiting') entry.noteEcho(confirmed)
-      if (this.#isShown(entry) && !entry.isIn(confirmed)) record = entry.onTopOf(record)
+      const isOnTop = this.#isShown(entry) && !entry.isIn(confirmed)
+      entry.isShownAlone = isOnTop && entry.stage === 'delivered'
+      if (isOnTop) record = entry.onTopOf(record)
     }
     return record
   }

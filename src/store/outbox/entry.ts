@@ -94,6 +94,8 @@ export class Entry implements Write {
   isDraft = false
   /** True if it was sent again because a read lacked it, until a read has it. */
   wasMissed = false
+  /** True if it is delivered, and was last shown on top of a confirmed state that lacks it, as when its kept copy was evicted. */
+  isShownAlone = false
   receipt: Receipt | undefined
   /**
    * True if the dot of the receipt may be that of an earlier attempt, which was made to another value and so has other bytes. Whoever has

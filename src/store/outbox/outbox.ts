@@ -51,7 +51,8 @@ export interface Making {
 }
 
 export class Outbox implements Overlay, Dispatch {
-  readonly entries: Entries = new Entries(entry => isOutlived(this.#parts, entry))
+  /** What a device has shown stays until the owners answer for its key. Otherwise an edit would miss what its screen still has. */
+  readonly entries: Entries = new Entries(entry => isOutlived(this.#parts, entry) && !(this.isDevice && entry.isShownAlone))
   /** True for a peer that takes its user's writes while it reaches nobody. One of weight 0 that is no client only passes them on. */
   readonly isDevice: boolean
   view: OutboxView | undefined

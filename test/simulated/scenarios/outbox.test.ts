@@ -564,6 +564,24 @@ test.each(['goes on', 'is reloaded'])('a repeated write stays on a page that %s,
   expect([await texts(cluster, device, 'u:k'), cluster.copyValues(ada, 'u:k')]).toEqual([[], []])
 })
 
+test('an old write that a screen shows without a kept copy can be deleted offline', async () => {
+  const cluster = await clusterOf(1, { tombstoneGraceMs: 120_000 })
+  const device = cluster.add({ durable: false, settleMs: 3_000_000, keptBytesMax: 0 })
+  await cluster.run(2000)
+  await cluster.ask(device, peer => counts(peer).put('n', 7))
+  await cutOff(cluster, device)
+  const shown: (readonly number[])[] = []
+  await cluster.ask(device, async peer => {
+    counts(peer)
+      .live()
+      .subscribe(({ entries, isKnown }) => void (isKnown && shown.push(entries.map(({ value }) => value))))
+  })
+  await cluster.run(120_000)
+  expect(await cluster.ask(device, peer => counts(peer).delete('n'))).toMatchObject({ existed: true })
+  await deliver({ cluster, device })
+  expect([shown[0], shown.at(-1), (await cluster.ask(ada, peer => counts(peer).get('n'))).value]).toEqual([[7], [], undefined])
+})
+
 test('a put is taken although the value that it replaces does not arrive in time', async () => {
   const cluster = await guardedCluster(1)
   const notes = (peer: Peer) => peer.collection('u', { of: text() })
