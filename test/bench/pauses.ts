@@ -110,6 +110,7 @@ step('the first write', () => {
     sloppy: true,
     isUpdate: false,
     madeAtMs: 0,
+    series: [],
     expiresAtMs: 0
   }
   peer.put(2, { ...put, timeoutMs: 5000 })

@@ -144,6 +144,7 @@ export const messagesByType: { readonly [Type in Message['type']]: fc.Arbitrary<
     sloppy: fc.boolean(),
     isUpdate: fc.boolean(),
     madeAtMs: fc.nat(),
+    series: fc.array(request, { maxLength: 8 }),
     expiresAtMs: fc.nat(),
     timeoutMs: fc.integer({ min: 1, max: 600_000 })
   }),

@@ -99,6 +99,10 @@ export const keyQueueMax = 1024
 export const lackedPeersMax = 64
 /** Requests that a peer remembers of each kind, so that a retry is answered and not written again; the oldest is forgotten first. */
 export const rememberedRequestsMax = 8192
+/** The latest writes that a sibling lists in any case. Beyond these, the last write of another writer takes the place of a later one. */
+export const latestWritesMin = 16
+/** Series of offline edits that one write stands for, and that a sibling lists however many writers it has. (*wire*) */
+export const seriesMax = 8
 /** Longest time that a saved minting id can be reused by the next run; after that the run mints its dots under a new id. */
 export const mintingIdMsMax: number = 10 * 60_000
 /**

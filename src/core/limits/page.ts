@@ -10,8 +10,8 @@ export const valueBytesMax: number = 1024 * 1024
  */
 export const siblingsMax = 64
 /**
- * Superseded writes that a sibling lists, to recognise retries. An older write is recognised only by peers that have seen it in their
- * current run. (*wire*)
+ * Superseded writes that a sibling lists, to recognise retries: the latest ones, each writer's last, and series of offline edits. Any other
+ * write is recognised only by peers that have seen it in their current run. (*wire*)
  */
 export const supersededWritesMax = 32
 /**

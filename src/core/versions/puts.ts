@@ -7,6 +7,7 @@ import { counterOf, covers, highestStamp, nextStamp, truncated, withDots, type C
 import type { Dot } from './dot.ts'
 import { byRequest, expiring, mergeRecords, namesOf, nothingSuperseded, requestsUpTo } from './record.ts'
 import type { NewWrite, Seen, Sibling, StoredRecord, SupersededWrite, ValueSize } from './record.ts'
+import { candidatesMax, remembered } from './remembered-writes.ts'
 
 /** The record after a write by someone who had seen `context`: that of {@link deltaOf}, merged in. */
 export function putSibling<Value extends ValueSize>(
@@ -34,7 +35,7 @@ export function deltaOf<Value extends ValueSize>(
     mapped(dropped, held => held.dot),
     dot
   )
-  const superseded = filtered(namesOf(dropped, writes), earlier => earlier.request !== request)
+  const superseded = remembered(filtered(namesOf(dropped, writes, candidatesMax), earlier => earlier.request !== request))
   const sibling = { dot, request, wallTime, clusterMs, value, superseded, ...expiring(expiresAtMs) }
   return { context: withDots(context, seen, nextStamp(record.context, context)), siblings: [sibling] }
 }

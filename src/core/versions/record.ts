@@ -47,8 +47,8 @@ export interface Sibling<Value extends ValueSize = ValueSize> {
   /** The value, or `undefined` for a tombstone: a delete. */
   readonly value: Value | undefined
   /**
-   * The writes that it superseded directly or transitively, latest first: at most `supersededWritesMax`. Made with the sibling, and never
-   * changed.
+   * The writes that it superseded directly or transitively, latest first: those that `remembered-writes.ts` keeps. Made with the sibling,
+   * and never changed.
    */
   readonly superseded: readonly SupersededWrite[]
 }
@@ -94,7 +94,10 @@ export const nothingSeen: Seen = { context: emptyContext, writes: nothingSuperse
 
 /** Adds a whole record to what a caller had seen `earlier`. */
 export function seenOf({ context, siblings }: StoredRecord, earlier: Seen = nothingSeen): Seen {
-  return { context: joinContexts(context, earlier.context), writes: namesOf(siblings, earlier.writes).slice(0, seenWritesMax) }
+  return {
+    context: joinContexts(context, earlier.context),
+    writes: namesOf(siblings, earlier.writes, seenWritesMax).slice(0, seenWritesMax)
+  }
 }
 
 /** Merges two records and truncates the context. Returns `a` or `b` itself if it equals the result. */
@@ -172,19 +175,19 @@ export function byRequest<Value extends ValueSize>(siblings: readonly Sibling<Va
   return held
 }
 
-/** Lists these siblings' writes, then the writes they superseded and `others`, each latest first. */
-export function namesOf(siblings: readonly Sibling[], others: readonly SupersededWrite[] = nothingSuperseded): readonly SupersededWrite[] {
+/** Lists these siblings' writes, then the writes they superseded and `others`, each latest first. It may stop once it has `enough`. */
+export function namesOf(siblings: readonly Sibling[], others: readonly SupersededWrite[], enough: number): readonly SupersededWrite[] {
   if (siblings.length === 0) return others
   const latestFirst = siblings.toSorted((one, other) => other.wallTime - one.wallTime)
   const names = new Map(latestFirst.map(({ request, dot }) => [request, { request, dot }]))
   const lists = [others, ...latestFirst.map(({ superseded }) => superseded)]
-  for (let age = 0; age < supersededWritesMax && names.size < supersededWritesMax; age++) {
+  for (let age = 0; age < supersededWritesMax && names.size < enough; age++) {
     for (const list of lists) {
       const earlier = list[age]
       if (earlier !== undefined && !names.has(earlier.request)) names.set(earlier.request, earlier)
     }
   }
-  return [...names.values()].slice(0, supersededWritesMax)
+  return [...names.values()]
 }
 
 function mergeSiblings<Value extends ValueSize>(a: StoredRecord<Value>, b: StoredRecord<Value>): readonly Sibling<Value>[] {

@@ -13,6 +13,7 @@ import { unconfirmedDot } from '../../core/versions/beginning.ts'
 import { counterOf, covers, nextStamp, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
 import { compareDots, type Dot } from '../../core/versions/dot.ts'
 import type { Seen, StoredRecord, SupersededWrite } from '../../core/versions/record.ts'
+import { unknownDot } from '../../core/versions/unknown-dot.ts'
 import type { VectorEntry } from '../../core/versions/version-vector.ts'
 import type { Task } from '../machine/task.ts'
 
@@ -23,8 +24,6 @@ export interface ListPlaces {
   reserve(key: Uint8Array, itemsMax: number): Task<ListPlace>
 }
 
-/** What a client gives for a write that had no dot yet. No replica has the id 0. */
-const unknownDot: Dot = { actor: '1'.padStart(24, '0') as Actor, counter: 1 }
 /** In the year 2109. Later writes need room above it. */
 const wallTimeMax = 2 ** 52
 

@@ -11,6 +11,7 @@ import { formatDot } from '../../core/versions/dot.ts'
 import { isAtHand, siblingsAlone } from '../../core/versions/record-values.ts'
 import { maximalSiblings, mergeRecords, nothingSuperseded, type Seen, type Sibling, type StoredRecord } from '../../core/versions/record.ts'
 import { writeOf } from '../../core/versions/order.ts'
+import { afterSeries } from '../../core/versions/series.ts'
 import type { LocalRow } from '../machine/storage-layout.ts'
 import type { PutCall } from '../wire/messages.ts'
 
@@ -33,8 +34,12 @@ export function takenOf(record: StoredRecord, graves: readonly StoredRecord[]): 
  * The copy with the tombstone that buried this put, if the put is a retry of a buried write. The coordinator then finds the first attempt,
  * and writes nothing new. Otherwise `undefined`.
  */
-export function recordForRetry(row: LocalRow | undefined, { request }: PutCall, graves: readonly StoredRecord[]): StoredRecord | undefined {
-  const grave = graves.find(tombstone => writeOf(tombstone, request) !== undefined)
+export function recordForRetry(
+  row: LocalRow | undefined,
+  { request, series }: PutCall,
+  graves: readonly StoredRecord[]
+): StoredRecord | undefined {
+  const grave = graves.find(tombstone => (writeOf(tombstone, request) ?? afterSeries(tombstone, series)) !== undefined)
   return grave === undefined || row === undefined ? grave : mergeRecords(row.record, grave)
 }
 

@@ -22,6 +22,8 @@ import { writeOf, type EarlierWrite } from '../../core/versions/order.ts'
 import { withDot, deltaOf, mayFollow, withStampsUpTo } from '../../core/versions/puts.ts'
 import { mergeHeld } from '../../core/versions/record-parts.ts'
 import { isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
+import { afterSeries, withSeries } from '../../core/versions/series.ts'
+import { unknownDot } from '../../core/versions/unknown-dot.ts'
 import type { Prng } from '../../core/prng.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { filtered, mapped } from '../../core/short-list.ts'
@@ -175,6 +177,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     const earlier = row && (writeOf(record, write.request) ?? this.#metBefore(record, write))
     const repeated = row && earlier && repeat(row, earlier, listener, this.parts.replica.partBytesMax)
     if (repeated !== undefined) return repeated
+    if (row !== undefined && earlier === undefined && afterSeries(record, write.series) !== undefined) return outdated(row, listener)
     const mint = this.#nextMint(row, record.context, takenDots(write.seen, graves))
     if (mint === undefined) return 'wait'
     const dot: Dot = { actor: actorOf(this.mintingId, mint.epoch), counter: mint.minted }
@@ -182,7 +185,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     const wallTime = timeOf(write, beside, this.io.now.wallMs)
     const clusterMs = this.parts.time.ofWrite(this.io.now)
     const { request, value } = write
-    const seen = value === undefined ? withTombstones(write.seen, record) : write.seen
+    const seen = withSeries(value === undefined ? withTombstones(write.seen, record) : write.seen, write.series)
     const delta = deltaOf(record, seen, { dot, request, wallTime, clusterMs, value, ...expiring(write.expiresAtMs) })
     const merged = mergeRecords(record, delta)
     if (crowded(merged, record) && !this.#mayCrowd(from, write, merged)) return 'too-many-siblings'
@@ -329,6 +332,11 @@ function repeat(row: LocalRow, { dot, current }: EarlierWrite, listener: MintLis
   const told = valueBytes(record) <= partBytesMax ? record : current && siblingsAlone([current])
   if (told === undefined || !isWhole(told)) return undefined
   return storing(record === row.record ? row : { ...row, record }, dot, withEvent(told, dot), 0, listener)
+}
+
+/** Answers a write whose series has arrived already, from another copy of its device. There is nothing to store or to replicate. */
+function outdated(row: LocalRow, listener: MintListener): RowChange {
+  return storing(row, unknownDot, emptyRecord, 0, listener)
 }
 
 /** A write that was made offline keeps its date, so it does not win over what others wrote later. It still follows its writer's own. */

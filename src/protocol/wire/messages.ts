@@ -21,6 +21,7 @@ import {
   rangeRowsMax,
   reapBatchMax,
   replicasMax,
+  seriesMax,
   timeoutMsMax,
   topKeysMax,
   valueBytesMax,
@@ -249,7 +250,9 @@ export const messages = {
     isUpdate: bool(9),
     expiresAtMs: uint(10),
     /** Wall time of a write that its device accepted earlier, without an owner. It keeps that date, and may exceed `siblingsMax`. */
-    madeAtMs: { ...uint(11), since: 2 }
+    madeAtMs: { ...uint(11), since: 2 },
+    /** The series of offline edits that such a write ends, and then those of earlier runs that it has replaced. */
+    series: { ...list(hex<RequestId>(12, identifierBytes.request), seriesMax), since: 2 }
   }),
   'put-result': message(2, 'asked', {
     id: id(),

@@ -53,7 +53,8 @@ async function forgedEpochs(scene: LieScene): Promise<void> {
     timeoutMs: 1000,
     isUpdate: false,
     expiresAtMs: 0,
-    madeAtMs: 0
+    madeAtMs: 0,
+    series: []
   })
   await cluster.run(1000)
   scene.expect(ringPeer.lease.next - before < epochLeaseSize, 'BLOCKED: one forged context uses up a lease of epochs')

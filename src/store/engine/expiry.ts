@@ -114,7 +114,7 @@ export class Expiry {
     if (record === undefined || recordExpiryMs(record) !== atMs) return this.#dropIfStale(key, atMs, rowName)
     const seen = seenOf(record)
     const request = requestOf(toHex(random.bytes(16)) as RequestId, undefined)
-    const put = { key, seen, value: undefined, request, w: 1, sloppy: true, isUpdate: false, madeAtMs: 0, expiresAtMs: atMs }
+    const put = { key, seen, value: undefined, request, w: 1, sloppy: true, isUpdate: false, madeAtMs: 0, series: [], expiresAtMs: atMs }
     await calls.run({ kind: 'write', signal: undefined, bytes: key.length, timeoutMs: options.timeoutMs }, (call, failed, timeoutMs) =>
       protocol.put(call, { ...put, timeoutMs }, failed)
     )

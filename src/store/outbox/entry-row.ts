@@ -32,7 +32,8 @@ const fields = {
   wallMs: uint(15),
   clusterMs: uint(16),
   echo: nested(17, 'Dot', writeDot, readDot),
-  isRepeated: bool(18)
+  isRepeated: bool(18),
+  series: list(hex<RequestId>(19, identifierBytes.request))
 }
 const entryRow = rowCodec('an entry of the outbox', fields)
 /** Rows are encoded one at a time and then copied, so small ones share a buffer. */
@@ -46,7 +47,7 @@ export function entryKey({ number }: Entry): Uint8Array {
 }
 
 export function encodeEntry(entry: Entry): Uint8Array {
-  const { key, seen, value, request, isUpdate, expiresAtMs, madeAtMs, follows, stage, mayBeStored, receipt } = entry
+  const { key, seen, value, request, isUpdate, expiresAtMs, madeAtMs, follows, series, stage, mayBeStored, receipt } = entry
   const { stamp = 0, wallTime = 0, wallMs = 0, clusterMs = 0, isRepeated = false } = receipt ?? {}
   const reason = entry.reason === undefined ? 0 : refusalReasons.indexOf(entry.reason) + 1
   const row = {
@@ -58,6 +59,7 @@ export function encodeEntry(entry: Entry): Uint8Array {
     expiresAtMs,
     madeAtMs,
     follows,
+    series,
     stage,
     mayBeStored,
     reason,
@@ -84,6 +86,7 @@ export function decodeEntry({ key, value }: StorageRow): Entry | undefined {
   const number = key.subarray(1).reduce((sum, byte) => sum * 256 + byte, 0)
   const entry = new Entry(number, row, row.madeAtMs)
   entry.follows = row.follows
+  entry.series = row.series
   entry.stage = row.stage
   entry.echo = row.echo
   entry.mayBeStored = row.mayBeStored

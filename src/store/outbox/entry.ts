@@ -9,7 +9,8 @@ import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import { expiring, mergeRecords, type Seen, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
 import { writeOf } from '../../core/versions/order.ts'
 import { deltaOf, afterPut } from '../../core/versions/puts.ts'
-import { provisionalDot, unknownDot } from './provisional.ts'
+import { unknownDot } from '../../core/versions/unknown-dot.ts'
+import { provisionalDot } from './provisional.ts'
 import { isProvisional } from './nobody.ts'
 
 /**
@@ -81,6 +82,10 @@ export class Entry implements Write {
   seen: Seen
   /** The writes that its writer had seen before they had a dot, latest first. */
   follows = noRequests
+  /** The series of offline edits that it ends, and those that it has replaced (`entry-series.ts`). Empty if it has replaced no entry. */
+  series = noRequests
+  /** True if it was made in this run, and no later entry has continued its series. */
+  isEndOfSeries = false
   stage: Stage = 'waiting'
   /** True once it may have reached another peer. This is on the disk before the entry is sent. */
   mayBeStored = false

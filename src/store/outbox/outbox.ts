@@ -23,6 +23,7 @@ import { lacksBackupDot, noteBackupDots } from './backup-dots.ts'
 import { Callers, type Caller } from './callers.ts'
 import { Entries } from './entries.ts'
 import { Entry, Receipt, type RefusalReason, type Write } from './entry.ts'
+import { continueSeries } from './entry-series.ts'
 import { OutboxRows } from './outbox-rows.ts'
 import { storedHere, unasked } from './outcomes.ts'
 import { provisionalDot } from './provisional.ts'
@@ -198,6 +199,7 @@ export class Outbox implements Overlay, Dispatch {
     this.mustHaveRoom(entry.bytes, replaced)
     entry.hasCallersId = options.named.includes('requestId')
     if (replaced.length > 0 && entry.hasCallersId) entry = this.#renamed(entry)
+    continueSeries(entry, replaced)
     this.entries.add(entry)
     for (const other of replaced) this.#replace(other, entry)
     if (draft !== undefined && this.#drafts.delete(draft)) this.#rows.replace(draft, entry)

@@ -11,9 +11,6 @@ import { actorOf, type RequestId } from '../../core/identifiers.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { nobody } from './nobody.ts'
 
-/** What owners get for a write that is known only by its request id. They use the same dot for what they cannot confirm of a client. */
-export const unknownDot: Dot = { actor: actorOf(nobody, 1), counter: 1 }
-
 export function provisionalDot(request: RequestId): Dot {
   return { actor: actorOf(nobody, crc32(fromHex(request) ?? new Uint8Array(0))), counter: 1 }
 }

@@ -5,6 +5,7 @@
  */
 import { isStoreError } from '../../core/errors.ts'
 import { contextActorsMax, outboxInFlightMax, timeoutMsMax } from '../../core/limits.ts'
+import { none } from '../../core/short-list.ts'
 import { emptyRecord, type WholeRecord } from '../../core/versions/record.ts'
 import type { PutCall } from '../../protocol/wire/messages.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
@@ -15,6 +16,7 @@ import type { CheckedRequestOptions } from '../input/options.ts'
 import { pause } from '../runtime/wait.ts'
 import type { Entries } from './entries.ts'
 import { refusalReasons, type Entry, type RefusalReason } from './entry.ts'
+import { seriesIn } from './entry-series.ts'
 import { isProvisional } from './nobody.ts'
 import { foundAtOwners } from './outcomes.ts'
 import { UploadWindow } from './upload-window.ts'
@@ -281,8 +283,9 @@ export class Sender {
     const subject = { kind: 'write', signal: undefined, bytes, timeoutMs: Math.min(Math.floor(longerMs), timeoutMsMax) } as const
     metrics.count('put.started')
     const outcome = calls.run(subject, (call, failed, timeoutMs) => {
-      const [w, madeAtMs] = [protocol.writeQuorum(key, asked.w), entry.isAccepted ? entry.madeAtMs : 0]
-      const put = { key, seen: entry.told, value, request, w, sloppy: true, timeoutMs, isUpdate, expiresAtMs, madeAtMs }
+      const w = protocol.writeQuorum(key, asked.w)
+      const [madeAtMs, series] = entry.isAccepted ? [entry.madeAtMs, seriesIn(entry)] : [0, none]
+      const put = { key, seen: entry.told, value, request, w, sloppy: true, timeoutMs, isUpdate, expiresAtMs, madeAtMs, series }
       protocol.put(call, { ...put, notHere: this.#notHere(entry, wasSent) }, failed)
     })
     return outcome as Promise<PutOutcome>

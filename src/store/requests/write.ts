@@ -4,6 +4,7 @@ import { StoreError } from '../../core/errors.ts'
 import { toHex, toMapKey } from '../../core/bytes.ts'
 import type { RequestId } from '../../core/identifiers.ts'
 import { numberedRequest } from '../../core/request-names.ts'
+import { none } from '../../core/short-list.ts'
 import { storedRequest } from '../../core/stored-request.ts'
 import { nothingSeen, seenOf, type Seen } from '../../core/versions/record.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
@@ -157,7 +158,11 @@ export class Writes {
       const w = mayStandAlone && connectivity.isOnItsOwn ? 1 : counted
       entry = this.#outbox.entryOf(finished())
       const { told: seen, value, request, isUpdate, expiresAtMs } = entry
-      protocol.put(call, { key, seen, value, request, w, sloppy, timeoutMs: leftMs, isUpdate, expiresAtMs, madeAtMs: 0 }, failed)
+      protocol.put(
+        call,
+        { key, seen, value, request, w, sloppy, timeoutMs: leftMs, isUpdate, expiresAtMs, madeAtMs: 0, series: none },
+        failed
+      )
     }
     const ended = (outcome: PutOutcome): PutOutcome | Promise<PutOutcome> => {
       const { status, acknowledged, n, request } = outcome

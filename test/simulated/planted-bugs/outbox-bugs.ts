@@ -2,6 +2,7 @@
 import type { PlantedBug } from './planted-bugs.ts'
 
 const foundBy = 'simulated/scenarios/outbox.test.ts'
+const byOldWrites = 'simulated/scenarios/old-writes.test.ts'
 const byRefusals = 'simulated/scenarios/refused-writes.test.ts'
 
 export const outboxBugs: readonly PlantedBug[] = [
@@ -20,6 +21,38 @@ export const outboxBugs: readonly PlantedBug[] = [
     find: 'new Entry(number, row, row.madeAtMs)',
     replace: 'new Entry(number, { ...row, request: `ffff${row.request.slice(4)}` as RequestId }, row.madeAtMs)',
     foundBy
+  },
+  {
+    name: 'only-latest-writes-remembered',
+    breaks: 'a device that has missed an acknowledgement brings a deleted value back',
+    file: 'core/versions/remembered-writes.ts',
+    find: '= [followedBy(2), ',
+    replace: '= [() => true, followedBy(2), ',
+    foundBy: byOldWrites
+  },
+  {
+    name: 'series-of-earlier-run-dropped',
+    breaks: "a copy of a device's folder brings an offline edit back that a later run had replaced",
+    file: 'store/outbox/entry-series.ts',
+    find: '[seriesOf(entry.request), ...earlier]',
+    replace: '[seriesOf(entry.request)]',
+    foundBy: byOldWrites
+  },
+  {
+    name: 'series-of-earlier-run-continued',
+    breaks: 'an edit on a restored device is taken for one of its other life, and is lost',
+    file: 'store/outbox/entry-series.ts',
+    find: 'last.isEndOfSeries ? nextInSeries(earlier[0] as RequestId, entry.madeAtMs - last.madeAtMs) : undefined',
+    replace: 'nextInSeries(earlier[0] as RequestId, 1)',
+    foundBy: byOldWrites
+  },
+  {
+    name: 'any-place-of-series-counts',
+    breaks: 'the later edits of a series are lost once a copy of the folder has delivered an earlier one',
+    file: 'core/versions/series.ts',
+    find: 'request >= edit && ',
+    replace: '',
+    foundBy: byOldWrites
   },
   {
     name: 'edit-folded-into-sent-entry',

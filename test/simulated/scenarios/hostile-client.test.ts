@@ -22,7 +22,7 @@ let lastId = 0
 
 function put(key: string, context = emptyContext): Message {
   const [id, seen] = [++lastId, { ...nothingSeen, context }]
-  const rest = { w: 1, sloppy: true, timeoutMs: 1000, isUpdate: false, expiresAtMs: 0, madeAtMs: 0 }
+  const rest = { w: 1, sloppy: true, timeoutMs: 1000, isUpdate: false, expiresAtMs: 0, madeAtMs: 0, series: [] }
   return { type: 'forward-put', id, key: bytes(key), seen, value: bytes('evil'), request: aRequest(id), ...rest }
 }
 

@@ -5,7 +5,6 @@ import type { PeerId } from '../../../src/core/identifiers.ts'
 import { contextActorsMax, outboxBytesMax, seenWritesMax, supersededWritesMax, valueBytesMax } from '../../../src/core/limits.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import type { Message } from '../../../src/protocol/wire/messages.ts'
-import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import { counter, flag, record, text } from '../../../src/store/collections/data-types/data-types.ts'
 import { json } from '../../../src/store/collections/json-codec.ts'
@@ -14,47 +13,14 @@ import { storedOverlay } from '../../../src/store/outbox/stored-overlay.ts'
 import { ada, addTab, aRequest, ben, clusterOf, cutOff, hintsLeft } from '../../setup/cast.ts'
 import { long } from '../../setup/sample.ts'
 import { guardedCluster, own } from './authority.ts'
-
-interface Scene {
-  readonly cluster: Cluster
-  readonly device: PeerId
-}
-
-const kinds: Readonly<Record<string, (options?: ClusterOptions) => Promise<Scene>>> = {
-  'a client': async options => {
-    const cluster = await guardedCluster(1, options)
-    return { cluster, device: await cluster.client(own('u')) }
-  },
-  'a browser that owns nothing yet': async options => {
-    const cluster = await clusterOf(1, options)
-    const device = cluster.add({ durable: false, settleMs: 3_000_000 })
-    await cluster.run(2000)
-    return { cluster, device }
-  },
-  'a browser that owns partitions': async options => {
-    const cluster = await clusterOf(1, options)
-    return { cluster, device: await addTab(cluster, 1) }
-  }
-}
+import { backupOf, deliver, edit, kinds, loseReplies, texts, type Scene } from './device-scenes.ts'
 
 const counts = (peer: Peer) => peer.collection('u', { of: counter() })
 const tasks = (peer: Peer) => peer.collection('u', { of: record({ title: text(), done: flag() }) })
 const requestId = '0123456789abcdef0123456789abcdef'
 
-async function texts(cluster: Cluster, peer: PeerId, key: string): Promise<readonly (string | undefined)[]> {
-  return (await cluster.ask(peer, it => it.get(key))).texts.toSorted()
-}
-
 function stateOf({ cluster, device }: Scene): Promise<string> {
   return cluster.ask(device, async peer => peer.sync().snapshot())
-}
-
-/** Heals the network, and waits until the device says that the server has all its writes. */
-async function deliver(scene: Scene): Promise<void> {
-  const { cluster, device } = scene
-  const sync = await cluster.ask(device, async peer => peer.sync())
-  cluster.heal()
-  expect(await cluster.runUntil(() => sync.snapshot() === 'on the server')).toBe(true)
 }
 
 /** Virtual milliseconds that a call takes. */
@@ -69,23 +35,6 @@ function forwards({ cluster, device }: Scene): readonly Extract<Message, { type:
   const sent: Extract<Message, { type: 'forward-put' }>[] = []
   cluster.observer = { sent: (from, _to, message) => void (from === device && message.type === 'forward-put' && sent.push(message)) }
   return sent
-}
-
-/** The server goes on hearing the device, but no answer arrives. Neither notices for a minute. */
-function loseReplies({ cluster, device }: Scene): void {
-  cluster.network.clog(ada, device, 60_000)
-}
-
-function backupOf({ cluster, device }: Scene): Promise<readonly Uint8Array[]> {
-  return cluster.ask(device, async peer => {
-    const chunks: Uint8Array[] = []
-    for await (const chunk of peer.export()) chunks.push(chunk)
-    return chunks
-  })
-}
-
-async function edit(cluster: Cluster, peer: PeerId, key: string, times: number): Promise<void> {
-  for (let time = 1; time <= times; time++) await cluster.ask(peer, it => it.update(key, () => `edit ${time}`))
 }
 
 describe.each(Object.entries(kinds))('%s', (_kind, begin) => {

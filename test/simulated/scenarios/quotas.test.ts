@@ -19,7 +19,7 @@ const codeOf = (error: unknown): string => (isStoreError(error) ? error.code : S
 const numbers = (count: number): readonly number[] => Array.from({ length: count }, (_, index) => index)
 
 function put(id: number, key: Uint8Array, bytes = 1): Message {
-  const rest = { w: 1, sloppy: true, timeoutMs: 1000, isUpdate: false, expiresAtMs: 0, madeAtMs: 0 }
+  const rest = { w: 1, sloppy: true, timeoutMs: 1000, isUpdate: false, expiresAtMs: 0, madeAtMs: 0, series: [] }
   return { type: 'forward-put', id, key, seen: nothingSeen, value: new Uint8Array(bytes), request: aRequest(id), ...rest }
 }
 

@@ -270,7 +270,7 @@ test('the offline writes that a client of 817c4ac kept as hints are delivered, o
     driver.step(() =>
       ringPeer.operations.mint(
         client,
-        { ...write, isUpdate: false, expiresAtMs: 0, madeAtMs: 0 },
+        { ...write, isUpdate: false, expiresAtMs: 0, madeAtMs: 0, series: [] },
         { hints: record => ringPeer.hints.store([ada], key, record), minted: () => [], refused: ignore, fail: ignore }
       )
     )

@@ -64,6 +64,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     sloppy: true,
     isUpdate: true,
     madeAtMs: 1_800_000_000_000,
+    series: [request],
     expiresAtMs: 7,
     timeoutMs: 5000
   },
