@@ -80,9 +80,10 @@ function tidy(scene: Scene, user: User): void {
   const page = device.usablePage
   if (page === undefined) return device.start()
   for (const screen of device.screens) device.show(screen)
+  const hasFailed = user.hasFailedToRepeat || scene.edits.by(device.name).some(({ fate }) => fate !== 'accepted')
   if (status.hasRefused) status.decide(page)
   // After a call that has failed, the state stays "refused" until the next write.
-  else if (status.state === 'refused' && scene.edits.by(device.name).some(({ fate }) => fate !== 'accepted')) user.create(page, 'notes')
+  else if (status.state === 'refused' && hasFailed) user.create(page, 'notes')
 }
 
 function unrestOf(scene: Scene, { device, status }: User): readonly Unrest[] {

@@ -21,6 +21,8 @@ const liftsWithinMs = 6000
 export class User {
   readonly device: Device
   readonly status: SyncStatus
+  /** True if the repetition of a call has failed on the open page. The edit itself may have been accepted before. */
+  hasFailedToRepeat = false
   readonly #scene: Scene
   readonly #checks: EditChecks
   readonly #random: Prng
@@ -140,6 +142,7 @@ export class User {
       if (!page.isAlive) return
       const isRepeated = edit.fate !== 'under way'
       this.#forget(edit)
+      this.hasFailedToRepeat ||= isRepeated && outcome.startsWith('ERR_')
       // The failure of a repeated call says nothing about the first one, and an edit may be listed as refused before its call ends.
       if (!isRepeated || (fate === 'accepted' && edit.fate !== 'refused')) edit.fate = fate
       scene.count(`${edit.kind} ${outcome}`)
@@ -160,6 +163,7 @@ export class User {
   }
 
   #repeatNoted(page: Page): void {
+    this.hasFailedToRepeat = false
     for (const [edit, call] of this.#noted) {
       edit.isBeingRepeated = this.#scene.nowMs - edit.calledAtMs < repeatsWithinMs && edit.fate !== 'refused'
       if (edit.isBeingRepeated) this.#call(page, edit, call, false)
