@@ -3,8 +3,11 @@ import { memoryStorage, nodejsPlatform, type Peer, type PeerOptions, type Storag
 import type { ScanRange } from '../../../src/ports/storage.ts'
 import { summedKey } from '../../../src/protocol/partition/partition-sums.ts'
 import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import type { RingPeer } from '../../../src/protocol/ring-peer.ts'
+import { readMessage } from '../../../src/protocol/wire/messages.ts'
 import { someRows } from '../../../src/store/disk/storage-state.ts'
 import { unsentKeys } from '../../../src/store/local/unsent.ts'
+import type { Inspection } from '../../../src/store/runtime/platform.ts'
 import { runOf } from '../../../src/store/service/direct-link.ts'
 import { PublicPeer } from '../../../src/store/peer.ts'
 import { startPeer as startOn } from '../../../src/store/service/start.ts'
@@ -16,12 +19,17 @@ import { eventually } from '../../setup/until.ts'
 
 const keys = Array.from({ length: 20 }, (_, index) => `key-${index}`)
 
-/** Opens a tab beside the storages of others. `starts` is called for each further peer. */
-async function openTab(options: Partial<PeerOptions>, others: readonly Storage[], starts = (): void => undefined): Promise<Peer> {
+/** Opens a tab beside the storages of others. `starts` is called with each further peer. */
+async function openTab(
+  options: Partial<PeerOptions>,
+  others: readonly Storage[],
+  starts: Inspection['starts'] = () => undefined
+): Promise<Peer> {
   const platform = nodejsPlatform()
   const storages = async () =>
     others.map(other => changedStorage(other, { status: () => ({ ...other.status(), location: 'another tab' }) }))
-  const otherTabs = { clock: platform.clock, storages, platform: () => (starts(), nodejsPlatform()) }
+  const inspection: Inspection = { starts, readMessage, performs: () => true, hides: () => false, threw: () => undefined }
+  const otherTabs = { clock: platform.clock, storages, platform: () => ({ ...nodejsPlatform(), inspection }) }
   const all = { cluster: 'test', storage: 'memory', listen: ['/ip4/127.0.0.1/tcp/0'], ...options }
   const peer = new PublicPeer(await startOn({ ...platform, otherTabs }, all))
   onTestFinished(() => peer.stop())
@@ -76,6 +84,8 @@ test('a device that is slow to count its keys still sends them', long, async () 
 
   const counted = Promise.withResolvers<void>()
   let isCounting = false
+  let sender: RingPeer | undefined
+  let keysAtFirst: number | undefined
   const slow = changedStorage(left, {
     scan: async function* (range: ScanRange) {
       // The count ends only after the tab has looked on the disk for what is left to send.
@@ -83,13 +93,15 @@ test('a device that is slow to count its keys still sends them', long, async () 
       // Only the index is scanned in full.
       if (range.prefix[0] === prefixes.index[0]) {
         isCounting = true
+        keysAtFirst ??= sender?.index.keys
         await counted.promise
       }
       yield* left.scan(range)
     }
   })
-  await openTab(tab, [slow])
+  await openTab(tab, [slow], peer => (sender = peer))
   await counted.promise
+  expect(keysAtFirst).toBe(0)
   await eventually(async () => {
     for (const key of keys) expect((await edge.get(key)).texts, key).toEqual(['offline'])
   })
