@@ -81,6 +81,11 @@ export interface Storage {
   reclaim?(after: Uint8Array | undefined, rowsMax: number): Promise<Uint8Array | undefined>
   /** Runs `work` while writes may exceed `bytesMax`, as those of a migration must. Omit it where there is no limit, or no earlier data. */
   withoutLimit?(work: () => Promise<void>): Promise<void>
+  /**
+   * True unless these are the very files that were closed last, as opposed to a copy of them. A copy may be older than what other peers
+   * know of this one. It is asked after `open`. Omit it where that cannot be told.
+   */
+  mayBeCopy?(): boolean
   /** Asks the platform not to evict the data, and returns its answer. It may ask the user. Omit it where data is always kept. */
   persist?(): Promise<boolean>
   /** True where `persist` cannot ask, as in a worker. It then only returns what a page of the site was promised. */

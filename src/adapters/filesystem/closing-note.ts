@@ -3,8 +3,10 @@
  *
  * LevelDB never writes to a log again after it was closed, so an old note stays true and need not be removed. A missing or damaged note is
  * ignored.
+ *
+ * The note also names the files that it was left in, so that a copy of the folder can be told from the original.
  */
-import { readFile, rm, writeFile } from 'node:fs/promises'
+import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { decodeRow } from '../rows/row-checksum.ts'
 import { encodeRow } from '../rows/row-writing.ts'
@@ -16,22 +18,46 @@ const KEY = Buffer.from(closingFile)
 /** Acknowledged bytes by the name of the log. */
 export type LogLengths = ReadonlyMap<string, number>
 
+/** A note is a list of these. Earlier releases write and read only the first two parts. */
+type Line = readonly [log: string, bytes: number, files?: string]
+
 /** Leaves the note in the database at `path`. */
 export async function writeClosingNote(path: string, lengths: LogLengths): Promise<void> {
   // A new file: a snapshot of hard links shares the old one.
   await rm(join(path, closingFile), { force: true })
-  await writeFile(join(path, closingFile), encodeClosingNote(lengths))
+  await writeFile(join(path, closingFile), encodeClosingNote(lengths, await nameOfFiles(path)))
 }
 
 export async function readClosingNote(path: string): Promise<LogLengths> {
-  return decodeClosingNote((await unlessMissing(readFile(join(path, closingFile)))) ?? Buffer.alloc(0)) ?? new Map()
+  return decodeClosingNote(await bytesOfNote(path)) ?? new Map()
 }
 
-export function encodeClosingNote(lengths: LogLengths): Uint8Array {
-  return encodeRow(KEY, Buffer.from(JSON.stringify([...lengths])))
+/** True if the database at `path` was closed in these very files, and has not been opened since. */
+export async function isAsClosed(path: string): Promise<boolean> {
+  const files = linesOf(await bytesOfNote(path))?.[0]?.[2]
+  return files !== undefined && files === (await nameOfFiles(path))
 }
 
-export function decodeClosingNote(bytes: Uint8Array): LogLengths | undefined {
-  const note = decodeRow(KEY, bytes)
-  return note && new Map(JSON.parse(Buffer.from(note).toString()) as [string, number][])
+export function encodeClosingNote(lengths: LogLengths, files = ''): Uint8Array {
+  return encodeRow(KEY, Buffer.from(JSON.stringify([...lengths].map(([log, bytes]): Line => [log, bytes, files]))))
+}
+
+export function decodeClosingNote(note: Uint8Array): LogLengths | undefined {
+  const lines = linesOf(note)
+  return lines && new Map(lines.map(([log, bytes]) => [log, bytes]))
+}
+
+function linesOf(note: Uint8Array): readonly Line[] | undefined {
+  const text = decodeRow(KEY, note)
+  return text && (JSON.parse(Buffer.from(text).toString()) as Line[])
+}
+
+async function bytesOfNote(path: string): Promise<Uint8Array> {
+  return (await unlessMissing(readFile(join(path, closingFile)))) ?? Buffer.alloc(0)
+}
+
+/** LevelDB makes the file `CURRENT` anew when it opens, and no program can give a copy of a file the same time of change. */
+async function nameOfFiles(path: string): Promise<string> {
+  const found = await unlessMissing(stat(join(path, 'CURRENT'), { bigint: true }))
+  return `${found?.ino}:${found?.ctimeNs}`
 }

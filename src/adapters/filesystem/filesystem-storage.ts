@@ -15,7 +15,8 @@
  * - A folder that is deleted or unmounted while it is open takes no further write: `ERR_STORE_EVICTED`. Opened again, the storage starts
  *   empty, unless its disk is missing.
  *
- * It does not notice a folder that was restored from an old backup; the store above does.
+ * It can tell a copy of its files from the original, but not a snapshot of the whole disk, nor how old either is. The store above finds that
+ * out from other peers.
  */
 import { join, resolve } from 'node:path'
 import { StoreError } from '../../core/errors.ts'
@@ -25,6 +26,7 @@ import type { ScanRange, Storage, StorageOperation, StorageRow, StorageStatus } 
 import { AbsentRows } from '../rows/absent-rows.ts'
 import { ByteLimit } from '../rows/byte-limit.ts'
 import { CommitPlan } from '../rows/commit-plan.ts'
+import { isAsClosed } from './closing-note.ts'
 import { diskSpace } from './disk-space.ts'
 import { filesystemError } from './filesystem-error.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'
@@ -88,6 +90,7 @@ class FilesystemStorage implements Storage {
   #opening: Promise<LevelEngine> | undefined
   /** True after a failed write, until the engine was opened again. */
   #isSuspect = false
+  #mayBeCopy = true
   #bytes = 0
   #recovered = 0
   #bytesUntilRoomCheck = 0
@@ -107,6 +110,7 @@ class FilesystemStorage implements Storage {
         this.#claim = await claimFolder(this.#location)
         this.#recovered = 0
         this.#repaired = undefined
+        this.#mayBeCopy = !(await isAsClosed(join(this.#path, rowsFolder)))
         await this.#healthyEngine()
         if (!this.#claim.isNoted) await noteRows(this.#claim)
         this.#disk = await diskOf(this.#location)
@@ -178,6 +182,10 @@ class FilesystemStorage implements Storage {
 
   withoutLimit(work: () => Promise<void>): Promise<void> {
     return this.#limit.liftedFor(work)
+  }
+
+  mayBeCopy(): boolean {
+    return this.#mayBeCopy
   }
 
   status(): StorageStatus {

@@ -103,7 +103,7 @@ export const rememberedRequestsMax = 8192
 export const latestWritesMin = 16
 /** Series of offline edits that one write stands for, and that a sibling lists however many writers it has. (*wire*) */
 export const seriesMax = 8
-/** Longest time that a saved minting id can be reused by the next run; after that the run mints its dots under a new id. */
+/** Longest time after the start of a run in which the next run can reuse its minting id; after that it mints its dots under a new id. */
 export const mintingIdMsMax: number = 10 * 60_000
 /**
  * Largest forward jump of cluster time accepted from another peer, in milliseconds: a hundred years. So no single message can exhaust the

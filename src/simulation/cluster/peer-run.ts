@@ -206,6 +206,7 @@ export class PeerRun {
       read: keys => unlessOver(() => storage.read(keys)),
       write: batch => unlessOver(() => storage.write(batch)),
       scan: range => storage.scan(range),
+      mayBeCopy: () => storage.mayBeCopy(),
       status: () => storage.status()
     }
   }

@@ -50,6 +50,7 @@ export class SimulatedStorage implements Storage {
   underWay = 0
   #lastWriteAtMs = 0
   #isUnplugged = false
+  #isCopy = false
   /** Token of the current opener; `undefined` from an unplug until the next open. */
   #opening: object | undefined = {}
   /** Factor on all delays. */
@@ -79,6 +80,11 @@ export class SimulatedStorage implements Storage {
 
   async close(): Promise<void> {
     // The caller has already waited for its writes.
+    this.#isCopy = false
+  }
+
+  mayBeCopy(): boolean {
+    return this.#isCopy
   }
 
   status(): StorageStatus {
@@ -171,8 +177,9 @@ export class SimulatedStorage implements Storage {
     return new Map(this.#rows.entries())
   }
 
-  /** Puts an older state in place of the current one. */
-  restore(snapshot: StorageSnapshot): void {
+  /** Puts an older state in place of the current one. Copied files can be told from the original, and a whole disk cannot. */
+  restore(snapshot: StorageSnapshot, what: 'files' | 'disk' = 'disk'): void {
+    this.#isCopy = what === 'files'
     this.crash('lost')
     this.#rows = new OrderedRows()
     for (const [mapKey, row] of snapshot) this.#rows.set(mapKey, row)

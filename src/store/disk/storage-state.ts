@@ -245,7 +245,8 @@ async function loadMemory(
     epochLease: lease === undefined ? 1 : decodeNumber(lease),
     settledRing: settled === undefined ? '' : textOf(settled),
     contactRow,
-    mintingId: unless(mintingId)
+    // The original may have gone on minting dots under that id.
+    mintingId: storage.mayBeCopy?.() === true ? undefined : unless(mintingId)
   }
   return { memory, made: [] }
 }

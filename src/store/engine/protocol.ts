@@ -26,8 +26,10 @@ type Failed = (error: StoreError) => void
 export class Protocol {
   readonly #peer: RingPeer
   readonly #driver: Driver
+  readonly #startedWallMs: number
 
-  constructor(ringPeer: RingPeer, driver: Driver) {
+  constructor(ringPeer: RingPeer, driver: Driver, startedWallMs: number) {
+    this.#startedWallMs = startedWallMs
     this.#peer = ringPeer
     this.#driver = driver
   }
@@ -222,7 +224,7 @@ export class Protocol {
   }
 
   /** The last write of a run: it lets the next one mint its dots under the same id. */
-  mintingIdRow(wallMs: number): StorageOperation {
-    return leaveMintingId({ mintingId: this.#peer.operations.mintingId, member: this.#peer.membership.record }, wallMs)
+  mintingIdRow(): StorageOperation {
+    return leaveMintingId({ mintingId: this.#peer.operations.mintingId, member: this.#peer.membership.record }, this.#startedWallMs)
   }
 }

@@ -298,9 +298,9 @@ export class Lifecycle {
   }
 
   async #leaveMintingId(): Promise<void> {
-    const { clock, protocol, storage } = this.run
+    const { protocol, storage } = this.run
     try {
-      await storage.write([protocol.mintingIdRow(clock.wallMs())])
+      await storage.write([protocol.mintingIdRow()])
     } catch {
       // Harmless: the next run mints its dots under a new id.
     }

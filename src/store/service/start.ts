@@ -214,7 +214,7 @@ async function startOn(
   })
   const { clock, random } = platform
   const connectivity = new Connectivity({ ringPeer, network, events, clock, options }, added)
-  const protocol = new Protocol(ringPeer, driver)
+  const protocol = new Protocol(ringPeer, driver, clock.wallMs())
   const parts = {
     platform,
     clock,

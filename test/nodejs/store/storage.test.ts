@@ -1,8 +1,8 @@
 /** What happens to a peer whose storage, or whose own code, fails. */
-import { cp } from 'node:fs/promises'
+import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { memoryStorage, StoreError, type Storage } from '../../../src/entry/nodejs.ts'
+import { filesystemStorage, memoryStorage, StoreError, type Storage } from '../../../src/entry/nodejs.ts'
 import { metaKey, rowKey, spareKey } from '../../../src/protocol/machine/storage-layout.ts'
 import {
   addressOf,
@@ -164,6 +164,39 @@ describe('a storage that fails', () => {
     expect(again.replicaId === replicaId).toBe(isKept)
     expect((await again.get('k')).texts).toEqual(['kept'])
     await storage.mended()
+  })
+
+  test.each([
+    ['in a new folder', 'copy'],
+    ['over the original', 'live']
+  ])('a copy that is started at once %s does not number its writes like the original', async (_where, name) => {
+    const folder = await temporaryFolder()
+    const [live, copy] = [join(folder, 'live'), join(folder, 'copy')]
+    const written = async (storage: string, value: string) => {
+      const peer = await startPeer({ storage })
+      const { context } = await peer.put('k', undefined, value)
+      return { peer, context }
+    }
+    await (await written(live, 'first')).peer.stop()
+    await cp(live, copy, { recursive: true, preserveTimestamps: true })
+    const forgotten = await written(live, 'forgotten')
+    await forgotten.peer.stop()
+    if (name === 'live') await rm(join(live, 'rows'), { recursive: true })
+    if (name === 'live') await cp(copy, live, { recursive: true, preserveTimestamps: true })
+    const { peer } = await written(join(folder, name), 'unseen')
+    await peer.put('k', forgotten.context, 'in place of the forgotten')
+    expect((await peer.get('k')).texts).toContain('unseen')
+  })
+
+  test('a folder that was closed knows that it is no copy', async () => {
+    const storage = filesystemStorage(await temporaryFolder())
+    const answers = []
+    for (let run = 0; run < 3; run++) {
+      await storage.open()
+      answers.push(storage.mayBeCopy?.())
+      await storage.close()
+    }
+    expect(answers).toEqual([true, false, false])
   })
 
   test('a folder from a backup goes on under a new replica id, says so, and loses nothing', async () => {

@@ -1,11 +1,35 @@
 /** A disk that was rolled back. The writes that it forgot are not lost, and new writes are not mistaken for them. */
 import { describe, expect, test } from 'vitest'
 import { replicaOf } from '../../../src/core/identifiers.ts'
+import { mintingIdMsMax } from '../../../src/core/limits.ts'
 import { type Cluster, simulateCluster } from '../../../src/simulation/cluster/cluster.ts'
 
 async function trio(): Promise<{ readonly cluster: Cluster; readonly names: Cluster['peers'] }> {
   const cluster = await simulateCluster({ seed: 1, peers: 3 })
   return { cluster, names: cluster.peers }
+}
+
+/** An operator stops a server, saves its data, lets it take a write, and goes back. It writes again before it meets a member. */
+async function valuesAfterRollback(saved: 'files' | 'disk', runMs: number): Promise<readonly (string | undefined)[]> {
+  const { cluster, names } = await trio()
+  const [ada = cluster.add(), ...others] = names
+  const key = cluster.keyWhere(([first]) => first === ada)
+  await cluster.put(ada, key, 'first', { quorum: 3 })
+  await cluster.run(runMs)
+  await cluster.stop(ada)
+  const copy = cluster.peer(ada).storage.snapshot()
+  cluster.start(ada)
+  await cluster.settle()
+  await cluster.put(ada, key, 'forgotten', { quorum: 3 })
+  await cluster.stop(ada)
+  cluster.peer(ada).storage.restore(copy, saved)
+  cluster.partition([ada], others)
+  cluster.start(ada)
+  expect((await cluster.put(ada, key, 'written after', { quorum: 1 })).status).toBe('ok')
+  cluster.heal()
+  await cluster.settle()
+  await cluster.run(60_000)
+  return cluster.copyValues(ada, key)
 }
 
 describe('a storage that was rolled back', () => {
@@ -29,23 +53,17 @@ describe('a storage that was rolled back', () => {
     for (const peer of names) expect(cluster.copyValues(peer, 'k')).toEqual(['first', 'forgotten', 'written after'])
   })
 
+  test('reuses no dot if its files were copied after a clean stop, and are put back at once', async () => {
+    expect(await valuesAfterRollback('files', 0)).toEqual(['first', 'forgotten', 'written after'])
+  })
+
+  test('reuses no dot if its disk was saved after the clean stop of a longer run, and is put back at once', async () => {
+    expect(await valuesAfterRollback('disk', mintingIdMsMax)).toEqual(['first', 'forgotten', 'written after'])
+  })
+
   // This is a known way to lose a write, and `docs/design/guarantees.md` lists it.
-  test('reuses a dot if it was copied after a clean stop, is put back at once, and writes before it meets a member', async () => {
-    const { cluster, names } = await trio()
-    const [ada = cluster.add(), ...others] = names
-    const key = cluster.keyWhere(([first]) => first === ada)
-    await cluster.put(ada, key, 'first', { quorum: 3 })
-    await cluster.stop(ada)
-    const copy = cluster.peer(ada).storage.snapshot()
-    cluster.start(ada)
-    await cluster.settle()
-    const forgotten = await cluster.put(ada, key, 'forgotten', { quorum: 3 })
-    await cluster.stop(ada)
-    cluster.peer(ada).storage.restore(copy)
-    cluster.partition([ada], others)
-    cluster.start(ada)
-    const written = await cluster.put(ada, key, 'written after', { quorum: 1 })
-    expect([written.status, written.dot]).toEqual(['ok', forgotten.dot])
+  test('loses a write if its disk was saved after the clean stop of a short run, and is put back at once', async () => {
+    expect(await valuesAfterRollback('disk', 0)).toHaveLength(2)
   })
 
   test('keeps its numbering over a clean restart', async () => {
