@@ -1,33 +1,44 @@
 /** What a record shows at a given time. A value whose expiry has come is gone for every reader and editor, also before its delete arrives. */
 import { wallTimeMs } from './hybrid-clock.ts'
-import { recordExpiryMs, type Sibling, type StoredRecord, type ValueSize } from './record.ts'
+import { maximalSiblings, type Sibling, type StoredRecord, type SupersededWrite, type ValueSize } from './record.ts'
+
+/** When a value was begun, and how many values of its key had been deleted or had expired before, as far as its writer knew. */
+export type Beginning = readonly [generation: number, wallMs: number]
 
 /**
  * The record with deletes in place of its overdue values, or the record itself if it has none. The dots stay, so a write that has read the
  * result supersedes the overdue values. The result is only for showing: never store it, merge it or send it.
  *
- * Concurrent values expire together, with the last of them. But a value that was begun after another's time does not revive that one.
+ * A value outlasts its own time while a concurrent one {@link renews} it.
  */
 export function withoutOverdue<Value extends ValueSize>(record: StoredRecord<Value>, wallMs: number): StoredRecord<Value> {
+  const isAlive = ({ value, expiresAtMs = Infinity }: Sibling): boolean => value !== undefined && expiresAtMs > wallMs
+  const isOverdue = (sibling: Sibling): boolean =>
+    sibling.value !== undefined && !isAlive(sibling) && !maximalSiblings(record).some(other => isAlive(other) && renews(other, sibling))
   const { context, siblings } = record
-  if (!siblings.some(sibling => isDue(sibling, wallMs))) return record
-  const lastBegunMs = Math.max(...siblings.map(sibling => (sibling.value === undefined ? 0 : begunMs(sibling))))
-  const untilMs = (recordExpiryMs(record) ?? Infinity) <= wallMs ? wallMs : Math.min(lastBegunMs, wallMs)
-  if (!siblings.some(sibling => isDue(sibling, untilMs))) return record
-  return { context, siblings: siblings.map(sibling => (isDue(sibling, untilMs) ? { ...sibling, value: undefined } : sibling)) }
+  if (!siblings.some(isOverdue)) return record
+  return { context, siblings: siblings.map(sibling => (isOverdue(sibling) ? { ...sibling, value: undefined } : sibling)) }
 }
 
-/** The first half of a name that stands for a beginning (`beginning.ts`): "begun at" in ASCII. The second half is a wall time. */
+/** Concurrent values expire together, unless the lasting one was begun after the other had expired or was deleted. */
+function renews(lasting: Sibling, due: Sibling): boolean {
+  const [generation, begunMs] = beginningOf(lasting)
+  const [dueGeneration, dueBegunMs] = beginningOf(due)
+  return begunMs < (due.expiresAtMs as number) && (generation <= dueGeneration || begunMs <= dueBegunMs)
+}
+
+/** The first half of a name that stands for a beginning (`beginning.ts`): "begun at" in ASCII. Five digits of generation and a time follow. */
 export const beginningPrefix = '626567756e206174'
 
-/** When a sibling's value was begun. One that does not say so counts as begun by its own write. */
-export function begunMs({ superseded, wallTime }: Sibling): number {
-  const times = superseded.map(({ request }) => (request.startsWith(beginningPrefix) ? Number.parseInt(request.slice(16), 16) : 0))
-  return Math.max(0, ...times) || wallTimeMs(wallTime)
+/** True for a name that stands for a beginning, and not for a write. */
+export function isBeginning({ request }: SupersededWrite): boolean {
+  return request.startsWith(beginningPrefix)
 }
 
-function isDue({ value, expiresAtMs = Infinity }: Sibling, wallMs: number): boolean {
-  return value !== undefined && expiresAtMs <= wallMs
+/** The first such name is that of the sibling's own writer. A sibling that has none counts as begun by its own write. */
+export function beginningOf({ superseded, wallTime }: Pick<Sibling, 'superseded' | 'wallTime'>): Beginning {
+  const name = superseded.find(isBeginning)?.request
+  return name === undefined ? [0, wallTimeMs(wallTime)] : [Number.parseInt(name.slice(16, 21), 16), Number.parseInt(name.slice(21), 16)]
 }
 
 /** The expiry that an update of these siblings keeps: a merged value lives as long as the longest-lived of its parts. 0 for ever. */

@@ -145,17 +145,6 @@ export function expiring(expiresAtMs: number): Pick<Sibling, 'expiresAtMs'> | un
   return expiresAtMs > 0 ? { expiresAtMs } : undefined
 }
 
-/** When all shown values have expired, if ever. Siblings expire together: readers merge them, and would see an edit undone. */
-export function recordExpiryMs(record: StoredRecord | undefined): number | undefined {
-  let lastMs: number | undefined
-  for (const { value, expiresAtMs } of maximalSiblings(record ?? emptyRecord)) {
-    if (value === undefined) continue
-    if (expiresAtMs === undefined) return undefined
-    lastMs = Math.max(lastMs ?? 0, expiresAtMs)
-  }
-  return lastMs
-}
-
 /** The requests of `siblings` and those that their writers had seen, directly or through others that are held. */
 export function requestsUpTo(siblings: readonly Sibling[], held: ReadonlyMap<RequestId, readonly Sibling[]>): ReadonlySet<RequestId> {
   const seen = new Set(siblings.map(({ request }) => request))

@@ -5,7 +5,8 @@
  * was cut off are undated. Their rows sort first, and hold the time at which they began to age here.
  */
 import { concatBytes } from '../../core/bytes.ts'
-import { recordExpiryMs, isDeleted, type StoredRecord } from '../../core/versions/record.ts'
+import { recordExpiryMs } from '../../core/versions/record-expiry.ts'
+import { isDeleted, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { decodeRow, keyOfRow, metaKey, prefixes, type LocalRow } from '../machine/storage-layout.ts'
 import { encodeNumber } from '../machine/row-encoding.ts'

@@ -22,6 +22,8 @@ export interface Habits {
   readonly forgets: boolean
   /** True if the app takes many updates from a queue of jobs, each with a request id. A restored device does its latest jobs again. */
   readonly hasJobs?: boolean
+  /** True if they work on the newest offers, which they renew, also offline, or delete and begin again. */
+  readonly renews?: boolean
 }
 
 const allFields: readonly Field[] = ['registers', 'count', 'amount', 'tags', 'goods']
@@ -40,12 +42,14 @@ const themes: readonly Habits[] = [
 ]
 
 const withJobs: Habits = { ...usual, sharedIds: 1, faults: ['device-restored', 'device-restored', 'lost-answers'], hasJobs: true }
+const withRenewals: Habits = { ...usual, lists: ['offers'], deletesPerCent: 20, faults: ['offline', 'offline', 'offline'], renews: true }
 
 const tags = ['new', 'sale']
 const goods = ['eggs', 'milk']
 
 export function drawHabits(random: Prng): Habits {
-  return random.fork('jobs').below(10) === 0 ? withJobs : oneOf(random, themes)
+  if (random.fork('jobs').below(10) === 0) return withJobs
+  return random.fork('renewals').below(10) === 0 ? withRenewals : oneOf(random, themes)
 }
 
 /** The change that the edit with this number makes. It always alters the value, since an `update` states only what it changed. */

@@ -48,8 +48,9 @@ export class User {
   /** Makes up to `editsMax` edits of one entry without waiting for any of them, as one who types. */
   act(page: Page, editsMax: number): void {
     const random = this.#random
-    const { sharedIds, lists, deletesPerCent } = this.#scene.profile.habits
+    const { sharedIds, lists, deletesPerCent, renews = false } = this.#scene.profile.habits
     const list = oneOf(random, lists)
+    if (renews) return this.#useNewestOffer(page, editsMax)
     if (random.below(10) === 0) return this.create(page, list)
     const known = this.#scene.edits.placesIn(list)
     const place = known.length > 0 && random.below(4) === 0 ? oneOf(random, known) : { list, id: sharedId(random.below(sharedIds)) }
@@ -67,11 +68,22 @@ export class User {
     this.#put(page, { list, id: `${oneOf(this.#random, ['a', 'k', 'x'])}${this.#scene.edits.all.length}` }, 'create')
   }
 
+  /** Most users leave an offer alone after its first time, so that their offline edits of it arrive late. */
+  #useNewestOffer(page: Page, editsMax: number): void {
+    const { edits, profile, nowMs } = this.#scene
+    const offer = edits.all.findLast(({ kind, holders }) => kind === 'create' && holders.size > 0)
+    if (offer === undefined || (offer.expiresAtMs < nowMs && this.#random.below(4) > 0)) return this.create(page, 'offers')
+    const place = { list: offer.list, id: offer.id }
+    if (editsMax > 1 && this.#random.below(100) < profile.habits.deletesPerCent) this.#delete(page, place)
+    this.#update(page, place)
+  }
+
   #put(page: Page, place: Place, kind: 'put' | 'create'): void {
     const edit = this.#begin(place, kind)
     if (kind === 'create') edit.begins = hasStock(place.list, page.version) ? 'with stock' : 'without stock'
     edit.change = this.#firstChange(edit)
-    if (place.list === 'offers') edit.expiresAtMs = Math.floor(edit.calledAtMs) + 1000 + this.#random.below(20_000)
+    if (place.list === 'offers')
+      edit.expiresAtMs = Math.floor(edit.calledAtMs) + 1000 + this.#random.below(this.#scene.profile.habits.renews === true ? 8000 : 20_000)
     const options = place.list === 'offers' ? { expiresAt: wallMsAt(edit.expiresAtMs, this.#scene.cluster) } : undefined
     const value = changed(blankValue(place.list, page.version), edit.change, edit.mark)
     this.#call(page, edit, ({ lists }) => lists[place.list].put(place.id, value, options))
@@ -89,7 +101,7 @@ export class User {
     const requestId = isNoted ? toHex(Uint8Array.from({ length: 16 }, () => random.below(256))) : undefined
     const field = place.list === 'carts' ? oneOf(random, this.#scene.profile.habits.fields) : 'registers'
     const mayCreate = !isNoted && random.below(4) > 0
-    const isLifting = isSession(place) && this.#liftsExpiryOf(place)
+    const isLifting = this.#scene.profile.habits.renews === true ? random.below(4) === 0 : this.#liftsExpiryOf(place)
     const options = isLifting ? { expiresAt: Infinity } : requestId === undefined ? undefined : { requestId }
     const call: Call = calling => {
       const change = (value: Value | undefined): Value | undefined => {
@@ -117,7 +129,8 @@ export class User {
   /** A user who is online saves a session shortly before its time. The edits of those who are offline then arrive late. */
   #liftsExpiryOf(session: Place): boolean {
     const [first] = this.#scene.edits.at(session)
-    return first !== undefined && this.device.outage === undefined && first.expiresAtMs - this.#scene.nowMs < liftsWithinMs
+    if (!isSession(session) || first === undefined) return false
+    return this.device.outage === undefined && first.expiresAtMs - this.#scene.nowMs < liftsWithinMs
   }
 
   /** The first value of an entry states all its registers. An update that leaves one at its default would not state it. */

@@ -1,11 +1,9 @@
 /** The checks of one value of an entry, wherever it is seen: on a screen, in the function of an `update`, or at the owners in the end. */
 import type { Value } from './app.ts'
-import { keyOf, namesOf, newestOf, receivedAtMs, replaces, type Edit, type Place } from './edits.ts'
+import { keyOf, namesOf, newestOf, replaces, type Edit, type Place } from './edits.ts'
+import { fateOfExpired, isRevived } from './late-edits.ts'
 import { unexplained } from './merged-value.ts'
 import type { Scene } from './scene.ts'
-
-/** In a calm run, all servers have an edit this long after the first one. */
-const liftSpreadMs = 1000
 
 export class ValueChecks {
   readonly #scene: Scene
@@ -34,11 +32,13 @@ export class ValueChecks {
   finalState(place: Place, value: Value | undefined): void {
     const scene = this.#scene
     const edits = this.editsIn(place, value, 'at the owners')
-    const lost = scene.edits.at(place).filter(edit => !edits.includes(edit) && (this.mustCount(edit) || this.#isRenewed(edit, edits)))
+    const lost = scene.edits.at(place).filter(edit => !edits.includes(edit) && (this.mustCount(edit) || this.#mustOutlast(edit, edits)))
     if (lost.length > 0) scene.found('VANISHED', `the owners end with ${namesOf(edits)}, without ${namesOf(lost)}`, place, lost)
     const unwanted = edits.filter(({ fate }) => fate === 'void')
     if (unwanted.length > 0) scene.found('UNWANTED', `the owners end with ${namesOf(unwanted)}`, place, unwanted)
     if (isOverdue(edits, scene.nowMs)) scene.found('OVERDUE', `the owners end with ${namesOf(edits)}`, place, edits)
+    const revived = edits.filter(edit => isRevived(scene, edit, edits))
+    if (revived.length > 0) scene.found('OVERDUE', `a new value has brought back ${namesOf(revived)}`, place, revived)
     for (const edit of newestOf(edits)) {
       const by = scene.edits.at(place).find(other => replaces(other) && other.saw.has(edit) && this.#isBinding(other))
       if (by !== undefined)
@@ -58,16 +58,11 @@ export class ValueChecks {
     return edit.expiresAtMs <= scene.nowMs + 1 || scene.edits.replacersOf(edit).some(other => other.fate !== 'void')
   }
 
-  /** True for an edit that outlasts its own time: the expiry of the value that it was made to was lifted in time, and nobody began anew. */
-  #isRenewed(edit: Edit, final: readonly Edit[]): boolean {
-    const scene = this.#scene
-    if (!scene.profile.isCalm || edit.kind !== 'update' || !this.#isBinding(edit)) return false
-    const firstDueMs = Math.min(...[edit, ...edit.saw].map(({ expiresAtMs }) => expiresAtMs))
-    const isFresh = (other: Edit): boolean => other.fate !== 'void' && (replaces(other) || other.begins !== 'no') && !edit.saw.has(other)
-    const isLate = (other: Edit): boolean => other.madeAtMs >= firstDueMs - liftSpreadMs
-    if ([...final, ...scene.edits.replacersOf(edit), ...scene.edits.at(edit).filter(isLate)].some(isFresh)) return false
-    const isLift = (other: Edit): boolean => other.expiresAtMs === Infinity && receivedAtMs(other) < firstDueMs - liftSpreadMs
-    return final.some(other => isLift(other) && [...other.saw].some(seen => edit.saw.has(seen)))
+  /** True for a missing edit that a renewal had to save. Those that it could not save are counted. */
+  #mustOutlast(edit: Edit, final: readonly Edit[]): boolean {
+    const fate = this.#isBinding(edit) ? fateOfExpired(this.#scene, edit, final) : undefined
+    if (fate !== undefined) this.#scene.count(`expired though renewed: ${fate}`)
+    return fate === 'without cause'
   }
 
   #isBinding(edit: Edit): boolean {

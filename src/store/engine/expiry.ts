@@ -2,12 +2,13 @@
  * Deletes values whose `expiresAt` has come. One owner decides, by its own clock: the first durable one that it can reach.
  *
  * An expiry is an ordinary delete, once all siblings are due. So all peers agree whatever their clocks say, watchers are told, a clock that
- * is set back revives nothing, and the tombstone is reaped like any other. A device that is offline shows the value until it is back.
+ * is set back revives nothing, and the tombstone is reaped like any other. Readers do not wait for it (`core/versions/overdue.ts`).
  */
 import { toHex } from '../../core/bytes.ts'
 import { requestOf, type RequestId } from '../../core/identifiers.ts'
 import { expiryBatchMax } from '../../core/limits.ts'
-import { recordExpiryMs, seenOf, type StoredRecord } from '../../core/versions/record.ts'
+import { recordExpiryMs } from '../../core/versions/record-expiry.ts'
+import { seenOf, type StoredRecord } from '../../core/versions/record.ts'
 import { decodeRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { ownersOf } from '../../protocol/partition/routing.ts'
 import { parseTombstoneKey } from '../../protocol/replica/tombstone-index.ts'

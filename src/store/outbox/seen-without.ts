@@ -1,5 +1,5 @@
 /** Takes events out of a context: provisional ones (`provisional.ts`), or any that are named. */
-import { isBeginning } from '../../core/versions/beginning.ts'
+import { isBeginning } from '../../core/versions/overdue.ts'
 import { counterOf, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
 import { compareDots, type Dot } from '../../core/versions/dot.ts'
 import type { Seen, SupersededWrite } from '../../core/versions/record.ts'

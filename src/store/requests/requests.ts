@@ -12,7 +12,7 @@ import { withRetryId } from './retries.ts'
 import { Turns, type Turn, type WaitLimits } from './turns.ts'
 import type { Run } from '../engine/run.ts'
 import type { LocalView } from '../local/local-view.ts'
-import { rangeChange, readResult, writeResult } from './sealed-results.ts'
+import { rangeChange, readResult, seenForPut, writeResult } from './sealed-results.ts'
 import { plannedAsWrite, Updates, type Change, type PlannedWrite } from './update.ts'
 import { Writes } from './write.ts'
 import { waitOf, type ContextToken } from '../input/call-input.ts'
@@ -85,7 +85,7 @@ export class Requests {
     let isAdmitted = false
     try {
       this.#admit(request)
-      const seen = openContext(this.#run.seal, key, context)
+      const seen = seenForPut(this.#run, openContext(this.#run.seal, key, context), request.expiresAtMs)
       this.#run.calls.began()
       isAdmitted = true
       // The writes of a key enter the outbox in the order of their calls.

@@ -1,5 +1,5 @@
 /** The results of a running peer. Each has a context that is sealed for its key, so that a caller cannot forge one or use it for another. */
-import { seenByWriter } from '../../core/versions/beginning.ts'
+import { afterEnd, seenByPut, seenByWriter } from '../../core/versions/beginning.ts'
 import { sealContext } from '../../core/versions/context-seal.ts'
 import type { Seen, WholeRecord } from '../../core/versions/record.ts'
 import { seenAfterPut } from '../../core/versions/puts.ts'
@@ -17,8 +17,17 @@ import { contents, getResult, siblingInfos, withContext, type Shown } from './re
 type Sealer = Pick<Run, 'protocol' | 'seal' | 'clock'>
 
 /** What a caller has seen who was shown this record just now. */
-export function seenIn({ protocol, clock }: Sealer, shown: WholeRecord): Seen {
-  return seenByWriter(shown, clock.wallMs() - protocol.clockLeadMs)
+export function seenIn(run: Sealer, shown: WholeRecord, earlier?: Seen): Seen {
+  return seenByWriter(shown, serversMs(run), earlier)
+}
+
+/** What a put with this context and this expiry passes on. */
+export function seenForPut(run: Sealer, seen: Seen, expiresAtMs = 0): Seen {
+  return seenByPut(seen, serversMs(run), expiresAtMs)
+}
+
+function serversMs({ protocol, clock }: Sealer): number {
+  return clock.wallMs() - protocol.clockLeadMs
 }
 
 /** What a read has found, whether or not it met its quorum. */
@@ -38,6 +47,10 @@ export function writeResult({ seal }: Sealer, key: Uint8Array, seen: Seen, outco
   const { dot, stamp, request } = outcome
   if (dot === undefined) throw putError(outcome)
   return putResult(outcome, () => sealContext(seal, key, seenAfterPut(seen, { request, dot }, stamp)))
+}
+
+export function deleteResult(run: Sealer, key: Uint8Array, seen: Seen, outcome: PutOutcome): PutResult {
+  return writeResult(run, key, afterEnd(seen, serversMs(run)), outcome)
 }
 
 export function keyChange(run: Sealer, key: Uint8Array, shown: Shown): WatchChange {

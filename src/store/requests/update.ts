@@ -24,7 +24,7 @@ import type { EditBasis, Patience } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
 import { earlierUpdate } from './retries.ts'
 import type { Run } from '../engine/run.ts'
-import { readResult, resultOf, seenIn, writeResult } from './sealed-results.ts'
+import { deleteResult, readResult, resultOf, seenForPut, seenIn, writeResult } from './sealed-results.ts'
 import type { Turn } from './turns.ts'
 import { isRepetition, type WriteParts, type Writes } from './write.ts'
 
@@ -258,13 +258,15 @@ export class Updates {
     turn: Turn,
     draft?: Entry
   ): Promise<PutResult> {
-    const { seen, value, requestId, expiresAtMs } = write
+    const { value, requestId, expiresAtMs } = write
     const options = { ...request, requestId: retryId, expiresAtMs: value === undefined ? 0 : expiresAtMs }
+    const seen = seenForPut(this.#run, write.seen, options.expiresAtMs)
     const isEdit = !this.#basis.isHurried(key)
     const origin = { isEdit, isUpdate: request.requestId !== undefined, firstId: requestId, draft, entered: turn.end }
     try {
       const written = await this.#writes.put(key, seen, value, options, origin)
-      return writeResult(this.#run, key, isRepetition(request, written) ? nothingSeen : seen, written)
+      const result = value === undefined ? deleteResult : writeResult
+      return result(this.#run, key, isRepetition(request, written) ? nothingSeen : seen, written)
     } catch (error) {
       if (isStoreError(error) && error.outcome !== 'none') this.#inDoubt.set(nameOf(key, requestId), write)
       throw error

@@ -6,7 +6,7 @@ import type { RequestId } from '../../core/identifiers.ts'
 import { numberedRequest } from '../../core/request-names.ts'
 import { none } from '../../core/short-list.ts'
 import { storedRequest } from '../../core/stored-request.ts'
-import { nothingSeen, seenOf, type Seen } from '../../core/versions/record.ts'
+import { nothingSeen, type Seen } from '../../core/versions/record.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import { waits } from '../../protocol/partition/routing.ts'
 import type { DeleteResult } from '../api/requests.ts'
@@ -20,7 +20,7 @@ import type { Reading, Reads } from './reads.ts'
 import { getError, putError } from './results.ts'
 import { deleteRequest } from './retries.ts'
 import type { Run } from '../engine/run.ts'
-import { resultOf, writeResult } from './sealed-results.ts'
+import { deleteResult, resultOf, seenIn } from './sealed-results.ts'
 
 export interface WriteParts {
   readonly run: Run
@@ -99,7 +99,7 @@ export class Writes {
     // With a context, the read only tells whether there is anything to delete.
     const read = this.#basis.read(key, request, request.isMade === true ? 'never' : isBlind || request.force ? 'always' : 'if-online')
     const draft = await this.#basis.draft(key, request, read, async ({ record }) => {
-      const covered = request.force ? seenOf(record, seen) : seen
+      const covered = request.force ? seenIn(this.#run, record, seen) : seen
       // A retry must not cover what was written since its first attempt, and only the owners' answer can tell a retry.
       if (covered.context.vector.size === 0 || request.named.includes('requestId')) return undefined
       return {
@@ -137,9 +137,9 @@ export class Writes {
     if (!existed) return { existed: false, durable: true, context: found.context }
     if (isBlind && !request.force && !isRepeated) throw contextRequired()
     // A retry must not supersede writes made since the first attempt.
-    const covered = request.force && !isRepeated ? seenOf(record, seen) : seen
+    const covered = request.force && !isRepeated ? seenIn(this.#run, record, seen) : seen
     const written = await this.put(key, covered, undefined, { ...request, requestId }, origin)
-    const { durable, context } = writeResult(this.#run, key, isRepetition(request, written) ? seen : covered, written)
+    const { durable, context } = deleteResult(this.#run, key, isRepetition(request, written) ? seen : covered, written)
     return { existed: true, durable, context }
   }
 

@@ -2,7 +2,8 @@
 import { grantsKey, grantsList } from '../../core/members/grants.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { sealContext } from '../../core/versions/context-seal.ts'
-import { emptyRecord, seenOf, type WholeRecord } from '../../core/versions/record.ts'
+import { isBeginning } from '../../core/versions/overdue.ts'
+import { emptyRecord, isDeleted, seenOf, type Seen, type WholeRecord } from '../../core/versions/record.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { keptKey, keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { clockLeadKey, storedLeadMs } from '../../protocol/membership/clock-lead-row.ts'
@@ -115,9 +116,15 @@ export class EarlyReads {
     return getResult(
       { record, from: 'kept', replied: [], r: 0, n: 0 },
       { ofReplica: replica => mirror.members.find(({ replicaId }) => replicaId === replica) },
-      () => sealContext(seal, key, seenOf(record))
+      () => sealContext(seal, key, seenEarly(record))
     )
   }
+}
+
+/** The context of a value that is gone names only its beginning. That tells the peer that a put with it begins a new one (`beginning.ts`). */
+function seenEarly(record: WholeRecord): Seen {
+  const { context, writes } = seenOf(record)
+  return { context, writes: isDeleted(record) && writes.some(isBeginning) ? writes.filter(isBeginning) : writes }
 }
 
 const standing = { isKnown: true, isEditable: false, mark: 0 } as const

@@ -99,3 +99,32 @@ test.each(['at once', 'later'])('a page that is reloaded %s does not show what i
   for (const result of await calls) expect(result).toMatchObject({ reason: { code: 'ERR_FORBIDDEN' } })
   await until(async () => (await server.get(['lost', 'unsent'])).texts.length === 1)
 })
+
+test('a put with the context of a starting page that shows no value begins a new one, which keeps no expired edit alive', async () => {
+  const server = await startPeer()
+  const expiresAt = Date.now() + 3_600_000
+  const first = await server.put('cart', null, 'milk', { expiresAt })
+  await server.delete('cart', first.context)
+
+  const storage = memoryStorage()
+  let engine = Promise.withResolvers<void>()
+  engine.resolve()
+  const open = origin(storage, () => engine.promise)
+  const options = { cluster: server.cluster, partitions: server.ring().partitions, weight: 1, settleMs: 60_000, join: [addressOf(server)] }
+  const before = await open(options)
+  await before.get('cart')
+  await before.stop()
+
+  engine = Promise.withResolvers()
+  await storage.open()
+  const page = await open(options)
+  const early = await page.get('cart')
+  expect(early).toMatchObject({ from: 'kept', texts: [] })
+  await storage.close()
+  engine.resolve()
+  await page.put('cart', early.context, 'tea')
+  await until(async () => (await server.get('cart')).texts.includes('tea'))
+
+  await server.put('cart', first.context, 'milk and bread', { expiresAt: Date.now() + 200 })
+  await until(async () => (await server.get('cart')).texts.join() === 'tea')
+})

@@ -110,7 +110,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'overdue-value-shown',
     breaks: 'an offline edit of an overdue value is acknowledged and then deleted',
     file: 'core/versions/overdue.ts',
-    find: 'if (!siblings.some(sibling => isDue(sibling, wallMs))) return record',
+    find: 'if (!siblings.some(isOverdue)) return record',
     replace: 'if (siblings.length > 0) return record',
     foundBy: 'simulated/scenarios/expiry.test.ts'
   },
@@ -118,16 +118,24 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'renewal-taken-for-new',
     breaks: 'a late edit is lost although its entry was renewed in time',
     file: 'core/versions/overdue.ts',
-    find: 'Math.max(0, ...times) || wallTimeMs(wallTime)',
-    replace: 'Math.max(wallTimeMs(wallTime), ...times)',
+    find: 'name === undefined ? [0,',
+    replace: 'name === undefined || wallTime > 0 ? [0,',
     foundBy: 'simulated/scenarios/expiry.test.ts'
   },
   {
     name: 'overdue-sibling-revived',
     breaks: 'a late edit brings an overdue value back into a new one',
     file: 'core/versions/overdue.ts',
-    find: 'Math.min(lastBegunMs, wallMs)',
-    replace: 'Math.min(lastBegunMs, 0)',
+    find: 'isAlive(other) && renews(other, sibling)',
+    replace: 'isAlive(other)',
+    foundBy: 'simulated/scenarios/expiry.test.ts'
+  },
+  {
+    name: 'delete-taken-for-renewal',
+    breaks: 'a late edit brings a deleted and expired value back into a new one',
+    file: 'core/versions/overdue.ts',
+    find: 'generation <= dueGeneration ||',
+    replace: 'generation >= 0 ||',
     foundBy: 'simulated/scenarios/expiry.test.ts'
   },
   {

@@ -301,6 +301,53 @@ describe('a cart that expires', () => {
     await endsWith(many)
   })
 
+  test.each([
+    ['online', true, undefined],
+    ['offline', false, undefined],
+    ['online, though the late edit has extended it', true, 65_000]
+  ])('does not come back into a cart that was begun after its delete and before its time (%s)', async (_how, isOnline, breadLastsMs) => {
+    const { cluster, tablet, add, setOnline, endsWith } = await withLateBread(breadLastsMs, isOnline)
+    await setOnline(isOnline)
+    await cluster.ask(tablet, peer => carts(peer).delete('mine'))
+    await cluster.ask(tablet, peer => carts(peer).put('mine', ['tea']))
+    for (const item of many) await add(tablet, item)
+    await cluster.run(70_000)
+    await endsWith([...many, 'tea'])
+  })
+
+  test('does not come back into a new cart if it was extended offline, and that time is over too', async () => {
+    const { cluster, add, endsWith } = await withLateBread(90_000)
+    await cluster.run(70_000)
+    await add(ada, 'tea')
+    await cluster.run(30_000)
+    await endsWith(['tea'])
+  })
+
+  test('expires together with a cart that was begun at the same time, after the same delete', async () => {
+    const { cluster, phone, cartAt, heal } = await withCart()
+    const put = (at: PeerId, item: string, lastsMs: number) =>
+      cluster.ask(at, peer => carts(peer).put('mine', [item], { expiresAt: cluster.peer(ada).clock.wallMs() + lastsMs }))
+    await cluster.ask(phone, peer => carts(peer).delete('mine'))
+    await cutOff(cluster, phone)
+    await put(phone, 'bread', 10_000)
+    await cluster.run(1000)
+    await put(ada, 'tea', 600_000)
+    await heal()
+    expect(await cartAt(ada)).toEqual(['bread', 'tea'])
+  })
+
+  test.each([false, true])('keeps a late edit if it was renewed, though an offline tablet began anew (merged: %s)', async isMerged => {
+    const { cluster, tablet, add, addFor, setOnline, endsWith } = await withLateBread(undefined, false)
+    await setOnline(false)
+    await addFor(ada, 'eggs', Infinity)
+    await cluster.run(70_000)
+    await add(tablet, 'tea')
+    await setOnline(true)
+    await cluster.run(30_000)
+    if (isMerged) await add(ada, 'eggs')
+    await endsWith(['bread', 'eggs', 'milk', 'tea'])
+  })
+
   test('does not come back into a new cart if it was renewed and then deleted', async () => {
     const { cluster, tablet, add, addFor, endsWith } = await withLateBread()
     await addFor(tablet, 'eggs', Infinity)
@@ -331,6 +378,54 @@ test.each([
   cluster.heal()
   await cluster.run(30_000)
   expect((await cluster.ask(ada, peer => peer.get('key'))).texts.toSorted()).toEqual(texts)
+})
+
+describe('a writer that never reads, and puts with the context of its last write,', () => {
+  async function withLatePut(first: 'put' | 'update') {
+    const cluster = await clusterOf(1)
+    const phone = await addTab(cluster, 1)
+    const options = { expiresAt: cluster.peer(ada).clock.wallMs() + 60_000 }
+    const { context } = await cluster.ask(ada, peer =>
+      first === 'put' ? peer.put('key', null, 'first', options) : peer.update('key', () => 'first', options)
+    )
+    const read = await cluster.ask(phone, peer => peer.get('key'))
+    await cutOff(cluster, phone)
+    await cluster.ask(phone, peer => peer.put('key', read.context, 'late', options))
+    const textsInTheEnd = async () => {
+      cluster.heal()
+      await cluster.run(30_000)
+      return (await cluster.ask(ada, peer => peer.get('key'))).texts.toSorted()
+    }
+    return { cluster, context, textsInTheEnd }
+  }
+
+  test.each(['put', 'update'] as const)('renews the value of its first %s', async first => {
+    const { cluster, context, textsInTheEnd } = await withLatePut(first)
+    const renewed = await cluster.ask(ada, peer => peer.put('key', context, 'renewed'))
+    await cluster.run(70_000)
+    await cluster.ask(ada, peer => peer.put('key', renewed.context, 'newest'))
+    expect(await textsInTheEnd()).toEqual(['late', 'newest'])
+  })
+
+  test.each([false, true])('begins a new value after its delete (forced: %s)', async force => {
+    const { cluster, context, textsInTheEnd } = await withLatePut('put')
+    const deleted = await cluster.ask(ada, peer => peer.delete('key', force ? null : context, { force }))
+    await cluster.ask(ada, peer => peer.put('key', deleted.context, 'new'))
+    await cluster.run(70_000)
+    expect(await textsInTheEnd()).toEqual(['new'])
+  })
+})
+
+test('a value that expires is not kept alive by one that a blind put begins after its time', async () => {
+  const cluster = await clusterOf(1)
+  const phone = await addTab(cluster, 1)
+  await cutOff(cluster, phone)
+  await cluster.ask(phone, peer => peer.put('key', null, 'late', { expiresAt: cluster.peer(ada).clock.wallMs() + 30_000 }))
+  await cluster.run(40_000)
+  await cluster.ask(ada, peer => peer.put('key', null, 'new'))
+  cluster.heal()
+  await cluster.run(30_000)
+  expect((await cluster.ask(ada, peer => peer.get('key'))).texts).toEqual(['new'])
 })
 
 test('a time in seconds is refused', async () => {
