@@ -45,6 +45,8 @@ class Slot {
   /** True when the index row on disk does not match the row. */
   isMisindexed = false
   isResting = false
+  /** True while operations that drop the copy are asked again, after the store has kept it. */
+  isKept = false
   readings: readonly RowReading[] = none
   waiting: readonly RowOperation[] = none
   valueBytes = 0
@@ -285,7 +287,7 @@ export class Replica extends Machine<ReplicaParts> {
       if (change.then !== undefined) then = then === none ? change.then : [...then, ...change.then]
       applied = appended(applied, operation)
     }
-    if (row === undefined && slot.row !== undefined) this.#drop(slot, slot.row.record, { row, applied, batch, then })
+    if (row === undefined && slot.row !== undefined && !slot.isKept) this.#drop(slot, slot.row.record, { row, applied, batch, then })
     else this.#write(slot, { row, applied, batch, then })
   }
 
@@ -294,7 +296,12 @@ export class Replica extends Machine<ReplicaParts> {
     slot.writing = { row: undefined, operations: result.applied, change: undefined, logged: undefined }
     const done = (): void => {
       slot.writing = undefined
-      this.#write(slot, result)
+      if (result.batch.length + result.then.length > 0) return this.#write(slot, result)
+      // The ring may have changed meanwhile. Operations that have done nothing else yet decide again.
+      slot.waiting = [...result.applied, ...slot.waiting]
+      slot.isKept = true
+      this.#advance(slot)
+      slot.isKept = false
     }
     this.io.emit({ kind: 'keep', key: slot.key, record, cause: causeOfDrop(result.then), done })
   }
