@@ -6,7 +6,7 @@
  * are copied to a database of their own, the old database is deleted and made anew, and the rows are written back. At every moment one of
  * the two has all rows, and each opener looks for the copy. So a tab may be closed at any point.
  */
-import { openDB, unwrap, type IDBPDatabase } from 'idb'
+import { openDB, unwrap, wrap, type IDBPDatabase } from 'idb'
 import { scanPageBytes } from '../../core/limits.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
@@ -62,8 +62,9 @@ export interface Rebuilt extends Pick<Storage, 'write'> {
 
 /** Writes the copied rows, if there are any, into the new database, and deletes the copy. A row that is there already stays. */
 export async function takeBack(storage: Rebuilt, location: string, logger: Logger | undefined): Promise<void> {
-  const copy = await connectIfThere(copyNameOf(location))
-  if (copy === undefined) return
+  const found = await connectIfThere(copyNameOf(location))
+  if (found === undefined) return
+  const copy = wrap(found)
   copy.addEventListener('versionchange', () => copy.close())
   try {
     let isWhole = true

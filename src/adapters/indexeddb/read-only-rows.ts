@@ -1,5 +1,4 @@
 /** Reads the rows of a database without its lock and without an epoch. It creates nothing, and leaves no connection open. */
-import { unwrap } from 'idb'
 import type { Storage } from '../../ports/storage.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
 import { connectIfThere } from './connect-if-there.ts'
@@ -10,9 +9,8 @@ import { readLog, readRows, readStretch, stretches, type LoggedRows, type ReadSt
 export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan'> {
   let log = Promise.resolve(NO_LOG)
   const using = async <Result>(read: (connection: IDBDatabase, logged: LoggedRows) => Promise<Result>): Promise<Result | undefined> => {
-    const wrapped = await connectIfThere(location)
-    if (wrapped === undefined) return undefined
-    const connection = unwrap(wrapped)
+    const connection = await connectIfThere(location)
+    if (connection === undefined) return undefined
     try {
       // One after the other, so that a page that begins with many reads loads the log once.
       const followed = log.then(known => follow(connection, known))
