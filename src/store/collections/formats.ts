@@ -7,9 +7,8 @@ import type { SiblingInfo } from '../api/requests.ts'
 import { hasAttempt, writtenBy } from './data-types/attempts.ts'
 import { decodeStore, encodeStore, isSameJson, sortedJson, type DotStore } from './data-types/dot-store.ts'
 import { edited } from './data-types/edit.ts'
-import { mergeStores } from './data-types/merge.ts'
+import { mergeWithOriginals, noOriginal, originalToUpgrade, upgradeOf, withOriginal } from './data-types/originals.ts'
 import { retired } from './data-types/retirement.ts'
-import { upgraded } from './data-types/upgrades.ts'
 import { isProvisional } from '../outbox/nobody.ts'
 import { validated } from './data-types/schema.ts'
 import type { Writer } from './data-types/actors.ts'
@@ -63,6 +62,11 @@ export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
 
 export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }: DataTypeCollectionOptions<Value>): Format<Value> {
   const of = plain(type)
+  const mergeStores = (stores: readonly DotStore[]): DotStore => {
+    const store = mergeWithOriginals(stores)
+    const original = store.version === version && upgrade !== undefined ? originalToUpgrade(store) : undefined
+    return original === undefined ? store : mergeWithOriginals([...stores, upgradeOf(of, original, valueOf(original), version, store)])
+  }
   const merged = (siblings: readonly SiblingInfo[]): DotStore | undefined => {
     const stores = storesOf(siblings)
     return stores.length === 0 ? undefined : mergeStores(stores)
@@ -84,8 +88,9 @@ export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }
       const mayStay = only !== undefined && second === undefined && !writer.isPut
       if (mayStay && held !== undefined && (isKept || held.version >= version) && isSameJson(valueOf(held), value)) return only
       if (held !== undefined && held.version < version)
-        held = upgrade === undefined ? { ...held, version } : upgraded(of, held, valueOf(held), version)
-      const store = edited(of, held, version, value, writer)
+        held = upgrade === undefined ? { ...held, version } : upgradeOf(of, held, valueOf(held), version)
+      const written = edited(of, held, version, value, writer)
+      const store = held === undefined && upgrade !== undefined ? withOriginal(written, noOriginal) : written
       return encodeStore(siblings.every(isAtOwners) ? retired(store, writer) : store)
     },
     merge: siblings => {

@@ -8,7 +8,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../../core/errors.ts'
 import type { OnlyJson } from '../../api/json.ts'
 import { kindOf } from '../../runtime/text.ts'
-import { childOf, compare, emptyNode, isSameJson, latest, leafOf, parsed, withChildren } from './dot-store.ts'
+import { childOf, compare, emptyNode, isSameJson, latest, leafOf, parsed, sumOf, withChildren } from './dot-store.ts'
 import { editOfEntry } from './removals.ts'
 import type { DotNode, Edit, DataType, ValueOf } from '../../api/data-types.ts'
 import { issuesOf } from './schema.ts'
@@ -80,18 +80,33 @@ function registerOf<Value>(fallback: Value, expected: string, fits: (value: unkn
  * @example await peer.collection('likes', { of: counter() }).update('post', (likes = 0) => likes + 1)
  */
 export function counter(): DataType<number> {
-  const sum = (values: DotNode['values']): number => values.reduce((total, value) => total + (Number(value[3]) || 0), 0)
   return {
     needsDots: true,
-    read: node => sum(childOf(node, '#').values),
+    read: node => sumOf(childOf(node, '#').values),
     write: (node, value, edit) => {
       need(Number.isSafeInteger(value), 'an integer', value, edit, Number.isFinite(value) ? String(value) : undefined)
       const { values } = childOf(node, '#')
-      if (value === sum(values)) return node
+      if (value === sumOf(values)) return node
       const others = values.filter(([actor]) => actor !== edit.actor)
-      return withChildren(node, [['#', leafOf(...others, [edit.actor, edit.counter, 0, JSON.stringify(value - sum(others))])]])
+      return withChildren(node, [
+        ['#', leafOf(...others, [edit.actor, edit.counter, 0, JSON.stringify(value - sumOf(others))])],
+        ['%', noteOfTaken(node, value, edit)]
+      ])
     }
   }
+}
+
+/**
+ * For a counter that an upgrade has filled, notes the most that a writer has taken from that count, and the count itself (`upgrades.ts`).
+ * Every merge keeps the note with the highest time, so the amount stands in that place.
+ */
+function noteOfTaken(node: DotNode, value: number, { kind, upgraders }: Edit): DotNode {
+  const [{ values }, note] = [childOf(node, '#'), childOf(node, '%')]
+  const [base, second] = values.filter(([actor]) => upgraders.has(actor))
+  // A counter that was converted in place has old counts beside that of the upgrade.
+  if (kind === 'upgrade' || base === undefined || second !== undefined || (values.length > 1 && note === emptyNode)) return note
+  const taken = value < 0 ? 0 : Math.max(sumOf([base]) - value, 0)
+  return taken > (note.values[0]?.[2] ?? -1) ? leafOf(['', 0, taken, JSON.stringify([base[0], base[3]])]) : note
 }
 
 /**

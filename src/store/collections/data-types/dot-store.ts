@@ -14,7 +14,9 @@
  * | `-`     | a note in an entry of a map                | what was removed inside the entry (`removals.ts`)      |
  * | `?`     | a note in an entry of a map                | what each concurrent edit left (`snapshots.ts`)        |
  * | `!name` | a note beside an element or entry          | that it was removed after an upgrade (`removals.ts`)   |
+ * | `%`     | a note beside a counter                    | the most that was taken from an upgrade's count        |
  * | `^`     | a note at the root                         | the upgrades that were made (`upgrades.ts`)            |
+ * | `<`     | a note at the root                         | the entry as it was before them (`originals.ts`)       |
  * | `@`     | a note at the root                         | the latest edits, which may be repeated (`attempts.ts`) |
  * | `~`     | a note at the root                         | the requests of earlier edits (`fingerprints.ts`)      |
  *
@@ -58,6 +60,10 @@ export function withChildren(node: DotNode, changed: readonly (readonly [string,
 /** The value that wins in a register. */
 export function latest(values: readonly Dotted[]): Dotted | undefined {
   return sorted(values).at(-1)
+}
+
+export function sumOf(counts: readonly Dotted[]): number {
+  return counts.reduce((total, count) => total + (Number(count[3]) || 0), 0)
 }
 
 /** Replaces each child with what `change` makes of it. */
@@ -104,8 +110,12 @@ export function compare<Value extends string | number>(a: Value, b: Value): numb
 
 /** JSON: `[version, [[actor, counter]…], node]`, where a node is `[values, [[name, node]…]]`. Equal stores are equal bytes. */
 export function encodeStore(store: DotStore): Uint8Array {
-  last = { text: JSON.stringify([store.version, [...store.seen].sort(([a], [b]) => compare(a, b)), plainOf(store.root)]), store }
+  last = { text: textOfStore(store), store }
   return utf8(last.text)
+}
+
+export function textOfStore({ version, seen, root }: DotStore): string {
+  return JSON.stringify([version, [...seen].sort(([a], [b]) => compare(a, b)), plainOf(root)])
 }
 
 export function plainOf({ values, children }: DotNode): unknown {
@@ -115,11 +125,13 @@ export function plainOf({ values, children }: DotNode): unknown {
 /** @throws `ERR_VALUE_MALFORMED` */
 export function decodeStore(bytes: Uint8Array): DotStore {
   const text = textOf(bytes) ?? ''
-  if (last?.text !== text) {
-    const [version, seen, root] = list(parsed(text), 3)
-    last = { text, store: { version: count(version), seen: new Map(pairs(seen, count)), root: nodeOf(root) } }
-  }
+  if (last?.text !== text) last = { text, store: storeOf(text) }
   return last.store
+}
+
+export function storeOf(text: string): DotStore {
+  const [version, seen, root] = list(parsed(text), 3)
+  return { version: count(version), seen: new Map(pairs(seen, count)), root: nodeOf(root) }
 }
 
 export function nodeOf(plain: unknown, depth = 0): DotNode {

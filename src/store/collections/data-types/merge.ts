@@ -73,7 +73,10 @@ function mergedEntry(
 ): DotNode {
   const isEditor = ({ node }: Side): boolean => edits.some(edit => holds(node, edit))
   const editors = sides.filter(isEditor)
-  const isNewUpgrade = (actor: string): boolean => upgraders.has(actor) && !isUndone(actor) && !editors.some(({ seen }) => seen.has(actor))
+  // An entry that holds an upgrade needs the one that wins. One that was made anew after a removal must not get it.
+  const isUpgraded = upgraders.size > 0 && editors.some(({ node }) => [...actorsIn(node)].some(actor => upgraders.has(actor)))
+  const isNewUpgrade = (actor: string): boolean =>
+    upgraders.has(actor) && (isUpgraded || (!isUndone(actor) && !editors.some(({ seen }) => seen.has(actor))))
   const upgrades = sides
     .filter(side => upgraders.size > 0 && !isEditor(side) && [...actorsIn(side.node)].some(isNewUpgrade))
     .map(({ node }) => ({ node: onlyBy(isNewUpgrade, node), seen: nothing, removed: nothing }))
@@ -115,7 +118,7 @@ function staying(sides: readonly Side[], drops: (side: Side, value: Dotted) => b
 }
 
 /** The last state of each count, less those that are in a sum of retired actors. */
-function lastCounts(all: readonly Dotted[]): readonly Dotted[] {
+export function lastCounts(all: readonly Dotted[]): readonly Dotted[] {
   const inOrder = all.toSorted((a, b) => a[1] - b[1] || byTime(a, b))
   return withoutSummed([...new Map(inOrder.map(value => [`${value[0]} ${value[2]}`, value])).values()])
 }

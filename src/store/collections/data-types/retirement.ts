@@ -10,7 +10,7 @@
  */
 import type { DotNode, Dotted } from '../../api/data-types.ts'
 import { beginningsOf, isRetired, originOf, type Writer } from './actors.ts'
-import { actorsIn, compare, leafOf, withEachChild, type DotStore } from './dot-store.ts'
+import { actorsIn, compare, leafOf, sumOf, withEachChild, type DotStore } from './dot-store.ts'
 import { noteOfRemovals, removalsOf } from './removals.ts'
 
 /** How many names of a device stay when nothing else is left of them. `sinceMin` is a time in seconds that is above every real counter. */
@@ -56,12 +56,11 @@ function retiredUntil(store: DotStore, device: string, untilMs: number): DotStor
   const summed = (counter: DotNode): DotNode => {
     if (!counter.values.some(([actor]) => isRetired(actor, until))) return counter
     const old = counter.values.filter(([actor]) => actor === device || isRetired(actor, until))
-    const sum = old.reduce((total, value) => total + (Number(value[3]) || 0), 0)
     return leafOf(...counter.values.filter(value => !old.includes(value)), [
       device,
       untilMs,
       Math.min(...old.map(count => spanOf(count).fromMs)),
-      JSON.stringify(sum)
+      JSON.stringify(sumOf(old))
     ])
   }
   const shortened = (note: DotNode): DotNode => {

@@ -23,6 +23,7 @@ import {
   parsed,
   sortedJson,
   string,
+  sumOf,
   withChildren,
   withEachChild,
   type DotStore
@@ -42,11 +43,14 @@ interface Upgrade {
   readonly source: ReadonlyMap<string, number>
 }
 
+/** The recency of an upgrade by commit 817c4ac. */
+const recognised = Number.MAX_SAFE_INTEGER
+
 /** How many versions back an upgrade by commit 817c4ac is looked for. */
 const recognisedVersionsMax = 16
 
-/** The store with `value`, the result of the application's `upgrade`, written into it. */
-export function upgraded<Value>(type: DataType<Value>, held: DotStore, value: Value, version: number): DotStore {
+/** The store with `value`, the result of the application's `upgrade`, written into it. It wins over the upgrades of `rival`. */
+export function upgraded<Value>(type: DataType<Value>, held: DotStore, value: Value, version: number, rival: DotStore): DotStore {
   const [earlier] = upgradesIn(held)
   const upgraders = upgradersOf(held)
   // What a losing upgrade has left in an edited entry is written again, so that it belongs to this upgrade from now on.
@@ -58,13 +62,25 @@ export function upgraded<Value>(type: DataType<Value>, held: DotStore, value: Va
     type.write(base, value, { kind: 'upgrade', actor, counter: 1, wallMs: 0, isNew: false, registerActor, upgraders })
   const additions = additionsIn(writtenBy('upgrade', '')).get('upgrade')
   const actor = actorOf(held.version, additions ?? [])
-  const name = `^${hashOf(sortedJson([version, actor, earlier?.name, value])).slice(0, 10)}`
+  const name = (originalOf(held) ?? '^') + hashOf(sortedJson([version, actor, earlier?.name, value])).slice(0, 10)
   const actors = [...(earlier?.actors ?? []), ...(additions === undefined ? [] : [actor]), name]
   const root = withRemovalsNoted({ ...held, root: base }, writtenBy(actor, name), upgraders)
   const seen = additions === undefined ? held.seen : new Map(held.seen).set(actor, 1)
   const needsSource = losesMembers(base, root) || upgradesIn(held).some(({ source }) => source.size > 0)
   const source = new Map([...held.seen].filter(([each]) => needsSource && !upgraders.has(each) && !isRetired(each, held.seen)))
-  return withNote({ version, seen, root }, { name, from: held.version, to: version, recency: recencyOf(held), actors, source })
+  const recency = Math.min(Math.max(recencyOf(held), (upgradesIn(rival)[0]?.recency ?? 0) + 1), recognised - 1)
+  return withNote({ version, seen, root }, { name, from: held.version, to: version, recency, actors, source })
+}
+
+/** True if the store has an original, and the upgrade that counts was made of another. One by commit 817c4ac counts in any case. */
+export function isOutdated(store: DotStore): boolean {
+  const [original, [winner]] = [originalOf(store), upgradesIn(store)]
+  return original !== undefined && winner?.recency !== recognised && winner?.name.startsWith(original) !== true
+}
+
+/** The name of the note on the original, with which the name of an upgrade that is made of it begins. */
+function originalOf({ root }: DotStore): string | undefined {
+  return childOf(root, '<').values.find(([, , version]) => version > 0)?.[0]
 }
 
 function losesMembers(before: DotNode, after: DotNode): boolean {
@@ -80,32 +96,37 @@ export function upgradersOf(...stores: readonly DotStore[]): ReadonlyMap<string,
 }
 
 /**
- * Drops what the losing upgrades wrote, with three exceptions that would lose what people wrote.
+ * Drops what the losing upgrades wrote, with three exceptions that would lose what people wrote. None of them holds for what is in the
+ * `original` of which the winner was made, because there the winner has seen everything.
  *
  * - A map's entry in which the winner wrote nothing keeps the best upgrade that it has.
  * - A loser that has replaced elements or keys keeps its own, if it had seen edits that the winner had not. The originals are gone.
  * - A register that a loser has converted in place keeps that value, if the winner had not seen the edit that it was made of.
  */
-export function withOneUpgrade(store: DotStore): DotStore {
+export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
   const upgrades = upgradesIn(store)
   if (upgrades.length < 2) return store
   const upgraders = upgradersOf(store)
   const losesTo = (winner: Upgrade | undefined) => (actor: string) => upgraders.has(actor) && winner?.actors.includes(actor) !== true
-  const winnerSaw = upgrades[0]?.source ?? store.seen
+  const winnerSaw = original?.seen ?? upgrades[0]?.source ?? store.seen
   const knewMore = upgrades.filter(({ source }) => [...source].some(([actor, counter]) => !hasSeen(winnerSaw, [actor, counter, 0, ''])))
   const keepsMembers = new Set(knewMore.flatMap(({ actors }) => actors))
-  const kept = (node: DotNode, winner: Upgrade | undefined): DotNode =>
+  const kept = (node: DotNode, winner: Upgrade | undefined, madeOf: DotNode): DotNode =>
     withEachChild(node, (child, name) => {
       if (name === '^') return child
       const hasLost = losesTo(winner)
-      if (name === '=') return registerWithout(hasLost, child, (value, rest) => convertsUnseenEdit(upgrades, winner, value, rest))
+      if (name === '=')
+        return registerWithout(hasLost, child, (value, rest) => madeOf === emptyNode && convertsUnseenEdit(upgrades, winner, value, rest))
       const rest = without(actor => hasLost(actor) && !(isMember(name) && keepsMembers.has(actor)), child)
-      if (!isEntry(name)) return kept(rest, winner)
-      if (rest.values.length === 0) return emptyNode
+      if (name === '#') return withBaseKept(upgrades, winner, rest, child, childOf(node, '%'))
+      const below = childOf(madeOf, name)
+      if (isEntry(name) && rest.values.length === 0) return emptyNode
+      if (!isEntry(name) || below !== emptyNode) return kept(rest, winner, below)
       const authors = actorsIn(rest)
       return kept(
         rest,
-        upgrades.find(({ actors }) => actors.some(actor => authors.has(actor)))
+        upgrades.find(({ actors }) => actors.some(actor => authors.has(actor))),
+        below
       )
     })
   const hasLost = losesTo(upgrades[0])
@@ -113,8 +134,26 @@ export function withOneUpgrade(store: DotStore): DotStore {
   return {
     version: store.version,
     seen: new Map([...store.seen].filter(([actor]) => !hasLost(actor))),
-    root: kept(store.root, upgrades[0])
+    root: kept(store.root, upgrades[0], original?.root ?? emptyNode)
   }
+}
+
+/**
+ * A counter that the winner has filled with less than somebody has since taken from it keeps the count that this writer saw. Otherwise
+ * it would fall below zero, which nobody meant. The `note` is made in `data-types.ts`.
+ */
+function withBaseKept(upgrades: readonly Upgrade[], winner: Upgrade | undefined, rest: DotNode, all: DotNode, note: DotNode): DotNode {
+  const [taken] = note.values
+  if (taken === undefined || taken[2] === 0 || winner === undefined) return rest
+  const [actor, json] = list(parsed(taken[3]), 2).map(string) as [string, string]
+  const isWinner = (each: string): boolean => winner.actors.includes(each)
+  const isRival = (each: string): boolean => upgrades.some(({ to, actors }) => to === winner.to && actors.includes(each))
+  const isTooLow =
+    !isWinner(actor) &&
+    isRival(actor) &&
+    all.values.some(([each]) => isRival(each)) &&
+    sumOf(rest.values.filter(([each]) => isWinner(each))) < taken[2]
+  return isTooLow ? leafOf(...without(isWinner, rest).values, [actor, 1, 0, json]) : rest
 }
 
 function without(isDropped: (actor: string) => boolean, node: DotNode): DotNode {
@@ -172,7 +211,7 @@ export function withUpgradesRecognised(store: DotStore): DotStore {
   const name = `^${hashOf(JSON.stringify([store.version, own])).slice(0, 10)}`
   const from = Math.min(...found.map(upgrade => upgrade.from))
   const actors = [...(upgradesIn(store).find(({ to }) => to <= from)?.actors ?? []), ...own, name]
-  return withNote(store, { name, from, to: store.version, recency: Number.MAX_SAFE_INTEGER, actors, source: new Map() })
+  return withNote(store, { name, from, to: store.version, recency: recognised, actors, source: new Map() })
 }
 
 /** The same upgrade on two devices has the same actor. It must be made exactly as by commit 817c4ac, whose pages may upgrade too. */
@@ -204,10 +243,10 @@ function recencyOf({ root, seen }: DotStore): number {
     )
   const devices = new Set([...seen.keys()].map(actor => originOf(actor)?.device))
   const edits = [...seen].reduce((sum, [actor, counter]) => (devices.has(actor) || isRetired(actor, seen) ? sum : sum + counter), 0)
-  return Math.min(latestMs(root) + edits, Number.MAX_SAFE_INTEGER - 1)
+  return latestMs(root) + edits
 }
 
-function hashOf(text: string): string {
+export function hashOf(text: string): string {
   return toHex(sha256(utf8(text)))
 }
 

@@ -72,6 +72,10 @@ test('an entry is the upgrade of one value that somebody wrote, and every later 
     const last = devices.map(({ bytes }) => bytes)
     const oneByOne = copies.toReversed().reduce((a, b) => versions[0].merge(siblingsOf(a, b)) as Uint8Array)
     const values = [siblingsOf(...last), siblingsOf(...copies), siblingsOf(oneByOne)].map(siblings => shown(versions[2], siblings))
+    // Copies of three versions have no one original, so they may show another upgrade than the last ones alone. Once stored, that one stays.
+    const stored = versions[2].merge(siblingsOf(...last))
+    expect(shown(versions[2], siblingsOf(stored, ...copies)), `seed ${seed}`).toEqual(values[0])
+    expect(values[2], `seed ${seed}`).toEqual(values[1])
     for (const value of values) {
       const amount = value.count - real.count
       const tags = [...filled(amount).tags.filter(tag => real.hasAll || tag !== 'all'), ...real.added].sort()
@@ -80,7 +84,7 @@ test('an entry is the upgrade of one value that somebody wrote, and every later 
         ...filled(amount),
         title: values[0]?.title,
         amount: real.amounts.at(-1),
-        count: values[0]?.count,
+        count: value.count,
         tags,
         copy: amount + real.copy,
         labels: [`up ${amount}`]
