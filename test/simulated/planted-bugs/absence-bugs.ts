@@ -26,8 +26,8 @@ export const absenceBugs: readonly PlantedBug[] = [
     name: 'buried-retry-written-again',
     breaks: 'a retry of a write that was deleted and reaped brings it back',
     file: 'protocol/replica/buried-writes.ts',
-    find: 'graves.find(tombstone => writeOf(tombstone, request) !== undefined)',
-    replace: "graves.find(() => request === '')",
+    find: '(writeOf(tombstone, request) ?? afterSeries(tombstone, series)) !== undefined',
+    replace: "request === '' && afterSeries(tombstone, series) !== undefined",
     foundBy: graves
   },
   {
