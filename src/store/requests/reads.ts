@@ -53,16 +53,22 @@ export class Reads {
     return (await this.#kept(key, outcome.status === 'unfinished' ? this.#unasked(key, request.r) : outcome)) ?? reading
   }
 
-  /** The copy that this peer still owes to an owner, if any. To be read before the owners are asked. */
+  /**
+   * The copy that this peer still owes to an owner, if any. To be read before the owners are asked. A peer that is closed leaves it out,
+   * because it has yet to learn whether that write was deleted while it was away.
+   */
   async owed(key: Uint8Array): Promise<WholeRecord | undefined> {
-    return this.#parts.protocol.hasHint(key) ? this.#view.stored.replica(key) : undefined
+    const { protocol } = this.#parts
+    return protocol.hasHint(key) && !protocol.isClosed ? this.#view.stored.replica(key) : undefined
   }
 
   /**
    * Gives the owners' answer to the local view, and returns what the caller sees. That is no older than what a watch shows, unless the
    * read `isFirm`: then the caller wants the word of exactly that quorum.
    */
-  answered(key: Uint8Array, outcome: GetOutcome, answer: Answer, isFirm: boolean): Reading {
+  answered(key: Uint8Array, outcome: GetOutcome, given: Answer, isFirm: boolean): Reading {
+    // The peer may have learned of its absence during the read.
+    const answer = given.owed !== undefined && this.#parts.protocol.isClosed ? { ...given, owed: undefined } : given
     const from = this.sourceOf(key)
     const confirmed = answer.owed === undefined ? answer.record : mergeRecords(answer.record, answer.owed)
     const held = outcome.status === 'ok' && from === 'owners' ? this.#view.told(key, answer) : confirmed

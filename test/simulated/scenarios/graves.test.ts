@@ -44,17 +44,32 @@ function gravesAt(cluster: Cluster, peer: PeerId): number {
   return cluster.peer(peer).storage.rows(prefixes.grave).length
 }
 
+/** The tab dee takes the writes for the tab cyd. Both are closed when the keys are deleted and reaped. */
+async function deletedWithoutStandIn(): Promise<Cluster> {
+  const profile = (index: number): PeerProfile => (index < 2 ? { weight: 4 } : { durable: false, settleMs: 5000 })
+  const cluster = await forgetful(4, { profile, partitions: 64 })
+  await cluster.settle()
+  await cluster.stop(cyd)
+  await cluster.run(10_000)
+  await writeAll(cluster)
+  expect(cluster.hintCount(dee)).toBeGreaterThan(0)
+  await cluster.stop(dee)
+  await deleteWithout(cluster, [cyd, dee])
+  return cluster
+}
+
 describe('a deleted value does not come back', () => {
+  test('in the first reads of a tab that returns with hints for it', async () => {
+    const cluster = await deletedWithoutStandIn()
+    await cluster.restart(dee)
+    await cluster.runUntil(() => cluster.peer(dee).ringPeer?.isClosed() === true)
+    const results = await cluster.ask(dee, peer => Promise.all(keys.map(key => peer.get(key))))
+    expect(results.map(({ from }) => from)).toContain('owners')
+    expect(results.flatMap(({ from, texts }) => (from === 'owners' ? texts : []))).toEqual([])
+  })
+
   test('from a tab that stood in for another, and was then closed for longer than the grace period', async () => {
-    const profile = (index: number): PeerProfile => (index < 2 ? { weight: 4 } : { durable: false, settleMs: 5000 })
-    const cluster = await forgetful(4, { profile, partitions: 64 })
-    await cluster.settle()
-    await cluster.stop(cyd)
-    await cluster.run(10_000)
-    await writeAll(cluster)
-    expect(cluster.hintCount(dee)).toBeGreaterThan(0)
-    await cluster.stop(dee)
-    await deleteWithout(cluster, [cyd, dee])
+    const cluster = await deletedWithoutStandIn()
     cluster.start(dee)
     await cluster.settle()
     cluster.start(cyd)
