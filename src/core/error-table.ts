@@ -72,8 +72,11 @@ export interface ErrorTable {
    */
   ERR_TIMEOUT_RANGE: 'InvalidArgumentError'
   /**
-   * The peers that would store a new key hold as many keys as they may. Existing keys can still be written.
-   * @remedy Raise `keysMax`, or add a server. A deleted key keeps its place until `tombstoneGraceMs` has passed.
+   * The peers that would store a new key hold as many keys as they may. Existing keys can still be written. One client is refused a little
+   * before the limit, so that it cannot take all the room. Where a tab that is a member still has room, it takes the key, and the result
+   * says `durable: false`.
+   * @remedy Raise `keysMax`, or add a server. A deleted key keeps its place until `tombstoneGraceMs` has passed. Then retry what
+   * `peer.refused()` has kept.
    */
   ERR_MAX_KEYS: 'LimitError'
   /**
@@ -207,7 +210,8 @@ export interface ErrorTable {
   ERR_BACKUP_STALE: 'InvalidArgumentError'
   /**
    * `forget` found writes that may exist only on this device. Nothing was deleted.
-   * @remedy Try again when a server can be reached, and retry or discard what `refused()` lists. Or pass `force: true` to give these writes up.
+   * @remedy Try again when a server can be reached, and retry or discard what `refused()` lists. Or pass `force: true` to give these writes
+   * up.
    */
   ERR_UNSENT_WRITES: 'QuorumError'
   /**

@@ -43,7 +43,10 @@ export interface DataTypeCollectionOptions<Value> {
   readonly schema?: StandardSchemaV1 | undefined
   /** Stored with each entry. It never goes down when an older client edits the entry. @default 1 */
   readonly version?: number | undefined
-  /** Fills in an entry of an older version when it is read. If several devices upgrade an entry, only one of the results counts. */
+  /**
+   * Fills in an entry of an older version when it is read. It is called again when an edit of the old app arrives late, so let it depend on
+   * its arguments alone.
+   */
   readonly upgrade?: ((value: NoInfer<Value>, version: number) => NoInfer<Value>) | undefined
 }
 
