@@ -7,7 +7,7 @@ import type { SiblingInfo } from '../api/requests.ts'
 import { hasAttempt, writtenBy } from './data-types/attempts.ts'
 import { decodeStore, encodeStore, isSameJson, sortedJson, type DotStore } from './data-types/dot-store.ts'
 import { edited } from './data-types/edit.ts'
-import { mergeWithOriginals, noOriginal, originalToUpgrade, upgradeOf, withOriginal } from './data-types/originals.ts'
+import { mergeUpgraded, mergeWithOriginals, noOriginal, upgradeOf, withOriginal } from './data-types/originals.ts'
 import { retired } from './data-types/retirement.ts'
 import { isProvisional } from '../outbox/nobody.ts'
 import { validated } from './data-types/schema.ts'
@@ -62,23 +62,31 @@ export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
 
 export function dataTypeFormat<Value>({ of: type, schema, version = 1, upgrade }: DataTypeCollectionOptions<Value>): Format<Value> {
   const of = plain(type)
-  const mergeStores = (stores: readonly DotStore[]): DotStore => {
-    const store = mergeWithOriginals(stores)
-    const original = store.version === version && upgrade !== undefined ? originalToUpgrade(store) : undefined
-    return original === undefined ? store : mergeWithOriginals([...stores, upgradeOf(of, original, valueOf(original), version, store)])
-  }
+  const mergeStores = (stores: readonly DotStore[]): DotStore =>
+    upgrade === undefined
+      ? mergeWithOriginals(stores)
+      : mergeUpgraded(stores, version, (original, rival) => upgradeOf(of, original, valueOf(original), version, rival))
   const merged = (siblings: readonly SiblingInfo[]): DotStore | undefined => {
     const stores = storesOf(siblings)
     return stores.length === 0 ? undefined : mergeStores(stores)
   }
   const valueOf = (store: DotStore): Value =>
     store.version < version && upgrade !== undefined ? upgrade(of.read(store.root), store.version) : of.read(store.root)
+  /** A sibling that `upgrade` cannot take is shown as it is, because the merge can be read without it. */
+  const valueOfSibling = (sibling: DotStore): Value => {
+    const store = mergeStores([sibling])
+    try {
+      return valueOf(store)
+    } catch {
+      return of.read(store.root)
+    }
+  }
   return {
     statesChanges: true,
     read: siblings =>
       readEach(siblings, storeOf, stores => {
         const value = validated(schema, valueOf(mergeStores(stores)), 'ERR_VALUE_MALFORMED')
-        return { value, values: stores.length === 1 ? [value] : stores.map(store => valueOf(mergeStores([store]))) }
+        return { value, values: stores.length === 1 ? [value] : stores.map(valueOfSibling) }
       }),
     write: (siblings, given, writer, isKept = false) => {
       const value = jsonCopy(validated(schema, given, 'ERR_VALUE_TYPE'))

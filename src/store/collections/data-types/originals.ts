@@ -9,7 +9,7 @@ import type { DataType } from '../../api/data-types.ts'
 import { aligned } from './alignment.ts'
 import { childOf, emptyNode, leafOf, storeOf, textOfStore, withChildren, type DotStore } from './dot-store.ts'
 import { mergeStores } from './merge.ts'
-import { hashOf, isOutdated, upgraded, withOneUpgrade } from './upgrades.ts'
+import { hashOf, isOutdated, isUpToDate, upgraded, winnerOf, withOneUpgrade } from './upgrades.ts'
 
 /** A larger original is not kept, so that its entry does not outgrow the limit on values. */
 const originalLengthMax = 65_536
@@ -38,9 +38,29 @@ export function mergeWithOriginals(stores: readonly DotStore[]): DotStore {
   return isOutdated(noted) ? noted : withOneUpgrade(noted, original)
 }
 
-/** The original, if the upgrade that counts was not made of it. */
-export function originalToUpgrade(store: DotStore): DotStore | undefined {
-  return isOutdated(store) ? originalsIn(store)[0] : undefined
+/**
+ * The merge of these stores. If the upgrade that counts was not made of its original, `upgrade` makes it again, to win over `rival`.
+ *
+ * That takes a function which gives the same result for the same original. One that makes ids or reads the clock would change what people
+ * have since relied on, or double it. So the function is tried on an original whose result is known.
+ */
+export function mergeUpgraded(
+  stores: readonly DotStore[],
+  version: number,
+  upgrade: (original: DotStore, rival?: DotStore) => DotStore
+): DotStore {
+  const store = mergeWithOriginals(stores)
+  const [original] = store.version === version && isOutdated(store) ? originalsIn(store) : []
+  if (original === undefined) return store
+  try {
+    const again = upgrade(original, store)
+    const known = stores.find(each => each.version === version && isUpToDate(each)) ?? again
+    const isRepeatable = originalsIn(known).every(each => winnerOf(upgrade(each)) === winnerOf(known))
+    return isRepeatable || winnerOf(store) === undefined ? mergeWithOriginals([...stores, again]) : withOriginal(store)
+  } catch {
+    // A late edit that the function cannot take must not make the entry unreadable. The stored upgrade counts.
+    return store
+  }
 }
 
 /** The store with the note on this original, or with none. A note has the version of its store as counter, and that of the original as time. */

@@ -74,8 +74,18 @@ export function upgraded<Value>(type: DataType<Value>, held: DotStore, value: Va
 
 /** True if the store has an original, and the upgrade that counts was made of another. One by commit 817c4ac counts in any case. */
 export function isOutdated(store: DotStore): boolean {
-  const [original, [winner]] = [originalOf(store), upgradesIn(store)]
-  return original !== undefined && winner?.recency !== recognised && winner?.name.startsWith(original) !== true
+  return originalOf(store) !== undefined && upgradesIn(store)[0]?.recency !== recognised && !isUpToDate(store)
+}
+
+/** True if the store has an original, and the upgrade that counts was made of it. */
+export function isUpToDate(store: DotStore): boolean {
+  const original = originalOf(store)
+  return original !== undefined && winnerOf(store)?.startsWith(original) === true
+}
+
+/** The name of the upgrade that counts. It follows from the original and from the result. */
+export function winnerOf(store: DotStore): string | undefined {
+  return upgradesIn(store)[0]?.name
 }
 
 /** The name of the note on the original, with which the name of an upgrade that is made of it begins. */

@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest'
 import { prng } from '../../../../src/core/prng.ts'
-import { counter, map, number, record, text } from '../../../../src/store/collections/data-types/data-types.ts'
+import { counter, map, number, record, set, text } from '../../../../src/store/collections/data-types/data-types.ts'
 import { decodeStore } from '../../../../src/store/collections/data-types/dot-store.ts'
 import { dataTypeFormat } from '../../../../src/store/collections/formats.ts'
 import { sample } from '../../../setup/sample.ts'
@@ -162,4 +162,56 @@ test('a large entry keeps no original, and so does not double', () => {
   const upgraded = page.update(newer, siblingsOf(first), item => item)
   expect(upgraded.length).toBeLessThan(first.length + 500)
   expect(shown(newer, siblingsOf(upgraded, first)).paid).toBe(100)
+})
+
+describe('a stored upgrade stays', () => {
+  const of = record({ name: text(), last: text(), visits: counter(), todo: set<string>(), items: map(text()) })
+  const older = dataTypeFormat({ of })
+  const first = { name: 'Ada L', last: '', visits: 0, todo: ['milk', 'tea'], items: {} }
+  type Person = typeof first
+
+  /** The new app has counted five visits when the old app's late change of the name arrives. */
+  function afterLateEdit(upgrade: (value: Person) => Person, isMergedByOldApp: boolean) {
+    const newer = dataTypeFormat({ of, version: 2, upgrade })
+    const world = new World(prng(1))
+    const [phone, laptop] = [world.open('phone'), world.open('laptop')]
+    const old = phone.put(older, [], first)
+    const upgraded = laptop.update(newer, siblingsOf(old), value => ({ ...value, visits: 5 }))
+    const both = siblingsOf(
+      upgraded,
+      phone.update(older, siblingsOf(old), value => ({ ...value, name: 'Cher' }))
+    )
+    const siblings = isMergedByOldApp ? siblingsOf(phone.update(older, both, value => ({ ...value, visits: 5 }))) : both
+    const edited = laptop.update(newer, siblings, value => ({ ...value, visits: value.visits + 1 }))
+    return [siblingsOf(upgraded), siblings, siblingsOf(edited)].map(each => shown(newer, each) as Person)
+  }
+
+  let ids = 0
+  describe.each([false, true])('whether or not the old app has stored the merge (%s)', isMergedByOldApp => {
+    test.each<[string, (value: Person) => Person]>([
+      ['throws for a late edit', value => ({ ...value, last: (value.name.split(' ')[1] as string).trim() })],
+      ['gives a value of the wrong type for it', value => ({ ...value, visits: value.name === 'Cher' ? 0.5 : 0 })],
+      ['makes new ids at each call', value => ({ ...value, items: Object.fromEntries(value.todo.map(item => [`id ${ids++}`, item])) })]
+    ])('if the upgrade %s', (_what, upgrade) => {
+      const [before, merged, edited] = afterLateEdit(upgrade, isMergedByOldApp)
+      expect(merged).toEqual({ ...before, name: 'Cher' })
+      expect(edited).toEqual({ ...before, name: 'Cher', visits: 6 })
+    })
+  })
+
+  test('if the upgrade reads the clock', () => {
+    let today = 'Monday'
+    const newer = dataTypeFormat({ of, version: 2, upgrade: value => ({ ...value, items: { [today]: 'upgraded' } }) })
+    const world = new World(prng(1))
+    const [phone, laptop] = [world.open('phone'), world.open('laptop')]
+    const old = phone.put(older, [], first)
+    const upgraded = laptop.update(newer, siblingsOf(old), value => ({ ...value, visits: 5 }))
+    today = 'Tuesday'
+    const both = siblingsOf(
+      upgraded,
+      phone.update(older, siblingsOf(old), value => ({ ...value, name: 'Cher' }))
+    )
+    const edited = laptop.update(newer, both, value => ({ ...value, visits: 6 }))
+    for (const siblings of [both, siblingsOf(edited)]) expect((shown(newer, siblings) as Person).items).toEqual({ Monday: 'upgraded' })
+  })
 })
