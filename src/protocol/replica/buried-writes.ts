@@ -24,10 +24,13 @@ export function withoutBuried(record: StoredRecord, graves: readonly StoredRecor
 /**
  * What a replica takes of a record that another peer sends. If all its writes are buried, that is their tombstone. The tombstone then
  * reaches the sender like any delete, even a sender that knows no graves, and is reaped again.
+ *
+ * The buried values never come along. A tombstone only hides the second dot of a write, and a replica that has just reaped it would drop
+ * the tombstone and keep the value.
  */
 export function takenOf(record: StoredRecord, graves: readonly StoredRecord[]): StoredRecord {
   const rest = withoutBuried(record, graves)
-  return rest === record || rest.siblings.length > 0 ? rest : graves.reduce(mergeRecords, record)
+  return rest === record || rest.siblings.length > 0 ? rest : graves.reduce(mergeRecords, rest)
 }
 
 /**

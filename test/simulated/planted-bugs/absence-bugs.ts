@@ -10,7 +10,7 @@ export const absenceBugs: readonly PlantedBug[] = [
     name: 'graves-not-consulted',
     breaks: 'owners take a deleted value from the hint of a peer that returns',
     file: 'protocol/replica/buried-writes.ts',
-    find: 'rest === record || rest.siblings.length > 0 ? rest : graves.reduce(mergeRecords, record)',
+    find: 'rest === record || rest.siblings.length > 0 ? rest : graves.reduce(mergeRecords, rest)',
     replace: 'rest === record ? rest : record',
     foundBy: graves
   },

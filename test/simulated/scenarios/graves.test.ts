@@ -77,6 +77,17 @@ describe('a deleted value does not come back', () => {
     expect(hintsLeft(cluster)).toBe(0)
   })
 
+  test('under the second dot that a server gave it while it was cut off', async () => {
+    const cluster = await forgetful(3)
+    const request = aRequest(1)
+    cluster.partition([ada, ben], [cyd])
+    await cluster.run(6000)
+    for (const peer of [ada, cyd]) expect((await cluster.put(peer, 'k', 'old', { request, quorum: 1 })).status).toBe('ok')
+    await deleteWithout(cluster, [cyd], ['k'])
+    cluster.heal()
+    expect(await valuesAtRest(cluster, ['k'])).toEqual([])
+  })
+
   test('from servers that were cut off together, whichever side deleted it', async () => {
     const cluster = await forgetful(5, { replicas: 4 })
     await writeAll(cluster, [...keys, 'theirs'])
