@@ -44,6 +44,8 @@ export class SyncStatus {
     this.#scene.note(this.#device.name, () => `will ${how} ${namesOf(listed)}`)
     this.#scene.count(`refusal ${how}`)
     if (how === 'discard') for (const edit of listed) edit.fate = 'in doubt'
+    // A confirmed write is refused if the owners have lost it and the grant has gone. Discarding it gives up the device's copy too.
+    if (how === 'discard') for (const write of writes) this.#withdrawConfirmed(write)
     const isSure = how === 'discard' && writes.every(({ error }) => error.outcome === 'none')
     const decided = (): void => {
       if (isSure && page.isAlive && !this.#scene.hadFailingDisk(this.#device.name)) for (const edit of listed) edit.fate = 'void'

@@ -360,5 +360,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
   { seed: 108, operations: 300, found: 'the first owner reaped a tombstone after a new owner had joined, which it had not asked' },
   { seed: 101186, operations: 300, devices: true, found: 'a superseded write left the view although its successor could not be read' },
   { seed: 201205, operations: 300, devices: true, found: 'an edit on top of a repeated update replaced its first attempt, which had more' },
-  { seed: 219571, operations: 300, devices: true, found: 'the checker overlooked the failed repetition of a call that was accepted' }
+  { seed: 219571, operations: 300, devices: true, found: 'the checker overlooked the failed repetition of a call that was accepted' },
+  {
+    seed: 223701,
+    operations: 300,
+    devices: true,
+    found: 'the checker expected a lost write back from a device whose user had discarded it'
+  }
 ]
