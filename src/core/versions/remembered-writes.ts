@@ -25,11 +25,19 @@ const spareKinds: readonly IsSpare[] = [followedBy(2), followedBy(1), hasEnoughL
 export function remembered(writes: readonly SupersededWrite[]): readonly SupersededWrite[] {
   if (writes.length <= supersededWritesMax) return writes
   const kept = writes.slice(0, candidatesMax)
+  // Request ids that callers choose look like so many writers. Searching the list for each of them would cost ten times the write.
+  if (areUnrelated(kept)) return kept.slice(0, supersededWritesMax)
   for (const isSpare of spareKinds) {
     for (let at = kept.length - 1; at >= latestWritesMin && kept.length > supersededWritesMax; at--)
       if (isSpare(kept[at] as SupersededWrite, at, kept)) kept.splice(at, 1)
   }
   return kept
+}
+
+/** True if no name is a series, and no two have the same writer. */
+function areUnrelated(writes: readonly SupersededWrite[]): boolean {
+  const writers = new Set<string>()
+  return writes.every(({ request }, at) => !isSeries(request) && writers.add(writerOf(request)).size > at)
 }
 
 /** The names whose writer is known to have made so many later writes. The order of a merged list is only a guess, so dots decide. */
