@@ -165,9 +165,9 @@ test('a large entry keeps no original, and so does not double', () => {
 })
 
 describe('a stored upgrade stays', () => {
-  const of = record({ name: text(), last: text(), visits: counter(), todo: set<string>(), items: map(text()) })
+  const of = record({ name: text(), last: text(), visits: counter(), todo: set(), items: map(text()) })
   const older = dataTypeFormat({ of })
-  const first = { name: 'Ada L', last: '', visits: 0, todo: ['milk', 'tea'], items: {} }
+  const first = { name: 'Ada L', last: '', visits: 0, todo: ['milk', 'tea'] as readonly string[], items: {} }
   type Person = typeof first
 
   /** The new app has counted five visits when the old app's late change of the name arrives. */
