@@ -165,9 +165,9 @@ test('a large entry keeps no original, and so does not double', () => {
 })
 
 describe('a stored upgrade stays', () => {
-  const of = record({ name: text(), last: text(), visits: counter(), todo: set(), items: map(text()) })
+  const of = record({ name: text(), last: text(), visits: counter(), wishes: set(), items: map(text()) })
   const older = dataTypeFormat({ of })
-  const first = { name: 'Ada L', last: '', visits: 0, todo: ['milk', 'tea'] as readonly string[], items: {} }
+  const first = { name: 'Ada L', last: '', visits: 0, wishes: ['milk', 'tea'] as readonly string[], items: {} }
   type Person = typeof first
 
   /** The new app has counted five visits when the old app's late change of the name arrives. */
@@ -191,7 +191,7 @@ describe('a stored upgrade stays', () => {
     test.each<[string, (value: Person) => Person]>([
       ['throws for a late edit', value => ({ ...value, last: (value.name.split(' ')[1] as string).trim() })],
       ['gives a value of the wrong type for it', value => ({ ...value, visits: value.name === 'Cher' ? 0.5 : 0 })],
-      ['makes new ids at each call', value => ({ ...value, items: Object.fromEntries(value.todo.map(item => [`id ${ids++}`, item])) })]
+      ['makes new ids at each call', value => ({ ...value, items: Object.fromEntries(value.wishes.map(item => [`id ${ids++}`, item])) })]
     ])('if the upgrade %s', (_what, upgrade) => {
       const [before, merged, edited] = afterLateEdit(upgrade, isMergedByOldApp)
       expect(merged).toEqual({ ...before, name: 'Cher' })
