@@ -169,14 +169,29 @@ export function namesOf(siblings: readonly Sibling[], others: readonly Supersede
   if (siblings.length === 0) return others
   const latestFirst = siblings.toSorted((one, other) => other.wallTime - one.wallTime)
   const names = new Map(latestFirst.map(({ request, dot }) => [request, { request, dot }]))
-  const lists = [others, ...latestFirst.map(({ superseded }) => superseded)]
-  for (let age = 0; age < supersededWritesMax && names.size < enough; age++) {
+  const inherited = names.size < enough ? supersededByAll(latestFirst) : nothingSuperseded
+  const lists = [others.slice(0, supersededWritesMax), inherited]
+  for (let age = 0; age < Math.max(inherited.length, supersededWritesMax) && names.size < enough; age++) {
     for (const list of lists) {
       const earlier = list[age]
       if (earlier !== undefined && !names.has(earlier.request)) names.set(earlier.request, earlier)
     }
   }
   return [...names.values()]
+}
+
+/**
+ * Merges the siblings' lists of superseded writes, latest first. A write is as old as its highest
+ * place in any list. Say that one side of a cut has written five times, and the other once. The
+ * write from before the cut is first in one list, but fifth in the other. Counted as new, it and
+ * its predecessors would take the places of the writes that only one side knows.
+ */
+function supersededByAll(siblings: readonly Sibling[]): readonly SupersededWrite[] {
+  if (siblings.length === 1) return (siblings[0] as Sibling).superseded
+  const aged = new Map<RequestId, { readonly write: SupersededWrite; readonly age: number }>()
+  for (const { superseded } of siblings)
+    for (const [age, write] of superseded.entries()) if (age > (aged.get(write.request)?.age ?? -1)) aged.set(write.request, { write, age })
+  return [...aged.values()].sort((one, other) => one.age - other.age).map(({ write }) => write)
 }
 
 function mergeSiblings<Value extends ValueSize>(a: StoredRecord<Value>, b: StoredRecord<Value>): readonly Sibling<Value>[] {

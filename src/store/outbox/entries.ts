@@ -3,6 +3,7 @@ import { toMapKey } from '../../core/bytes.ts'
 import { InFlightMap } from '../../core/in-flight-map.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
+import { valueBytes } from '../../core/versions/record-size.ts'
 import type { OwnWrites } from '../local/overlay.ts'
 import type { Entry, Stage } from './entry.ts'
 
@@ -61,6 +62,12 @@ export class Entries implements OwnWrites {
     this.#shelve(entry)
   }
 
+  /** Shows this record in place of the entry's write, or with `undefined` the write again. */
+  show(entry: Entry, readBack: WholeRecord | undefined): void {
+    if (this.contains(entry)) this.at[entry.stage].bytes += recordBytes(readBack) - recordBytes(entry.readBack)
+    entry.readBack = readBack
+  }
+
   /** The entries that are not delivered, oldest first. */
   undelivered(): readonly Entry[] {
     return [this.at.waiting, this.at.held, this.at.refused].flatMap(({ entries }) => [...entries.values()]).sort(byNumber)
@@ -101,13 +108,17 @@ export class Entries implements OwnWrites {
   #shelve(entry: Entry): void {
     const shelf = this.at[entry.stage]
     shelf.entries.set(entry.number, entry)
-    shelf.bytes += entry.bytes
+    shelf.bytes += entry.bytes + recordBytes(entry.readBack)
   }
 
   #unshelve(entry: Entry): void {
     const shelf = this.at[entry.stage]
-    if (shelf.entries.delete(entry.number)) shelf.bytes -= entry.bytes
+    if (shelf.entries.delete(entry.number)) shelf.bytes -= entry.bytes + recordBytes(entry.readBack)
   }
+}
+
+function recordBytes(record: WholeRecord | undefined): number {
+  return record === undefined ? 0 : valueBytes(record)
 }
 
 function byNumber(a: Entry, b: Entry): number {

@@ -109,6 +109,11 @@ export class Entry implements Write {
   mayBeOtherAttempt = false
   /** Its dot, if owners have shown the write before they acknowledged it. A feed does not name it again once it is superseded. */
   echo: Dot | undefined
+  /**
+   * Shown in place of a retry that the owners knew already. Only they know what its first attempt
+   * has superseded, so this is their record as it was read back. Set by `Entries.show`.
+   */
+  readBack: WholeRecord | undefined
   reason: RefusalReason | undefined
 
   constructor(number: number, { key, seen, value, request, isUpdate, expiresAtMs }: Write, madeAtMs: number) {
@@ -187,7 +192,9 @@ export class Entry implements Write {
 
   /** The record after this write, which it does not have yet. */
   onTopOf(record: WholeRecord): WholeRecord {
-    const { request, value, expiresAtMs, seen, receipt } = this
+    const { request, value, expiresAtMs, seen, receipt, readBack } = this
+    // A retry that nobody could read back is shown only where the key would otherwise look absent.
+    if (readBack !== undefined && readBack.siblings.length + record.siblings.length > 0) return mergeRecords(record, readBack)
     if (receipt !== undefined && !this.mayBeOtherAttempt) return mergeRecords(record, this.recordWith(receipt))
     const dot = provisionalDot(request)
     if (covers(record.context, dot)) return record

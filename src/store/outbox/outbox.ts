@@ -11,7 +11,7 @@ import { outboxBytesMax, outboxWritesMax, seenWritesMax, siblingsMax, superseded
 import { covers } from '../../core/versions/causal-context.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import { writeOf } from '../../core/versions/order.ts'
-import { isDeleted, nothingSeen, type WholeRecord } from '../../core/versions/record.ts'
+import { emptyRecord, isDeleted, nothingSeen, type WholeRecord } from '../../core/versions/record.ts'
 import { isRoomKey } from '../../core/room-key.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
@@ -28,7 +28,7 @@ import { OutboxRows } from './outbox-rows.ts'
 import { storedHere, unasked } from './outcomes.ts'
 import { provisionalDot } from './provisional.ts'
 import { isProvisional } from './nobody.ts'
-import { isUndotted, withoutDots, withoutProvisional } from './seen-without.ts'
+import { isUndotted, withoutProvisional } from './seen-without.ts'
 import { idOf, outboxFull, reasonOf } from './refusals.ts'
 import { date, isJustMade, isOutlived, trim } from './retention.ts'
 import { Sender, type Dispatch, type SenderParts } from './sender.ts'
@@ -277,16 +277,18 @@ export class Outbox implements Overlay, Dispatch {
   }
 
   /**
-   * A read has shown what the first attempt of a retried write has superseded. If that write is superseded itself by now, it stands for all
-   * that is, so that a stale answer cannot show an older value beside it.
+   * A read has shown what became of a retried write. The whole record is shown from now on. A part
+   * of it would hide values that other writes have replaced, without showing those writes.
    */
   readBack(key: Uint8Array, request: RequestId, record: WholeRecord): void {
     const entry = this.entries.ofKey(key).find(each => each.request === request && each.receipt !== undefined)
-    const own = record.siblings.find(sibling => sibling.request === request)
     if (entry === undefined || !entry.isIn(record)) return
-    const current = record.siblings.map(({ dot }) => dot)
-    entry.seen = { context: withoutDots(record.context, current), writes: own?.superseded.slice(0, seenWritesMax) ?? entry.seen.writes }
-    this.#rows.update(entry)
+    this.entries.show(entry, record)
+    // The row has no room for the record. These names serve after a reload, and if the write is sent again.
+    const own = record.siblings.find(sibling => sibling.request === request)
+    if (own !== undefined) entry.seen = { context: entry.seen.context, writes: own.superseded.slice(0, seenWritesMax) }
+    this.#changed(entry)
+    trim(this.entries, this.isDevice, this.#forget)
   }
 
   /** An entry that is not in the outbox yet. Provisional dots in what its writer has seen become the writes that they stand for. */
@@ -418,6 +420,10 @@ export class Outbox implements Overlay, Dispatch {
     const first = this.entries.of(retry.name).find(other => other.request === retry.request && other.receipt !== undefined)
     retry.seen = first?.seen ?? nothingSeen
     retry.follows = first?.follows ?? []
+    // Without that, the write would stand beside the value that it has replaced. So it stays out of
+    // the view until it is read back, unless a screen has shown it already.
+    const unknown = this.entries.contains(retry) ? undefined : emptyRecord
+    this.entries.show(retry, first === undefined ? unknown : first.readBack)
   }
 
   /** Makes an acknowledged entry held or delivered. `isHere` is true if the replica here has its key. */
@@ -496,6 +502,7 @@ export class Outbox implements Overlay, Dispatch {
     entry.wasMissed = true
     this.#parts.metrics.count('outbox.resent')
     entry.receipt = undefined
+    this.entries.show(entry, undefined)
     entry.mayBeStored = true
     entry.isAccepted = true
     this.entries.move(entry, 'waiting')

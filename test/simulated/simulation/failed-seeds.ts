@@ -366,5 +366,8 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     devices: true,
     found: 'the checker expected a lost write back from a device whose user had discarded it'
-  }
+  },
+  { seed: 4000347, operations: 300, found: 'a retry that was read back hid a value, and did not show the write that had replaced it' },
+  { seed: 4000212, operations: 300, found: 'a retry that could not be read back stood beside the values that it had replaced' },
+  { seed: 4000293, operations: 300, found: 'a context of two siblings named their old common writes in place of a recent one' }
 ]
