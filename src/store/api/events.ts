@@ -36,11 +36,11 @@ export interface PeerEvents {
   'ring:changed': RingInfo
   /** Progress of the moves after a ring change. Emitted at most a few times a second, and once at the end. */
   'moves:progress': MoveProgress
-  /** This peer's own copy of a key changed, or was dropped. To follow a key wherever it is stored, use `watch`. */
+  /** This peer's own copy of a key changed or was dropped, or a write of the key waits in its outbox or has left it. To follow a key wherever it is stored, use `watch`. */
   'key:changed': { readonly key: Uint8Array }
-  /** This peer has noted that it owes its copy of `key` to the owner `target`, as when that owner is away. */
+  /** This peer has noted that it owes its copy of `key` to the owner `target`, as when that owner is away or this device has written offline. */
   'hint:stored': { readonly target: string; readonly key: Uint8Array }
-  /** The owner `target` has stored the copy of `key` that this peer owed it. */
+  /** The owner `target` has stored the copy of `key` that this peer owed it. For an offline write, the owners have acknowledged it. */
   'hint:delivered': { readonly target: string; readonly key: Uint8Array }
   /** A read found that the owner `target` has a stale copy of `key`, and this peer has sent it the merged one. */
   'repair:sent': { readonly target: string; readonly key: Uint8Array }

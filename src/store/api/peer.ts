@@ -1,4 +1,5 @@
 /** The calls of a peer. The other files of this folder have the types of their arguments and results. */
+/// <reference lib="esnext.disposable" preserve="true" />
 import type { ClearOptions, ClearResult } from './clearing.ts'
 import type { ExpireTicketsOptions, ExpireTicketsResult, RevokeOptions, RevokeResult } from './access.ts'
 import type { DeviceCalls } from './device.ts'
@@ -138,14 +139,15 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    * Returns a live value that says whether this device's writes are on a server: all of them, or those in `scope`. Writes are followed from
    * the first call of `sync` or `collection` on; of earlier ones, those made offline count too.
    *
-   * A scope is `{ key }` or `{ list }`. After a call has failed, the state is `'refused'` until the next write begins. So to wait until
-   * everything is delivered, whatever has failed, wait for an empty `outbox()`.
+   * A scope is `{ key }` or `{ list }`. After a call was rejected, the state is `'refused'` for five
+   * seconds, or until the next write begins.
    *
    * @example peer.sync({ list: 'photos' }).subscribe(state => render(state))
    */
   sync(scope?: SyncScope): Live<SyncState>
   /**
-   * Yields the keys that this peer stores, in byte order. The options are `prefix`, `limit`, and `after` for the last key of the page
+   * Yields the keys that this peer stores, in byte order. On a device, those with an unsent write are among them.
+   * The options are `prefix`, `limit`, and `after` for the last key of the page
    * before.
    *
    * @example for await (const { text } of peer.keys({ prefix: 'cart:' })) console.log(text)

@@ -89,7 +89,7 @@ export interface PeerStatus {
   readonly storage: StorageStatus
   /** Keys stored. An estimate until the count after a start finishes, which takes seconds for a million keys. */
   readonly keys: number
-  /** For each owner that this peer owes copies to: how many, and their bytes. */
+  /** For each owner that this peer owes copies to: how many, and their bytes. A device's unsent writes count too. */
   readonly hints: readonly HintInfo[]
   /** The `digest` of `ring()`, which is equal on peers with the same view. */
   readonly ringDigest: string

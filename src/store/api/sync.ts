@@ -6,7 +6,8 @@ import type { KeyPart, KeyInput } from './keys.ts'
 /**
  * Where this device's writes are. `'saving'`: a call is under way. `'saved here'`: stored, and on the way to a server if the cluster has
  * one. `'waiting for the network'`: stored, and no server can be reached. `'on the server'`: a durable peer has them all. `'refused'`: a
- * write is listed by `refused()`, or one has failed or was lost with the storage, and no write has begun since.
+ * write is listed by `refused()`. Or no write has begun since one was lost with the storage, or since a call
+ * was rejected in the last five seconds.
  */
 export type SyncState = 'saving' | 'saved here' | 'waiting for the network' | 'on the server' | 'refused'
 

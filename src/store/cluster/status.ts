@@ -1,13 +1,14 @@
 /** What a running peer says of itself: its status, members, metrics and keys. Read-only. */
+import { compareBytes } from '../../core/bytes.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import type { Ring } from '../../core/ring/ring.ts'
-import { isDeleted, maximalSiblings } from '../../core/versions/record.ts'
+import { emptyRecord, isDeleted, maximalSiblings, type StoredRecord } from '../../core/versions/record.ts'
 import { valueBytes } from '../../core/versions/record-size.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import { decodeRow, keyOfRow, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { partitionOfKey } from '../../protocol/partition/routing.ts'
 import type { MemberInfo } from '../api/members.ts'
-import type { KeyInfo, PeerStatus } from '../api/status.ts'
+import type { HintInfo, KeyInfo, PeerStatus } from '../api/status.ts'
 import type { Describer } from '../engine/reporter.ts'
 import type { Run } from '../engine/run.ts'
 import { textOf } from '../runtime/text.ts'
@@ -19,12 +20,23 @@ import { ringInfo } from './ring-view.ts'
 import { listedRows } from '../disk/listed-rows.ts'
 import type { CheckedListing } from '../input/call-input.ts'
 
+/** The writes in a device's outbox that it has accepted, and that no owner has yet. */
+export interface Unsent {
+  /** Their keys and bytes in each partition that has any. */
+  readonly byPartition: ReadonlyMap<number, Omit<HintInfo, 'target'>>
+  /** How many of their keys the replica lacks. */
+  readonly newKeys: number
+  /** In byte order. */
+  keysIn(listing: CheckedListing): readonly Uint8Array[]
+  onTop(key: Uint8Array, stored: StoredRecord): StoredRecord
+}
+
 /** The part of a status that a single run does not know. */
 interface Life extends Pick<PeerStatus, 'startedEmpty' | 'networkCut'> {
   readonly phase: 'running' | 'storage-lost' | 'stopped'
 }
 
-export function statusOf(run: Run, { phase, startedEmpty, networkCut }: Life): PeerStatus {
+export function statusOf(run: Run, unsent: Unsent, { phase, startedEmpty, networkCut }: Life): PeerStatus {
   const { ringPeer, network, storage, options, connectivity, tickets, protocol } = run
   return {
     peerId: ringPeer.self,
@@ -38,8 +50,8 @@ export function statusOf(run: Run, { phase, startedEmpty, networkCut }: Life): P
     links: links(ringPeer, network),
     joinFailures: joinFailures(connectivity.addresses, network),
     storage: storage.status(),
-    keys: ringPeer.index.keys,
-    hints: ringPeer.hints.waiting(),
+    keys: ringPeer.index.keys + unsent.newKeys,
+    hints: hintsOf(run, unsent),
     ringDigest: ringPeer.ring().digest,
     warnings: ringPeer.ring().warnings,
     moves: ringPeer.moves.progress,
@@ -50,6 +62,18 @@ export function statusOf(run: Run, { phase, startedEmpty, networkCut }: Life): P
     startedEmpty,
     networkCut
   }
+}
+
+/** An unsent write is owed to each owner of its key, as a hinted copy is owed to one. */
+function hintsOf({ ringPeer }: Run, unsent: Unsent): readonly HintInfo[] {
+  const hints = new Map<string, HintInfo>(ringPeer.hints.waiting().map(hint => [hint.target, hint]))
+  for (const [partition, more] of unsent.byPartition) {
+    for (const target of ringPeer.ring().owners(partition)) {
+      const { count = 0, bytes = 0 } = hints.get(target) ?? {}
+      if (target !== ringPeer.self) hints.set(target, { target, count: count + more.count, bytes: bytes + more.bytes })
+    }
+  }
+  return [...hints.values()]
 }
 
 export function membersOf({ ringPeer, network }: Run): readonly MemberInfo[] {
@@ -75,15 +99,36 @@ export function plannerOf({ ringPeer, options, storage }: Run): PlanParts {
   return { ringPeer, cluster: options.cluster, bytes: storage.status().bytes }
 }
 
-/** The keys in this peer's replica, in byte order. */
-export async function* keysOf(run: Run, { prefix, after, limit }: CheckedListing): AsyncGenerator<KeyInfo, void, undefined> {
-  const range = { prefix: rowKey(prefix), ...(after && { after: rowKey(after) }), ...(limit !== undefined && { limit }) }
-  for await (const { key, value } of listedRows(run.storage, range, row => run.protocol.damaged(row)))
-    yield keyInfo(run, keyOfRow(key), value)
+/** The keys in this peer's replica and those with unsent writes, in byte order. */
+export async function* keysOf(run: Run, unsent: Unsent, listing: CheckedListing): AsyncGenerator<KeyInfo, void, undefined> {
+  let left = listing.limit ?? Number.POSITIVE_INFINITY
+  for await (const [key, stored] of storedCopies(run, listing, unsent.keysIn(listing))) {
+    const record = unsent.onTop(key, stored)
+    // A write may have been sent since the listing began.
+    if (record === emptyRecord) continue
+    yield keyInfo(run, key, record)
+    if (--left === 0) return
+  }
 }
 
-function keyInfo({ ringPeer }: Run, key: Uint8Array, value: Uint8Array): KeyInfo {
-  const { record } = decodeRow(value)
+/** The replica's copies, and in their places the `others`, with empty records where it has none. */
+async function* storedCopies(
+  run: Run,
+  { prefix, after }: CheckedListing,
+  others: readonly Uint8Array[]
+): AsyncGenerator<readonly [Uint8Array, StoredRecord], void, undefined> {
+  const range = { prefix: rowKey(prefix), ...(after && { after: rowKey(after) }) }
+  let next = 0
+  for await (const row of listedRows(run.storage, range, damaged => run.protocol.damaged(damaged))) {
+    const key = keyOfRow(row.key)
+    for (let other = others[next]; other !== undefined && compareBytes(other, key) <= 0; other = others[++next])
+      if (compareBytes(other, key) < 0) yield [other, emptyRecord]
+    yield [key, decodeRow(row.value).record]
+  }
+  for (const other of others.slice(next)) yield [other, emptyRecord]
+}
+
+function keyInfo({ ringPeer }: Run, key: Uint8Array, record: StoredRecord): KeyInfo {
   const ring = ringPeer.ring()
   return {
     key: key.slice(),

@@ -11,14 +11,12 @@ import { intactRows } from './intact-rows.ts'
 /** Like {@link intactRows}, for a range of replica rows. */
 export async function* listedRows(
   storage: Storage,
-  { limit = Number.POSITIVE_INFINITY, ...range }: ScanRange,
+  range: Omit<ScanRange, 'limit'>,
   damaged: (key: Uint8Array) => void
 ): AsyncGenerator<StorageRow, void, undefined> {
   const isAllKeys = keyOfRow(range.prefix).length === 0
-  let left = limit
   for await (const row of intactRows(storage, range, damaged)) {
     if (isAllKeys && partsOf(keyOfRow(row.key)) !== undefined && isCopiedEntry(decodeRow(row.value).record.context)) continue
     yield row
-    if (--left === 0) return
   }
 }

@@ -101,6 +101,10 @@ export class Protocol {
     return this.#peer.replica.partBytesMax
   }
 
+  partitionOf(key: Uint8Array): number {
+    return partitionOfKey(this.#peer.ring(), key)
+  }
+
   owners(key: Uint8Array): readonly PeerId[] {
     return ownersOf(this.#peer, key)
   }

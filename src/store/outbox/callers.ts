@@ -47,6 +47,8 @@ export class Caller {
 }
 
 interface Answers {
+  /** A caller waits no longer, and relies on the entry to be sent. */
+  accepted(entry: Entry): void
   /** The outcome of a write that only this device has. */
   storedHere(caller: Caller): PutOutcome
   /** Neither the disk nor the network has taken the entry. */
@@ -171,7 +173,7 @@ export class Callers {
   #accept(caller: Caller): void {
     if (caller.isAnswered) return
     this.#close(caller)
-    caller.entry.isAccepted = true
+    this.#answers.accepted(caller.entry)
     caller.resolve(this.#answers.storedHere(caller))
   }
 
@@ -179,7 +181,7 @@ export class Callers {
   #leave(caller: Caller, error: StoreError): void {
     if (caller.isAnswered) return
     this.#close(caller)
-    caller.entry.isAccepted = true
+    this.#answers.accepted(caller.entry)
     caller.reject(error)
   }
 

@@ -6,7 +6,7 @@ import { beginningFirst } from '../../core/versions/beginning.ts'
 import { covers, joinContexts } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
-import { expiring, mergeRecords, type Seen, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { expiring, mergeRecords, type Seen, type StoredRecord, type ValueSize, type WholeRecord } from '../../core/versions/record.ts'
 import { writeOf } from '../../core/versions/order.ts'
 import { deltaOf, afterPut } from '../../core/versions/puts.ts'
 import { unknownDot } from '../../core/versions/unknown-dot.ts'
@@ -191,7 +191,7 @@ export class Entry implements Write {
   }
 
   /** The record after this write, which it does not have yet. */
-  onTopOf(record: WholeRecord): WholeRecord {
+  onTopOf<Value extends ValueSize>(record: StoredRecord<Value | Uint8Array>): StoredRecord<Value | Uint8Array> {
     const { request, value, expiresAtMs, seen, receipt, readBack } = this
     // A retry that nobody could read back is shown only where the key would otherwise look absent.
     if (readBack !== undefined && readBack.siblings.length + record.siblings.length > 0) return mergeRecords(record, readBack)

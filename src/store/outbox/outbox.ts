@@ -24,6 +24,7 @@ import { Callers, type Caller } from './callers.ts'
 import { Entries } from './entries.ts'
 import { Entry, Receipt, type RefusalReason, type Write } from './entry.ts'
 import { continueSeries } from './entry-series.ts'
+import { OfflineKeys } from './offline-keys.ts'
 import { OutboxRows } from './outbox-rows.ts'
 import { storedHere, unasked } from './outcomes.ts'
 import { provisionalDot } from './provisional.ts'
@@ -56,6 +57,7 @@ export class Outbox implements Overlay, Dispatch {
   readonly entries: Entries = new Entries(entry => isOutlived(this.#parts, entry) && !(this.isDevice && entry.isShownAlone))
   /** True for a peer that takes its user's writes while it reaches nobody. One of weight 0 that is no client only passes them on. */
   readonly isDevice: boolean
+  readonly offlineKeys: OfflineKeys
   view: OutboxView | undefined
   /** True once the peer has begun to stop. Its page may be ending, so nobody may hear of a failure any more. */
   isEnding = false
@@ -74,6 +76,7 @@ export class Outbox implements Overlay, Dispatch {
     const { options, protocol } = parts
     this.#parts = parts
     this.isDevice = !options.durable && (protocol.isClient || options.weight > 0)
+    this.offlineKeys = new OfflineKeys(parts, this.entries)
     this.#rows = new OutboxRows({
       storage,
       clock: parts.clock,
@@ -86,6 +89,10 @@ export class Outbox implements Overlay, Dispatch {
       }
     })
     this.#callers = new Callers(parts, {
+      accepted: entry => {
+        entry.isAccepted = true
+        this.offlineKeys.update(entry)
+      },
       storedHere: caller => this.#storedHere(caller),
       failed: (entry, failure) => this.#notStored(entry, failure)
     })
@@ -98,6 +105,7 @@ export class Outbox implements Overlay, Dispatch {
     for await (const entry of this.#rows.load(row => protocol.damaged(row))) {
       this.#last = Math.max(this.#last, entry.number)
       this.entries.add(entry)
+      this.offlineKeys.update(entry)
     }
     for (const entry of [...this.entries.at.delivered.entries.values()]) {
       if (entry.isUnread) this.#sender.doubt(entry)
@@ -331,7 +339,7 @@ export class Outbox implements Overlay, Dispatch {
       entry.isAccepted = true
       entry.mayBeStored = true
       this.entries.add(entry)
-      this.view?.changed(entry.key)
+      this.#show(entry)
     }
     await this.#rows.save(entry)
     this.#sender.wake(entry.name, false)
@@ -585,7 +593,7 @@ export class Outbox implements Overlay, Dispatch {
   #takeUp(entry: Entry): void {
     entry.reason = undefined
     this.entries.move(entry, 'waiting')
-    this.view?.changed(entry.key)
+    this.#show(entry)
     this.onNews?.()
   }
 
@@ -597,8 +605,13 @@ export class Outbox implements Overlay, Dispatch {
   #changed(entry: Entry): void {
     if (this.#sender.isStreaming && this.entries.contains(entry)) this.#rows.updateLater(entry)
     else this.#rows.update(entry)
-    this.view?.changed(entry.key)
+    this.#show(entry)
     if (!this.#parts.options.durable && this.entries.at.waiting.size === 0) this.onNews?.()
+  }
+
+  #show(entry: Entry): void {
+    this.view?.changed(entry.key)
+    this.offlineKeys.update(entry)
   }
 
   #written(entry: Entry, failure: StoreError | undefined): void {

@@ -26,6 +26,12 @@ const promptRefusalsMax = 2000
 /** Finding the states of all scopes takes a walk through the outbox. So the next walk waits this long for each scope that it has found. */
 const pauseMsPerScope = 0.1
 
+/**
+ * How long a rejected call keeps its scopes at `'refused'`. That is enough for a user to notice.
+ * Its caller has had the error, and may go on to wait until the other writes are on the server.
+ */
+const rejectedMs = 5000
+
 /** One key, or all keys that begin with a prefix. Both are given by {@link toMapKey}. */
 interface Scope {
   readonly name: string
@@ -46,8 +52,8 @@ export class SyncStates {
   readonly #saving = new InFlightMap<number, Uint8Array>()
   /** For each clear under way, what the keys of its lists begin with, and the scopes that are saving. */
   readonly #clears = new Map<readonly string[], readonly string[]>()
-  /** The scopes in which a call has failed, and no write has begun since. */
-  readonly #failed = new RecentMap<string, true>(failedKeysMax)
+  /** The scopes in which a write has failed and none has begun since, and until when they say so. */
+  readonly #failed = new RecentMap<string, number>(failedKeysMax)
   readonly #states = new Map<(state: SyncState) => void, Scope>()
   readonly #listeners = new Set<() => void>()
   /** The following tabs, and the states that they know. */
@@ -152,12 +158,28 @@ export class SyncStates {
     if (error.code === 'ERR_ABORTED' && error.outcome === 'none') return
     const entries = key === undefined ? [] : this.#peer.outbox.entries.ofKey(key)
     if (error.outcome !== 'none' && entries.some(({ stage }) => stage === 'waiting')) return
-    this.noteFailure(scope)
+    this.rejected(scope)
   }
 
-  noteFailure(scope: CheckedScope): void {
+  /** A call was rejected. The edits of a Yjs document are no calls of the application, which has had no error for them. */
+  rejected(scope: CheckedScope): void {
+    if (scope.key !== undefined && documentOf(scope.key) !== undefined) this.lost(scope)
+    else this.#noteFailure(scope, this.#peer.run.clock.monotonicMs() + rejectedMs)
+  }
+
+  /** A write has failed, and no caller was told. */
+  lost(scope: CheckedScope): void {
+    this.#noteFailure(scope, Number.POSITIVE_INFINITY)
+  }
+
+  #hasFailed(scope: string): boolean {
+    const untilMs = this.#failed.get(scope)
+    return untilMs !== undefined && untilMs > this.#peer.run.clock.monotonicMs()
+  }
+
+  #noteFailure(scope: CheckedScope, untilMs: number): void {
     const scopes = scopesOf(scope)
-    for (const each of scopes) this.#failed.set(each, true)
+    for (const each of scopes) this.#failed.set(each, Math.max(untilMs, this.#failed.get(each) ?? 0))
     this.#tellAtOnce(scopes, 'refused')
     this.news()
   }
@@ -210,7 +232,7 @@ export class SyncStates {
     const { refused, waiting, held } = outbox.entries.at
     for (const key of this.#saving.values()) yield [scopesOf({ key }), 'saving']
     for (const scopes of this.#clears.values()) yield [scopes, 'saving']
-    for (const [scope] of this.#failed.entries()) yield [[scope], 'refused']
+    for (const [scope] of this.#failed.entries()) if (this.#hasFailed(scope)) yield [[scope], 'refused']
     for (const entry of refused.entries.values()) yield [scopesOf(entry), 'refused']
     for (const { entries } of [waiting, held]) for (const entry of entries.values()) yield [scopesOf(entry), this.#stateOfUnsent(entry)]
     if (rest !== 'on the server') return
@@ -225,7 +247,7 @@ export class SyncStates {
     const { run } = this.#peer
     const isCleared = (prefix: string): boolean => isIn(scope, prefix) || scope.name.startsWith(prefix)
     if (saving.some(name => isIn(scope, name)) || [...this.#clears.keys()].flat().some(isCleared)) return 'saving'
-    if (this.#failed.get(scope.id) === true || this.#first(scope, 'refused') !== undefined) return 'refused'
+    if (this.#hasFailed(scope.id) || this.#first(scope, 'refused') !== undefined) return 'refused'
     const unsent = this.#first(scope, 'waiting') ?? this.#first(scope, 'held')
     if (unsent === undefined) return whereCopiesAre(run, name => isIn(scope, name) && !name.startsWith(presencePrefix))
     return this.#stateOfUnsent(unsent)

@@ -130,7 +130,11 @@ export class Lifecycle {
   }
 
   status(): PeerStatus {
-    return statusOf(this.run, { phase: this.#phase, startedEmpty: this.#started.startedEmpty, networkCut: this.#isCut })
+    return statusOf(this.run, this.outbox.offlineKeys, {
+      phase: this.#phase,
+      startedEmpty: this.#started.startedEmpty,
+      networkCut: this.#isCut
+    })
   }
 
   /** A cut also holds for later runs. */
@@ -242,8 +246,7 @@ export class Lifecycle {
         this.#started = { ...started, startedEmpty: started.startedEmpty ?? this.#started.startedEmpty }
         this.#requests = this.#begin(this.#started)
         // Writes that have gone with the storage are in no outbox now, and must not look as if they were on the server.
-        for (const { key } of outbox.entries.undelivered())
-          if (started.outbox.entries.ofKey(key).length === 0) this.sync.noteFailure({ key })
+        for (const { key } of outbox.entries.undelivered()) if (started.outbox.entries.ofKey(key).length === 0) this.sync.lost({ key })
         this.persistence.reopened()
         if (this.#isCut) this.#tellCut()
         if (this.#phase === 'storage-lost') this.#phase = 'running'

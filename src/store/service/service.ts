@@ -87,7 +87,7 @@ export function serviceOf(peer: Lifecycle) {
     visit: ({ signal, back }: AskedCaller<VisitQuestion, VisitAnswer>, room: Uint8Array) =>
       serveVisit(peer, room, roomKeyCalls(peer, watches, room), back, signal),
     async *keys(_caller: Caller, listing: CheckedListing) {
-      yield* keysOf(running(), listing)
+      yield* keysOf(running(), peer.outbox.offlineKeys, listing)
     },
     listen: (caller: AskedCaller, name: string) =>
       notifying(caller, tell => {
@@ -97,7 +97,7 @@ export function serviceOf(peer: Lifecycle) {
       }),
     sync: (caller: AskedCaller<SyncState>, scope: CheckedScope) => notifying(caller, peer.sync.live(scope).subscribe),
     syncNews: (caller: AskedCaller<SyncNews>) => notifying(caller, tell => peer.sync.follow(tell)),
-    writeFailed: (_caller: Caller, scope: CheckedScope) => peer.sync.noteFailure(scope),
+    writeFailed: (_caller: Caller, scope: CheckedScope) => peer.sync.rejected(scope),
     outbox: async (_caller: Caller) => {
       peer.mustRun()
       return unsentWrites(peer.outbox.entries)

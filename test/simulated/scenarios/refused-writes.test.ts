@@ -195,7 +195,7 @@ test('forget says that refused writes are in the way, and works when they are di
   expect(await forget()).toEqual({ givenUp: 0 })
 })
 
-test('a call that fails leaves the state at refused until the next write, and is not kept', async () => {
+test('a call that fails makes the state refused, which the next write ends, and is not kept', async () => {
   const { cluster, client, grant, refused, state } = await begin()
   await grant(false)
   expect(await cluster.code(client, peer => peer.put('shared:price', null, '0.30'))).toBe('ERR_FORBIDDEN')
@@ -203,6 +203,24 @@ test('a call that fails leaves the state at refused until the next write, and is
   await cluster.ask(client, peer => peer.put('own:note', null, 'mine'))
   expect(await state()).toBe('on the server')
   expect(await cluster.ask(client, async peer => peer.sync({ key: 'shared:price' }).snapshot())).toBe('refused')
+})
+
+test('a call that its caller has seen fail does not keep the state from saying that the other writes are on the server', async () => {
+  const { cluster, client, state, heal } = await begin()
+  const states: string[] = []
+  await cluster.ask(client, async peer => void peer.sync().subscribe(each => states.push(each)))
+  await cutOff(cluster, client)
+  await cluster.ask(client, peer => peer.put('own:milk', null, 'Milk'))
+  expect(await cluster.code(client, peer => peer.update('own:tea', () => 'Tea'))).toBe('ERR_NOT_KNOWN_YET')
+  expect(await state()).toBe('refused')
+  await cluster.run(10_000)
+  expect(await state()).toBe('waiting for the network')
+  await heal()
+  expect([await state(), states.at(-1)]).toEqual(['on the server', 'on the server'])
+
+  expect(await cluster.code(client, peer => peer.put('other:note', null, 'mine'))).toBe('ERR_FORBIDDEN')
+  await cluster.run(10_000)
+  expect(states.slice(-2)).toEqual(['refused', 'on the server'])
 })
 
 test('a write beyond keysMax is refused until it is retried, and a full disk is no refusal', async () => {

@@ -24,15 +24,13 @@
  *
  * In tests that run side by side, and in a server, use `simulateCluster`, which blocks nobody.
  */
-import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads'
 import type { PeerId } from '../../../core/identifiers.ts'
 import type { Cluster as AwaitedCluster, ClusterOptions } from '../../../simulation/cluster/cluster.ts'
 import type { Peer } from '../../../store/api/peer.ts'
-import type { ThreadData } from './cluster-thread.ts'
-import { isEnded, Channel, newSignals, toScript, type Signals } from './channel.ts'
+import type { Channel } from './channel.ts'
+import { openChannel } from './open-channel.ts'
 import { RemoteObjects } from './remote-objects.ts'
 import type { FromClusters, FromScript } from './requests.ts'
-import { siblingFile } from './sibling-file.ts'
 
 type Copied =
   | string
@@ -91,26 +89,3 @@ export const Cluster: new (options?: ClusterOptions) => Cluster = LocalMembers a
 
 /** Frees clusters that nobody can reach any more. */
 const unreachable = new FinalizationRegistry<Channel<FromScript, FromClusters>>(channel => channel.close({ type: 'closing' }))
-
-/** The thread of all clusters, and the way to hand it a port. */
-let thread: { readonly door: MessagePort; readonly signals: Signals } | undefined
-
-/** A new channel to the thread of all clusters. */
-export function openChannel(): Channel<FromScript, FromClusters> {
-  if (thread === undefined || isEnded(thread.signals)) thread = startThread()
-  const { port1, port2 } = new MessageChannel()
-  thread.door.postMessage(port2, [port2])
-  return new Channel(port1, thread.signals, toScript)
-}
-
-function startThread(): NonNullable<typeof thread> {
-  const { port1, port2 } = new MessageChannel()
-  const signals = newSignals()
-  const workerData: ThreadData = { door: port2, signals }
-  const watch = new Worker(siblingFile('thread-watch'), { workerData, transferList: [port2], execArgv: [] })
-  // A script that waits hears of a failed thread through the signals. The event must not end its process later.
-  watch.on('error', () => undefined)
-  // The process ends with its script.
-  watch.unref()
-  return { door: port1, signals }
-}

@@ -6,7 +6,7 @@ import { StoreError } from '../../../core/errors.ts'
 import { shrink as shrinkAwaited, shrinking, type ShrinkOptions, type ShrunkRun } from '../../../simulation/run/shrink.ts'
 import { simulate as simulateAwaited } from '../../../simulation/run/simulate.ts'
 import type { SimulationOptions, SimulationResult } from '../../../simulation/run/simulation-api.ts'
-import { openChannel } from './blocking-cluster.ts'
+import { openChannel } from './open-channel.ts'
 import { RemoteObjects } from './remote-objects.ts'
 
 type Fields<Result> = Readonly<Record<keyof Result, true>>
