@@ -21,7 +21,12 @@ export const contradictions: Readonly<Record<string, readonly Contradiction[]>> 
       change: 'A fifth sync state says that a write was refused.',
       advice: /Record<SyncState/,
       excuses: { check: 'compiling', finding: /Property 'refused' is missing/ }
-    }
+    },
+    { change: 'An update of an entry that a live value shows is made to the screen.', advice: /Or name `r`/ },
+    { change: "A collection's put states every field.", advice: /write `tasks\.update\(/ },
+    { change: 'A grant for data opens the rooms under its prefix.', advice: /Rename a room/ },
+    { change: 'A revoked peer has a code of its own.', advice: /`ERR_REVOKED`.*Test for both/ },
+    { change: 'The key of a Yjs document no longer has its text.', advice: /Read the document with `syncDoc/ }
   ],
   ab2b810: [
     { change: 'Peers of the two releases cannot talk to each other.', advice: /ERR_WIRE_UNSUPPORTED/ },
