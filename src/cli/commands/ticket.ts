@@ -22,6 +22,7 @@ export const ticketCommand: Command = {
     role: { kind: 'text', value: 'ROLE', help: 'client, replica or operator. Default: client.' },
     read: { kind: 'list', value: 'PREFIX', help: 'Keys that a client may read; may be repeated.' },
     write: { kind: 'list', value: 'PREFIX', help: 'Keys that a client may write; may be repeated.' },
+    exact: { kind: 'switch', help: 'Each PREFIX covers only the key of that name.' },
     'items-max': { kind: 'integer', value: 'COUNT', min: 1, max: 2 ** 32, help: 'Items of each list that a client may write.' },
     requests: { kind: 'integer', value: 'COUNT', min: 1, max: 2 ** 32, help: 'Requests of a client in a second. Default: 20000.' },
     'written-bytes': {
@@ -55,6 +56,7 @@ export const ticketCommand: Command = {
     const [read, write] = [invocation.list('read'), invocation.list('write')]
     const grants = [...new Set([...read, ...write])].map(prefix => ({
       prefix,
+      exact: invocation.switch('exact'),
       read: read.includes(prefix),
       write: write.includes(prefix),
       itemsMax: write.includes(prefix) ? invocation.number('items-max') : undefined

@@ -374,5 +374,7 @@ export const keyFilterChangesMax = 262_144
 export const indeterminateEditsMax = 256
 /** Visitors and readers in all the rooms that a peer hosts. No peer gets more than is still free, and is then refused with `ERR_OVERLOADED`. */
 export const roomPlacesMax = 65_536
+/** Bytes of a value that a grant for a room may write to the room's key, beside release 0.1.0. A larger one is refused with `ERR_FORBIDDEN`. */
+export const heartbeatsBytesMax: number = 64 * 1024
 /** Expired keys that are deleted at the same time; the others wait. */
 export const expiryBatchMax = 16

@@ -3,9 +3,13 @@
  *
  * A grant names a prefix of paths. The path of a plain key is the key, and that of `[list, item]` is `list/item`. A prefix ends only at a
  * separator, `/` or `:`, so `user:4` covers `user:4/cart` and `['user:4', 'cart']`, and nothing of `user:42`.
+ *
+ * Two kinds of grant cover less. An exact grant covers one key. A grant for rooms, such as
+ * `:presence:hall`, covers no key and no list.
  */
-import { concatBytes, toMapKey } from '../bytes.ts'
+import { concatBytes, equalBytes, toMapKey } from '../bytes.ts'
 import { partsOf } from '../ring/two-part-key.ts'
+import { isRoomKey, roomKey } from '../room-key.ts'
 
 /** Rights to the keys under `prefix`; an empty one stands for all keys. */
 export interface Grant {
@@ -14,31 +18,57 @@ export interface Grant {
   readonly write: boolean
   /** Items that each list under the prefix may have. */
   readonly itemsMax?: number
+  /** Then `prefix` is a whole key and no path, because `a/b` and `['a', 'b']` have the same path. */
+  readonly exact?: true
 }
 
 export type Right = 'read' | 'write'
 
 const [SLASH, COLON] = [0x2f, 0x3a]
 
+/** `:presence`, without the last colon. */
+const allRooms = roomKey(new Uint8Array()).subarray(0, -1)
+
 export function grantsKey(grants: readonly Grant[], right: Right, key: Uint8Array): boolean {
-  return grantsPath(grants, right, pathOf(key))
+  return grantsOverKey(grants, key).some(grant => grant[right])
+}
+
+/** A room is opened by a grant for rooms, or by a grant that covers a key of the room's name. */
+export function grantsRoom(grants: readonly Grant[], right: Right, room: Uint8Array): boolean {
+  return grantsKey(grants, right, room) || grantsRoomKey(grants, right, roomKey(room))
+}
+
+/**
+ * True if `key` is the key of a room that a grant for rooms opens. `:presence:hall` opens the room
+ * `hall` alone, `:presence:hall/` the rooms whose names begin with `hall/`, and `:presence` all.
+ */
+export function grantsRoomKey(grants: readonly Grant[], right: Right, key: Uint8Array): boolean {
+  if (!isRoomKey(key)) return false
+  const opens = ({ prefix }: Grant): boolean => [key.length, allRooms.length].includes(prefix.length) || prefix.at(-1) === SLASH
+  return [...grantsOver(grants, key), ...exactGrantsOf(grants, key)].some(grant => isForRooms(grant) && opens(grant) && grant[right])
 }
 
 /** The bound on the list that this key is an item of, if any. Of the grants that name one, that with the longest prefix counts. */
 export function itemsMaxOf(grants: readonly Grant[], key: Uint8Array): number | undefined {
   if (!indexOf(grants).boundsLists || partsOf(key) === undefined) return undefined
-  return grantsOver(grants, pathOf(key)).findLast(({ itemsMax }) => itemsMax !== undefined)?.itemsMax
+  return grantsOverKey(grants, key).findLast(({ itemsMax }) => itemsMax !== undefined)?.itemsMax
 }
 
 /** True if all items of a list may be read. `prefix` must be a whole `listPrefix`: a part of one would select other lists. */
 export function grantsList(grants: readonly Grant[], prefix: Uint8Array): boolean {
   const parts = partsOf(concatBytes(prefix, Uint8Array.of(SLASH)))
-  return parts?.[1].length === 1 && grantsPath(grants, 'read', concatBytes(...parts))
+  return parts?.[1].length === 1 && readsAllUnder(grants, concatBytes(...parts))
 }
 
-/** True if `after` lets its holder read all that `before` did. */
+/** True if `after` lets its holder read all keys that `before` did. */
 export function keepsReading(before: readonly Grant[], after: readonly Grant[]): boolean {
-  return before.every(({ read, prefix }) => !read || grantsPath(after, 'read', prefix))
+  return before
+    .filter(grant => grant.read && !isForRooms(grant))
+    .every(({ exact, prefix }) => (exact ? grantsKey(after, 'read', prefix) : readsAllUnder(after, prefix)))
+}
+
+function isForRooms({ prefix }: Grant): boolean {
+  return isRoomKey(prefix) || equalBytes(prefix, allRooms)
 }
 
 function pathOf(key: Uint8Array): Uint8Array {
@@ -46,11 +76,21 @@ function pathOf(key: Uint8Array): Uint8Array {
   return parts === undefined ? key : concatBytes(parts[0], Uint8Array.of(SLASH), parts[1])
 }
 
-function grantsPath(grants: readonly Grant[], right: Right, path: Uint8Array): boolean {
-  return grantsOver(grants, path).some(grant => grant[right])
+function readsAllUnder(grants: readonly Grant[], path: Uint8Array): boolean {
+  return grantsOver(grants, path).some(grant => !isForRooms(grant) && grant.read)
 }
 
-/** The grants that cover a path. It looks up each place where a prefix may end, so it costs the same however many grants there are. */
+/** The grants that cover a key, the narrowest last. */
+function grantsOverKey(grants: readonly Grant[], key: Uint8Array): readonly Grant[] {
+  return [...grantsOver(grants, pathOf(key)), ...exactGrantsOf(grants, key)].filter(grant => !isForRooms(grant))
+}
+
+function exactGrantsOf(grants: readonly Grant[], key: Uint8Array): readonly Grant[] {
+  const { byKey } = indexOf(grants)
+  return byKey.size === 0 ? [] : (byKey.get(toMapKey(key)) ?? [])
+}
+
+/** The grants whose prefix begins a path. It looks up each place where a prefix may end, so it costs the same however many grants there are. */
 function grantsOver(grants: readonly Grant[], path: Uint8Array): readonly Grant[] {
   const { byPrefix, lengths } = indexOf(grants)
   const name = toMapKey(path)
@@ -65,6 +105,8 @@ function grantsOver(grants: readonly Grant[], path: Uint8Array): readonly Grant[
 
 interface Index {
   readonly byPrefix: ReadonlyMap<string, readonly Grant[]>
+  /** The exact grants, which are not in `byPrefix`. */
+  readonly byKey: ReadonlyMap<string, readonly Grant[]>
   /** The lengths of the prefixes. A key that is full of separators must not cost a lookup for each. */
   readonly lengths: ReadonlySet<number>
   readonly boundsLists: boolean
@@ -75,10 +117,14 @@ const indexes = new WeakMap<readonly Grant[], Index>()
 function indexOf(grants: readonly Grant[]): Index {
   const known = indexes.get(grants)
   if (known !== undefined) return known
-  const byPrefix = new Map<string, readonly Grant[]>()
-  for (const grant of grants) byPrefix.set(toMapKey(grant.prefix), [...(byPrefix.get(toMapKey(grant.prefix)) ?? []), grant])
+  const [byPrefix, byKey] = [new Map<string, readonly Grant[]>(), new Map<string, readonly Grant[]>()]
+  for (const grant of grants) {
+    const [map, name] = [grant.exact ? byKey : byPrefix, toMapKey(grant.prefix)]
+    map.set(name, [...(map.get(name) ?? []), grant])
+  }
   const index = {
     byPrefix,
+    byKey,
     lengths: new Set(grants.map(({ prefix }) => prefix.length)),
     boundsLists: grants.some(({ itemsMax }) => itemsMax !== undefined)
   }

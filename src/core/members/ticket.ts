@@ -155,12 +155,14 @@ function writeLimits(out: Writer, { limits }: TicketTerms): void {
 
 function writeTerms(out: Writer, { role, grants, expiresMs, issuedMs }: TicketTerms): void {
   out.uint(1, roles.indexOf(role) + 1)
-  for (const { prefix, read, write, itemsMax = 0 } of grants)
+  for (const { prefix, read, write, itemsMax = 0, exact = false } of grants)
     out.message(GRANTS, nested => {
       nested.bytes(1, prefix, true)
       nested.bool(2, write)
       nested.bool(3, read)
       nested.uint(4, itemsMax)
+      // Earlier releases refuse a ticket with this field, so none takes the key for a prefix.
+      nested.bool(5, exact)
     })
   out.uint(3, expiresMs)
   out.uint(4, issuedMs)
@@ -193,16 +195,17 @@ export function readTicket(bytes: Uint8Array): { readonly terms: TicketTerms; re
 
 function readGrant(reader: Reader): Grant {
   let prefix: Uint8Array | undefined
-  let [read, write, itemsMax] = [false, false, 0]
+  let [read, write, itemsMax, exact] = [false, false, 0, false]
   for (let field = reader.field(); field !== 0; field = reader.field()) {
     if (field === 1) prefix = reader.bytes(keyBytesMax).slice()
     else if (field === 2) write = reader.bool()
     else if (field === 3) read = reader.bool()
     else if (field === 4) itemsMax = reader.uint()
+    else if (field === 5) exact = reader.bool()
     else reader.unknown(field)
   }
   if (prefix === undefined) throw new StoreError('ERR_WIRE_MALFORMED', 'A grant has no prefix.')
-  return { prefix, read, write, ...(itemsMax > 0 && { itemsMax }) }
+  return { prefix, read, write, ...(itemsMax > 0 && { itemsMax }), ...(exact && { exact }) }
 }
 
 function append<Item>(items: Item[], item: Item, most: number): void {

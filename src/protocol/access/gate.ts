@@ -8,7 +8,7 @@
 import { equalBytes } from '../../core/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientsMax, forwardedClientsMax } from '../../core/limits.ts'
-import { grantsKey, grantsList, itemsMaxOf, type Right } from '../../core/members/grants.ts'
+import { grantsList, grantsRoom, itemsMaxOf, type Right } from '../../core/members/grants.ts'
 import type { MemberRecord, MemberVerifier } from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import { checkTicket, hasExpired, limitsOf, termsOf, type Admittance, type TicketTerms } from '../../core/members/ticket.ts'
@@ -17,7 +17,8 @@ import type { Greeting, Refusal } from '../membership/hello.ts'
 import type { Membership } from '../membership/membership.ts'
 import { isForAnyone, ticketsOf, type ClientMessage, type KeyCopy, type Message, type MessageOf } from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
-import { grantsRoom, isGranted, isOwnWrite, type ClientRequest } from './client-requests.ts'
+import type { WireVersions } from '../wire/versions.ts'
+import { allowsKey, isGranted, isOwnWrite, type ClientRequest, type Rights } from './client-requests.ts'
 
 /** The longest time between two looks at the wall clock, the least between two tickets of a peer, and when a new ticket is sent again. */
 const gateMs = { look: 5000, renewal: 100, repeats: [500, 3000, 10_000] } as const
@@ -45,6 +46,7 @@ export interface GateParts {
   readonly io: Io
   readonly self: PeerId
   readonly membership: Membership
+  readonly wireVersions: WireVersions
   readonly revocations: { has(peer: PeerId): boolean }
   readonly cutoffs: { ends(peer: PeerId, terms: TicketTerms): boolean }
   readonly quotas: { takes(client: PeerId, request: ClientRequest, nowMs: number): boolean }
@@ -134,21 +136,26 @@ export class Gate extends Machine<GateParts> {
 
   /** Asked before a watcher is notified, because a lease may outlive the ticket that it was taken under. */
   mayRead(peer: PeerId, key: Uint8Array): boolean {
-    return this.isMember(peer) || grantsKey(this.#termsOfClient(peer)?.grants ?? [], 'read', key)
+    return this.isMember(peer) || allowsKey(this.#rightsOf(peer), 'read', key)
   }
 
   /** The same for all items of a list. */
   mayList(peer: PeerId, prefix: Uint8Array): boolean {
-    return this.isMember(peer) || grantsList(this.#termsOfClient(peer)?.grants ?? [], prefix)
+    return this.isMember(peer) || grantsList(this.#rightsOf(peer).grants, prefix)
   }
 
   /** To see the visitors of a room takes the right to read, and to be seen the right to write. */
   mayVisit(peer: PeerId, right: Right, room: Uint8Array): boolean {
-    return this.isMember(peer) || grantsRoom(this.#termsOfClient(peer)?.grants ?? [], right, room)
+    return this.isMember(peer) || grantsRoom(this.#rightsOf(peer).grants, right, room)
   }
 
   mayHandOff(peer: PeerId, entry: KeyCopy): boolean {
-    return this.isMember(peer) || isOwnWrite(peer, this.#termsOfClient(peer)?.grants ?? [], entry)
+    return this.isMember(peer) || isOwnWrite(peer, this.#rightsOf(peer), entry)
+  }
+
+  /** True if a connected member speaks only wire version 1, and so can host no room. */
+  hasMemberOfFirstVersion(): boolean {
+    return [...this.members.keys()].some(peer => this.parts.wireVersions.with(peer) === 1)
   }
 
   /** The bound on the list in which this peer writes an item, if it has one. */
@@ -216,12 +223,19 @@ export class Gate extends Machine<GateParts> {
     else if (!this.parts.quotas.takes(from, message, this.nowMs)) {
       this.io.count('refused.ERR_OVERLOADED')
       this.io.send(from, refusalOf(message, 'overloaded'))
-    } else if (isGranted(this.#termsOfClient(from)?.grants ?? [], message)) return message
+    } else if (isGranted(this.#rightsOf(from), message)) return message
     else {
       this.io.count('refused.ERR_FORBIDDEN')
       this.io.send(from, refusalOf(message, 'forbidden'))
     }
     return undefined
+  }
+
+  #rightsOf(client: PeerId): Rights {
+    return {
+      grants: this.#termsOfClient(client)?.grants ?? [],
+      isBesideFirstVersion: () => this.parts.wireVersions.with(client) === 1 || this.hasMemberOfFirstVersion()
+    }
   }
 
   #termsOfClient(peer: PeerId): TicketTerms | undefined {

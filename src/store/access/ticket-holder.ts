@@ -4,9 +4,10 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { grantsKey, grantsList, keepsReading, type Grant, type Right } from '../../core/members/grants.ts'
+import { grantsList, keepsReading, type Grant, type Right } from '../../core/members/grants.ts'
 import { checkTicket, type TicketTerms } from '../../core/members/ticket.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
+import { allowsKey } from '../../protocol/access/client-requests.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import type { Platform } from '../runtime/platform.ts'
@@ -31,6 +32,7 @@ interface Listener {
   /** `readsLess` is true if the ticket lacks a right to read that the one before had. */
   renewed(ticket: Uint8Array, readsLess: boolean): void
   failed(error: StoreError): void
+  hasMemberOfFirstVersion(): boolean
 }
 
 export class TicketHolder {
@@ -141,7 +143,9 @@ export class TicketHolder {
   /** False for what the owners would refuse. `list` stands for reading the list with this prefix. */
   grants(right: Right | 'list', key: Uint8Array): boolean {
     const terms = this.held?.terms
-    return terms?.role !== 'client' || (right === 'list' ? grantsList(terms.grants, key) : grantsKey(terms.grants, right, key))
+    if (terms?.role !== 'client') return true
+    const isBesideFirstVersion = (): boolean => this.#listener?.hasMemberOfFirstVersion() === true
+    return right === 'list' ? grantsList(terms.grants, key) : allowsKey({ grants: terms.grants, isBesideFirstVersion }, right, key)
   }
 
   /** Refuses what the owners would refuse, also offline. */

@@ -8,11 +8,13 @@ export type TicketSource = (request: { readonly peerId: string; readonly signal:
 export interface TicketGrant {
   /**
    * Covers this key or list, and all that continue it with `/` or `:`. A two-part key counts as `list/item`. So `'user:4'` covers
-   * `'user:4/cart'`, `['user:4', 'cart']` and `collection('user').in('4')`, and nothing of `'user:42'`. `[list, item]` covers one item, and
-   * `[]` every key. It covers rooms of such names too, and `':presence:hall'` covers only the room `'hall'`.
+   * `'user:4/cart'`, `['user:4', 'cart']` and `collection('user').in('4')`, and nothing of `'user:42'`. `['cart', '4']` covers that item, and
+   * also `['cart', '4:x']`. `[]` covers every key. It covers rooms of such names too, and `':presence:hall'` covers only the room `'hall'`.
    * Ids that users choose must contain neither `/` nor `:`.
    */
   readonly prefix: string | readonly string[]
+  /** Covers only the key or item that `prefix` names, and no list. Servers and pages of 0.2.0 and earlier refuse the ticket. @default false */
+  readonly exact?: boolean | undefined
   /** Get, range and watch. @default false */
   readonly read?: boolean | undefined
   /** Put. An update, a delete and a collection of a data type also need `read`. @default false */

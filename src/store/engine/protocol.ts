@@ -53,6 +53,10 @@ export class Protocol {
     return this.#peer.gate.isClient
   }
 
+  hasMemberOfFirstVersion(): boolean {
+    return this.#peer.gate.hasMemberOfFirstVersion()
+  }
+
   /** True once this peer has exchanged views with a member. */
   get knowsMembers(): boolean {
     return this.#peer.membership.knowsMembers

@@ -2,6 +2,7 @@
 import { keyBytesMax } from '../../core/limits.ts'
 import type { Grant } from '../../core/members/grants.ts'
 import { limitNames, type Limits } from '../../core/members/ticket.ts'
+import { itemKey } from '../../core/ring/two-part-key.ts'
 import { utf8 } from '../runtime/text.ts'
 import { OptionReader } from './option-reader.ts'
 
@@ -15,19 +16,22 @@ export function limitsIn(given: unknown): Partial<Limits> {
 }
 
 export function grantOf(given: unknown): Grant {
-  const reader = new OptionReader('a grant', given, ['prefix', 'read', 'write', 'itemsMax'])
+  const reader = new OptionReader('a grant', given, ['prefix', 'read', 'write', 'itemsMax', 'exact'])
   const parts: readonly unknown[] = [reader.get('prefix')].flat()
   // An id that is empty by mistake must not grant the keys of all users.
   const texts = parts.filter(part => typeof part === 'string').filter(part => part.isWellFormed() && /[^:]$/.test(part))
-  const grant = { prefix: utf8(texts.join('/')), read: reader.boolean('read', false), write: reader.boolean('write', false) }
+  const [exact, [list, item]] = [reader.boolean('exact', false), texts.map(text => utf8(text))]
+  const prefix = exact && list !== undefined && item !== undefined ? itemKey(list, item) : utf8(texts.join('/'))
+  const grant = { prefix, read: reader.boolean('read', false), write: reader.boolean('write', false) }
   if (texts.length < parts.length || parts.length > 2 || grant.prefix.length > keyBytesMax)
     reader.problem(
       'ERR_OPTIONS',
       `prefix must be a text of 1..${keyBytesMax} bytes that does not end in a colon, [list, item], or [] for every key`
     )
+  if (exact && parts.length === 0) reader.problem('ERR_OPTIONS', 'exact needs a prefix that names one key')
   if (!grant.read && !grant.write) reader.problem('ERR_OPTIONS', 'it needs read: true, write: true, or both')
   const itemsMax = reader.integer('itemsMax', undefined, 1, limitMax)
   if (itemsMax !== undefined && !grant.write) reader.problem('ERR_OPTIONS', 'itemsMax needs write: true')
   reader.finish()
-  return itemsMax === undefined ? grant : { ...grant, itemsMax }
+  return { ...grant, ...(itemsMax !== undefined && { itemsMax }), ...(exact && { exact }) }
 }

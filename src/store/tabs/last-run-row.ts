@@ -14,7 +14,8 @@ export function lastRunRow(runName: string, running: Mirror, { seal, tickets }: 
     metrics: {},
     sync: 'waiting for the network'
   }
-  const readable = tickets?.readGrants.map(({ prefix }) => [...prefix])
+  // The row has only prefixes, so a key under an exact grant is read once the engine has loaded.
+  const readable = tickets?.readGrants.filter(({ exact }) => !exact).map(({ prefix }) => [...prefix])
   const row: LastRunRow = { runName, mirror, seal: [seal.tag, [...seal.key]], ...(readable && { readable }) }
   return { type: 'put', key: lastRunKey, value: utf8(JSON.stringify(row)) }
 }

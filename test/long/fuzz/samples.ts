@@ -20,6 +20,7 @@ export const records: readonly WholeRecord[] = some(messagesByType.replicate).ma
 
 const grants = [
   { prefix: key, read: true, write: true },
+  { prefix: key, read: true, write: false, exact: true as const },
   { prefix: new Uint8Array(), read: true, write: false }
 ]
 export const clientTicket: Uint8Array = issueTicket('shop', signer.peerId, [signer], {

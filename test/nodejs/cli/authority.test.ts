@@ -1,6 +1,8 @@
 import { readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { termsOf } from '../../../src/core/members/ticket.ts'
+import { parseTicketText } from '../../../src/store/access/ticket-text.ts'
 import { errorOf, startPeer, temporaryFolder, until } from '../../setup/peers.ts'
 import { RunningPeer, runProcess } from '../../setup/program-process.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
@@ -31,6 +33,8 @@ test('an operator makes a key, admits an edge peer and revokes a client, and onl
     ticket: asked =>
       printed('ticket', asked.peerId, '--write', 'inbox', '--lifetime', '2d', '--requests', '50', '--items-max', '1', ...asOperator)
   })
+  const exact = await printed('ticket', client.peerId, '--read', 'news', '--exact', ...asOperator)
+  expect(termsOf(parseTicketText(exact).ticket)?.grants).toMatchObject([{ read: true, exact: true }])
   await client.put('inbox/1', null, 'hello')
   expect((await errorOf(() => client.get('inbox/1'))).code).toBe('ERR_FORBIDDEN')
   expect(await printed('get', 'inbox/1', '--data', data)).toBe('hello')

@@ -18,7 +18,9 @@ describe('grants', () => {
       { prefix: 'user:4', read: true, write: true },
       { prefix: 'news', read: true },
       { prefix: 'inbox/', write: true },
-      { prefix: ['cart', '4'], read: true, write: true }
+      { prefix: ['cart', '4'], read: true, write: true },
+      { prefix: ['user', '4'], exact: true, read: true, write: true },
+      { prefix: ':presence:hall', read: true, write: true }
     ]
     const key = createKey()
     const admitted = (terms: object) => ({
@@ -46,7 +48,7 @@ describe('grants', () => {
       expect((await send(method, path, method === 'PUT' ? '"x"' : undefined)).status === 403, `${method} ${path}`).toBe(isRefused)
       outcomes.add(isRefused)
     }
-    const names = ['user:4', 'user:42', 'user:4/x', 'user', 'news', 'newsletter', 'inbox', 'cart']
+    const names = ['user:4', 'user:42', 'user:4/x', 'user', 'news', 'newsletter', 'inbox', 'cart', 'user/4', ':presence:hall']
     for (const name of names) {
       const list = encodeURIComponent(name)
       const keys: readonly (readonly [KeyInput, string])[] = [

@@ -58,7 +58,9 @@ test.each(['at once', 'later'])('a page that is reloaded %s does not show what i
   let read = true
   const grants = () => [
     { prefix: 'left', read: true },
-    { prefix: 'lost', read, write: true }
+    { prefix: 'lost', read, write: true },
+    // It covers no item of the list, also in the row of the last run.
+    { prefix: 'lost', exact: true, read: true }
   ]
   const options = {
     ...guarded,

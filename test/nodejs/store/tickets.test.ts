@@ -35,7 +35,14 @@ test.each<[TicketGrant['prefix'], KeyInput[], KeyInput[]]>([
   ],
   ['user:4/', ['user:4/a', ['user:4', 'a']], ['user:4', 'user:42/a']],
   [['user:4'], [['user:4', 'a']], [['user:42', 'a']]],
-  [['cart', '4'], [['cart', '4']], [['cart', '42'], 'cart']],
+  [
+    ['cart', '4'],
+    [
+      ['cart', '4'],
+      ['cart', '4:a']
+    ],
+    [['cart', '42'], 'cart']
+  ],
   [[], ['a', Uint8Array.of(0xff)], []]
 ])('the prefix %j covers %j, and not %j', (prefix, covered, others) => {
   const grants = termsOf(parseTicketText(ticketOf({ grants: [{ prefix, read: true }] })).ticket)?.grants ?? []
@@ -46,6 +53,7 @@ test.each<[TicketGrant['prefix'], KeyInput[], KeyInput[]]>([
 test.each<object>([
   ...['', 'user:', undefined, ['cart', ''], ['cart', undefined]].map(prefix => ({ grants: [{ prefix, read: true }] })),
   { grants: [{ prefix: 'a' }] },
+  { grants: [{ prefix: [], exact: true, read: true }] },
   { role: 'replica', grants: [] },
   { role: 'admin' },
   { peerId: 'somebody' },

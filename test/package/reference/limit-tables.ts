@@ -35,6 +35,7 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'visitorsMax',
     'visitorsOfPeerMax',
     'roomPlacesMax',
+    'heartbeatsBytesMax',
     'presenceBytesMax'
   ],
   'Tickets and secrets': [

@@ -1,10 +1,44 @@
-/** Planted bugs of taking a grant back, and of quotas. */
+/** Planted bugs of what a grant covers, of taking it back, and of quotas. */
 import type { PlantedBug } from './planted-bugs.ts'
 
 const cutoffs = 'simulated/scenarios/cutoffs.test.ts'
+const hostile = 'simulated/scenarios/hostile-client.test.ts'
+const scope = 'simulated/scenarios/grant-scope.test.ts'
 const quotas = 'simulated/scenarios/quotas.test.ts'
 
 export const accessBugs: readonly PlantedBug[] = [
+  {
+    name: 'room-grant-covers-keys',
+    breaks: 'a grant for a room stores data',
+    file: 'core/members/grants.ts',
+    find: '.filter(grant => !isForRooms(grant))',
+    replace: '',
+    foundBy: scope
+  },
+  {
+    name: 'room-grant-opens-longer-names',
+    breaks: 'a grant for a room opens other rooms',
+    file: 'core/members/grants.ts',
+    find: 'opens(grant) &&',
+    replace: '(opens(grant) || key.length > 0) &&',
+    foundBy: scope
+  },
+  {
+    name: 'exact-grant-is-a-prefix',
+    breaks: 'an exact grant covers the keys below its own',
+    file: 'core/members/grants.ts',
+    find: 'grant.exact ? byKey : byPrefix',
+    replace: 'byPrefix',
+    foundBy: scope
+  },
+  {
+    name: 'heartbeats-of-any-size',
+    breaks: 'a client of wire version 1 stores large values in the key of its room',
+    file: 'protocol/access/client-requests.ts',
+    find: 'bytes <= heartbeatsBytesMax',
+    replace: 'bytes <= heartbeatsBytesMax * 16',
+    foundBy: hostile
+  },
   {
     name: 'cutoff-not-checked-in-hello',
     breaks: 'a device is let in with a ticket that was ended',

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { encodeUtf8 as bytes } from '../../../src/core/codec.ts'
 import { actorOf, type PeerId, type ReplicaId } from '../../../src/core/identifiers.ts'
-import { counterMax, siblingsMax } from '../../../src/core/limits.ts'
+import { counterMax, heartbeatsBytesMax, siblingsMax } from '../../../src/core/limits.ts'
 import { encodeMember, evictionOf, signMember, type MemberRecord } from '../../../src/core/members/member-record.ts'
 import { itemKey, listPrefix } from '../../../src/core/ring/two-part-key.ts'
 import { emptyContext, withDots, type CausalContext } from '../../../src/core/versions/causal-context.ts'
@@ -16,14 +16,15 @@ import { simulatedSigner } from '../../../src/simulation/cluster/simulated-ident
 import { parseTicketText } from '../../../src/store/access/ticket-text.ts'
 import { messagesByType } from '../../setup/message-arbitraries.ts'
 import { guardedCluster, idOf, own } from './authority.ts'
+import { speakOldVersion } from './rooms.ts'
 import { ada, aRequest, ben, cyd } from '../../setup/cast.ts'
 
 let lastId = 0
 
-function put(key: string, context = emptyContext): Message {
+function put(key: string, context = emptyContext, value = bytes('evil')): Message {
   const [id, seen] = [++lastId, { ...nothingSeen, context }]
   const rest = { w: 1, sloppy: true, timeoutMs: 1000, isUpdate: false, expiresAtMs: 0, madeAtMs: 0, series: [] }
-  return { type: 'forward-put', id, key: bytes(key), seen, value: bytes('evil'), request: aRequest(id), ...rest }
+  return { type: 'forward-put', id, key: bytes(key), seen, value, request: aRequest(id), ...rest }
 }
 
 function handoff(key: string, dot: Dot, seen: CausalContext = emptyContext, value: ValueSize = bytes('evil')): Message {
@@ -139,6 +140,35 @@ test('owners take from a client only its own dots, under its grants', async () =
   await cluster.ask(ada, peer => peer.update('k', () => 'merged'))
   await cluster.raw(client, ada, handoff('k', dotOf(client), cluster.copy(ada, 'k')?.context))
   expect(cluster.copyValues(ada, 'k')).toEqual(['merged'])
+})
+
+test.each([
+  ['a grant for a room', own(':presence:hall'), [':presence:hall', ':presence:hall/file', ':presence:hall:staff']],
+  ['an exact grant', { grants: [{ prefix: 'k', exact: true, read: true, write: true }] }, ['k:more', 'k/more']]
+])('no request reads or stores beyond %s', async (_title, terms, keys) => {
+  const cluster = await guardedCluster(1)
+  const client = await cluster.client(terms)
+  for (const key of keys) {
+    const list = listPrefix(bytes(key))
+    const requests = [put(key), fetchOf(++lastId, bytes(key)), watch(bytes(key)), watch(list, true), range(list)]
+    expect(await cluster.raw(client, ada, ...requests)).toMatchObject(requests.map(() => ({ status: 'forbidden' })))
+    expect(await cluster.raw(client, ada, handoff(key, dotOf(client)))).toMatchObject([{ stored: [] }])
+  }
+  expect(cluster.keys(ada)).toEqual([])
+})
+
+test('a client of wire version 1 can write only small values, and only to the key of its room', async () => {
+  const cluster = await guardedCluster(1)
+  const client = await cluster.client(own(':presence:hall'))
+  speakOldVersion(cluster, [client])
+  const [key, large] = [':presence:hall', new Uint8Array(heartbeatsBytesMax + 1)]
+  const puts = [put(key, emptyContext, large), put(`${key}/file`), put(`${key}:staff`)]
+  expect(await cluster.raw(client, ada, ...puts)).toMatchObject(puts.map(() => ({ status: 'forbidden' })))
+  expect(await cluster.raw(client, ada, handoff(key, dotOf(client), emptyContext, large))).toMatchObject([{ stored: [] }])
+  expect(cluster.keys(ada)).toEqual([])
+  expect(await cluster.raw(client, ada, handoff(key, dotOf(client)))).toMatchObject([{ stored: [0] }])
+  expect(await cluster.raw(client, ada, put(key))).toMatchObject([{ status: 'ok' }])
+  expect(await cluster.raw(client, ada, fetchOf(++lastId, bytes(key)))).toMatchObject([{ status: 'ok' }])
 })
 
 test('a forged context of a client covers no later write', async () => {

@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/codec.ts'
-import { grantsKey } from '../../../src/core/members/grants.ts'
+import { grantsKey, keepsReading, type Grant } from '../../../src/core/members/grants.ts'
 
 const name = fc.string({ unit: fc.constantFrom('a', 'b', '/', ':'), maxLength: 4 })
 
@@ -29,4 +29,12 @@ test('a request looks only at the grants that cover its key', () => {
   }))
   expect(['board:999/card', 'board:1000'].map(key => grantsKey(grants, 'read', encodeUtf8(key)))).toEqual([true, false])
   expect(looks).toBe(1)
+})
+
+test('a ticket reads less when its grant becomes exact, and not when a grant for a room stays', () => {
+  const wide: Grant = { prefix: encodeUtf8('cart'), read: true, write: false }
+  const exact: Grant = { ...wide, exact: true }
+  const room: Grant = { ...wide, prefix: encodeUtf8(':presence:hall') }
+  expect([keepsReading([wide], [exact]), keepsReading([exact], [])]).toEqual([false, false])
+  expect([keepsReading([exact], [wide]), keepsReading([exact, room], [exact, room])]).toEqual([true, true])
 })
