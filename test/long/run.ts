@@ -26,6 +26,7 @@ const runs: Readonly<Record<string, LongRun>> = {
   networks: { script: 'networks/run.ts', shows: 'peers meet through NAT and firewalls; needs root' },
   proxies: { script: 'proxies/run.ts', shows: 'pages use three edge peers through one address of nginx and of Caddy', needsBuild: true },
   everywhere: { script: 'everywhere/run.ts', shows: 'the package works with the usual bundlers and browsers' },
+  editors: { script: 'editors/run.ts', shows: "real editors keep another user's cursor as data, and the recipe for Tiptap works" },
   'old-folders': {
     script: 'operating/old-folders.ts',
     shows: 'the package, installed from git, serves the folders of every release to a page'

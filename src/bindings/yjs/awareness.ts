@@ -11,6 +11,7 @@ import { sha256 } from '../../core/hash.ts'
 import type { Visitor } from '../../store/api/presence.ts'
 import { listenerThrew } from './failures.ts'
 import type { DocParts } from './parts.ts'
+import { checkedState, isCount } from './visitor-state.ts'
 
 /** What is used of the class `Awareness` of `y-protocols/awareness`. So that package is needed only where there are cursors. */
 export interface DocAwareness {
@@ -23,7 +24,7 @@ export interface DocAwareness {
 }
 
 /** Runs until the sync is stopped. The others' states are then removed. */
-export function shareAwareness({ peer, log, failures, signal }: DocParts, awareness: DocAwareness): void {
+export function shareAwareness({ peer, log, doc, failures, signal }: DocParts, awareness: DocAwareness): void {
   const room = peer.presence<unknown>(roomOf(log))
   let shown = new Map<number, object>()
   let [ownError, roomError]: (StoreError | undefined)[] = []
@@ -48,7 +49,7 @@ export function shareAwareness({ peer, log, failures, signal }: DocParts, awaren
     const removed = [...before.keys()].filter(client => !shown.has(client))
     if (added.length + updated.length + removed.length === 0) return
     for (const [client, state] of shown) {
-      awareness.states.set(client, state)
+      if (before.get(client) !== state || !awareness.states.has(client)) awareness.states.set(client, checkedState(state, doc))
       // An awareness drops a state that was last updated 30 seconds ago. Here the room decides who has gone.
       awareness.meta.set(client, { clock: awareness.meta.get(client)?.clock ?? 0, lastUpdated: Infinity })
     }
@@ -83,5 +84,5 @@ function roomOf(log: Uint8Array): string {
 /** A visitor may say anything. */
 function stateOf({ state, self }: Visitor<unknown>): readonly (readonly [client: number, state: object])[] {
   const [client, said] = Array.isArray(state) ? (state as readonly unknown[]) : []
-  return !self && typeof client === 'number' && typeof said === 'object' && said !== null ? [[client, said]] : []
+  return !self && isCount(client) && typeof said === 'object' && said !== null ? [[client, said]] : []
 }

@@ -485,7 +485,7 @@ describe('an awareness', () => {
   test('ignores visitors that say something else, and tells of a state that is too large', async () => {
     const cluster = await clusterOf(1)
     const mine = await enter(cluster, ada, 'Ada')
-    for (const state of ['text', [1], [2, null], [mine.doc.clientID, { user: 'thief' }]]) {
+    for (const state of ['text', [1], [2, null], [-1.5, {}], [mine.doc.clientID, { user: 'thief' }]]) {
       const room = mine.peer.presence<unknown>(log)
       room.set({ name: '', state })
       room.subscribe(() => undefined)
