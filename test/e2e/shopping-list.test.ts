@@ -10,6 +10,7 @@ import { freePorts } from '../../src/cli/start/listen.ts'
 import { startBrowser } from '../setup/launch.ts'
 import { long } from '../setup/sample.ts'
 import { PeerProcess } from '../setup/peer-process.ts'
+import { isPictureBlocked } from './picture-policy.ts'
 
 const at = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url))
 const root = at('web/examples/shopping-list')
@@ -95,6 +96,13 @@ async function say(pages: readonly Page[], text: string): Promise<void> {
 
 test('the app has at most 150 lines', async () => {
   expect((await readFile(join(root, 'main.tsx'), 'utf8')).split('\n').length).toBeLessThanOrEqual(150)
+})
+
+test('the page may load no picture from another origin', async () => {
+  const page = await browser.newPage()
+  await page.goto(url.split('?')[0] ?? '')
+  expect(await isPictureBlocked(page)).toBe(true)
+  await page.close()
 })
 
 test('three devices see each other and one list, and StrictMode starts no second peer', async () => {

@@ -1,5 +1,6 @@
 /** The second example, started by its one command. `team-board-large.test.ts` has three users, 2,000 cards and the faults. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { isPictureBlocked } from './picture-policy.ts'
 import { BoardRun, patient, type User } from './team-board-run.ts'
 
 const run = new BoardRun()
@@ -51,6 +52,10 @@ test('"My cards" follows an assignment, and an unshared board is gone', async ()
   await ben.sees('No card is assigned to you.')
   await ada.seesHere('Ada')
   expect(run.complaints).toEqual([])
+})
+
+test('the page may load no picture from another origin', async () => {
+  expect(await isPictureBlocked(ada.page)).toBe(true)
 })
 
 test('the app server refuses whoever is not logged in, is somebody else, or does not own the board', async () => {
