@@ -6,8 +6,10 @@
  * server bundle of Next.js, which leaves the import of a native module as it is written.
  */
 import { execSync } from 'node:child_process'
-import { chmodSync, cpSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { build, type Plugin } from 'vite'
+import { licencesOf, licencesOfModules } from './build-licences.mts'
 
 /** What is copied of each carried library. */
 const carried: Readonly<Record<string, readonly string[]>> = {
@@ -18,11 +20,23 @@ const carried: Readonly<Record<string, readonly string[]>> = {
 }
 
 rmSync('dist', { recursive: true, force: true })
-execSync('tsc -p src --noCheck && vite build --logLevel warn', { stdio: 'inherit' })
+execSync('tsc -p src --noCheck', { stdio: 'inherit' })
+await buildPage()
 chmodSync('dist/cli/main.js', 0o755)
 cpSync('src/protocol/wire/wire.proto', 'dist/protocol/wire/wire.proto')
 for (const file of globSync('dist/adapters/**/*.{js,d.ts}')) importCopiesIn(file)
 for (const [library, patterns] of Object.entries(carried)) copy(library, patterns)
+
+/** Vite's own option `license` misses the bundles of workers, and the packages that ship no text. */
+async function buildPage(): Promise<void> {
+  const moduleIds: string[] = []
+  const noteModules = (): Plugin => ({
+    name: 'note-modules',
+    renderChunk: (_code, chunk) => void moduleIds.push(...chunk.moduleIds)
+  })
+  await build({ logLevel: 'warn', plugins: [noteModules()], worker: { plugins: () => [noteModules()] } })
+  writeFileSync('dist/web/THIRD-PARTY-LICENSES.txt', licencesOfModules(moduleIds))
+}
 
 function importCopiesIn(file: string): void {
   let code = readFileSync(file, 'utf8')
@@ -41,6 +55,7 @@ function copy(library: string, patterns: readonly string[]): void {
     if (path.endsWith('.js') || path.endsWith('.ts'))
       writeFileSync(join(to, path), readFileSync(join(to, path), 'utf8').replace(/^\/\/# sourceMappingURL=.*/m, ''))
   }
+  if (!existsSync(join(to, 'LICENSE'))) writeFileSync(join(to, 'LICENSE'), licencesOf([from]))
   // Bundlers need `browser` and `sideEffects`; licence scanners need the rest.
   const kept = ['name', 'version', 'license', 'homepage', 'type', 'browser', 'sideEffects']
   const manifest = Object.entries(JSON.parse(readFileSync(join(from, 'package.json'), 'utf8')) as object)
