@@ -448,9 +448,11 @@ export class Cluster {
     this.departed.add(peer)
     if (!isHeard) this.unheard.add(peer)
     this.time.after(0, () => {
-      // A peer that knows no other member may have been joining through the one that left.
-      for (const other of this.running())
-        if (other.ringPeer?.view.present.length === 1) this.network.want(other.peer, this.#entrancesOf(other.peer))
+      // The operator gives new addresses to a peer that knows no member but those that have left.
+      for (const other of this.running()) {
+        const isStranded = other.ringPeer?.view.present.every(known => known === other.peer || this.departed.has(known))
+        if (isStranded === true) this.network.want(other.peer, this.#entrancesOf(other.peer))
+      }
     })
   }
 

@@ -205,7 +205,7 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    * Leaves the ring for good, then stops. The peer keeps serving until it has handed off all its data. It does not wait for closed tabs
    * once a durable member has the data. If no member is reachable, it waits for one. It also waits for absent durable members and logs
    * their names: `evict` those that are gone for good. A second call joins the same wait. The signal aborts the wait, but the peer keeps
-   * leaving.
+   * leaving. A device first sends its outbox. Once it is leaving, it keeps no further write there, so a write fails unless a replica takes it.
    *
    * @example await peer.leave({ signal: AbortSignal.timeout(60_000) })
    */

@@ -53,6 +53,11 @@ export class Protocol {
     return this.#peer.gate.isClient
   }
 
+  /** True from the beginning of this peer's departure on. */
+  get isLeaving(): boolean {
+    return this.#peer.status === 'leaving' || this.#peer.status === 'left'
+  }
+
   hasMemberOfFirstVersion(): boolean {
     return this.#peer.gate.hasMemberOfFirstVersion()
   }

@@ -184,6 +184,8 @@ export class Outbox implements Overlay, Dispatch {
   takes(key: Uint8Array, { named, sloppy, w }: CheckedRequestOptions): boolean {
     if (!this.isDevice || !sloppy) return false
     const { protocol, connectivity } = this.#parts
+    // A departure hands over the replica and not the outbox, so a write in it would stay behind.
+    if (protocol.isLeaving) return false
     if (named.includes('w')) return w === 1 && protocol.isClient && !isRoomKey(key)
     // The replica of a peer that is the whole cluster is all the disk that a write needs.
     const isWholeCluster = !protocol.isClient && protocol.isOnlyOwner && connectivity.isReaching

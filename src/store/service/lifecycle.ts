@@ -155,7 +155,8 @@ export class Lifecycle {
     this.mustRun()
     if (signal?.aborted === true) throw new StoreError('ERR_ABORTED', 'Leaving was given up before it began.', { cause: signal.reason })
     const heirs = heirsOf(this.run)
-    if (this.outbox.entries.at.waiting.size > 0) await this.#deliver(signal)
+    // The application may write again just as the last write is acknowledged.
+    while (this.outbox.entries.at.waiting.size > 0) await this.#deliver(signal)
     this.#departure ??= depart(this.run, heirs)
     await this.#departure.left(signal)
     await this.stop()

@@ -1,6 +1,8 @@
 /** A peer does not drop a copy that the owners lack. */
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
+import type { Peer } from '../../../src/store/api/peer.ts'
 import { ada, addTab, clusterOf } from '../../setup/cast.ts'
+import { guardedCluster } from './authority.ts'
 
 test('a former owner whose full disk takes no hint keeps its copies until it can hand them over', async () => {
   const cluster = await clusterOf(1, { replicas: 1 })
@@ -52,4 +54,50 @@ test('a tab whose heir is evicted while its leave waits for the outbox stays unt
   cluster.heal()
   expect(await cluster.runUntil(() => cluster.departed.has(tab))).toBe(true)
   expect(cluster.keys(ada)).toEqual(['unsent'])
+})
+
+describe.each([
+  [
+    'a device that owns keys',
+    async () => {
+      const cluster = await clusterOf(1)
+      return { cluster, device: await addTab(cluster, 1) }
+    }
+  ],
+  [
+    'a client',
+    async () => {
+      const cluster = await guardedCluster(1)
+      return { cluster, device: await cluster.client({ grants: [{ prefix: 'notes', read: true, write: true }] }) }
+    }
+  ]
+])('%s, which goes on writing while it leaves,', (_name, begin) => {
+  test.each([0, 1])('leaves no acknowledged write behind if its puts are lost after the first %i', async lostFrom => {
+    const { cluster, device } = await begin()
+    const acknowledged: string[] = []
+    let calls = 0
+    // Its copies are held back too, so that it is still leaving while it writes.
+    cluster.withholds = ({ message: { type } }, from) =>
+      from === device &&
+      ((type === 'forward-put' && calls > lostFrom) || type === 'handoff' || type === 'replicate' || type === 'view-records')
+    const write = async (peer: Peer): Promise<void> => {
+      while (calls < lostFrom + 3) {
+        const key = `notes:${calls++}`
+        await peer.put(key, null, 'v').then(
+          () => acknowledged.push(key),
+          () => undefined
+        )
+      }
+    }
+    if (lostFrom === 0) cluster.peer(device).leave()
+    void cluster.peer(device).call(write)
+    if (lostFrom > 0) cluster.peer(device).leave()
+    await cluster.run(20_000)
+    cluster.withholds = ({ message }, from) => from === device && message.type === 'forward-put'
+    await cluster.run(60_000)
+    cluster.withholds = () => false
+    expect(await cluster.runUntil(() => cluster.departed.has(device))).toBe(true)
+    expect(acknowledged.length).toBeGreaterThanOrEqual(lostFrom)
+    expect(cluster.keys(ada)).toEqual(expect.arrayContaining(acknowledged))
+  })
 })
