@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { budgetBytes, bundleSize, sizedApp } from '../setup/bundle-size.ts'
 
-test('an app draws after at most 70 kB of the store, dependencies included', async () => {
+test('an app draws after at most 90 kB of the store, dependencies included', async () => {
   const { first, all } = await bundleSize(sizedApp, 'with dependencies')
   expect(first).toBeLessThanOrEqual(budgetBytes.firstDraw)
   expect(all).toBeGreaterThan(2 * first)
