@@ -44,7 +44,7 @@ export type { Peer } from '../store/api/peer.ts'
 export type { PeerEvents } from '../store/api/events.ts'
 export type { PeerOptions } from '../store/api/options.ts'
 export type { Presence, Visitor, Visitors } from '../store/api/presence.ts'
-export type { OutboxWrite, RefusedWrite, SyncScope, SyncState, UnsentWrite } from '../store/api/sync.ts'
+export type { OutboxWrite, RefusedWrite, RefusedWrites, SyncScope, SyncState, UnsentWrite } from '../store/api/sync.ts'
 export type {
   ChangePlan,
   EvictOptions,

@@ -5,5 +5,14 @@
  */
 'use client'
 
-export { type ReadOptions, type Synced, useEntries, useEntry, usePresence, useRefused, useSyncState } from '../bindings/react/live-hooks.ts'
+export {
+  type ReadOptions,
+  type Synced,
+  useEntries,
+  useEntry,
+  usePresence,
+  useRefused,
+  useStopped,
+  useSyncState
+} from '../bindings/react/live-hooks.ts'
 export { PeerProvider, usePeer } from '../bindings/react/use-peer.ts'

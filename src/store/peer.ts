@@ -36,7 +36,7 @@ import type {
   WatchRangeOptions
 } from './api/requests.ts'
 import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from './api/status.ts'
-import type { RefusedWrite, SyncScope, SyncState, UnsentWrite } from './api/sync.ts'
+import type { RefusedWrites, SyncScope, SyncState, UnsentWrite } from './api/sync.ts'
 import type { BackupSource, ForgetOptions, ForgetResult, ImportOptions, ImportResult } from './api/device.ts'
 import type { ChangePlan, EvictOptions, EvictResult, MemberInfo, MembershipChange } from './api/members.ts'
 import { planChange } from './cluster/change-plan.ts'
@@ -64,6 +64,7 @@ import { Mirrors } from './mirror/mirrors.ts'
 import { watchKey, watchRange } from './mirror/raw-watches.ts'
 import type { PlannedWrite, UpdateRound } from './requests/update.ts'
 import type { Live } from './runtime/live.ts'
+import { isForgotten, untilStopped, withReason } from './runtime/stop-reason.ts'
 import { kindOf } from './runtime/text.ts'
 import { preparing } from './service/failing-early.ts'
 import type { Link } from './service/link.ts'
@@ -73,6 +74,7 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #mirrors: Mirrors
   readonly #clearings: Clearings
   readonly #collections: Collections
+  #refused: Live<RefusedWrites> | undefined
 
   constructor(link: Link) {
     super()
@@ -199,15 +201,17 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 
   sync(scope?: SyncScope): Live<SyncState> {
-    return this.#link.sync(checkScope(scope))
+    return untilStopped(this.stopped(), this.#link.sync(checkScope(scope)), () => 'refused')
   }
 
   outbox(): Promise<readonly UnsentWrite[]> {
     return rejecting(() => this.#link.call('outbox', {}))
   }
 
-  refused(): Live<readonly RefusedWrite[]> {
-    return this.#link.refused()
+  refused(): Live<RefusedWrites> {
+    return (this.#refused ??= untilStopped<RefusedWrites>(this.stopped(), this.#link.refused(), (reason, writes) =>
+      withReason(isForgotten(reason) ? [] : writes, reason)
+    ))
   }
 
   members(): readonly MemberInfo[] {
@@ -303,6 +307,10 @@ export class PublicPeer extends EventTarget implements Peer {
 
   stop(): Promise<void> {
     return this.#link.stop()
+  }
+
+  stopped(): Live<StoreError | undefined> {
+    return this.#link.stopped
   }
 
   [Symbol.asyncDispose](): Promise<void> {

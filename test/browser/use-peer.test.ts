@@ -110,7 +110,7 @@ test.each([
   expect(peer.status().state).not.toBe('stopped')
 })
 
-test.each(['before', 'while'])('a leading tab that ceases to use its peer %s another tab renews the ticket hands over', async when => {
+test.each(['before', 'while'])('a leading tab that ceases to use its peer %s a renewal gets the ticket of another tab', async when => {
   const render = mountApp()
   const options = { ...cluster, storage: crypto.randomUUID() }
   let login = 'ada'
@@ -126,7 +126,8 @@ test.each(['before', 'while'])('a leading tab that ceases to use its peer %s ano
   }
   if (when === 'before') signOut()
   else asked = signOut
-  await other.renewTicket()
+  await leader.renewTicket()
   await expect(other.get('ben')).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
-  expect([other.status().tab, (await other.outbox()).length]).toEqual(['leader', 1])
+  await expect.poll(() => other.status().tab, { timeout: 60_000 }).toBe('leader')
+  expect(await other.outbox()).toHaveLength(1)
 })

@@ -13,6 +13,12 @@ afterEach(() => {
   expect(site.errors.splice(0)).toEqual([])
 })
 
+/** The live list of each of so many tabs has reported that its peer has stopped. */
+async function expectStopped(tabs: number): Promise<void> {
+  await expect.poll(() => site.errors.map(error => error.split(' ')[0]), patient).toEqual(Array(tabs).fill('ERR_CLOSED'))
+  site.errors.length = 0
+}
+
 async function closeAll(): Promise<void> {
   await Promise.all([...site.tabs].map(page => page.close()))
   site.tabs.clear()
@@ -39,6 +45,7 @@ test('a page shows local data before the engine has arrived, and the contexts of
     await app.peer.stop()
     return app.list.snapshot().entries
   })
+  await expectStopped(1)
   await closeAll()
   const engine = Promise.withResolvers<void>()
   site.engine = engine.promise
@@ -89,6 +96,8 @@ test('a follower exports, imports and forgets; no tab brings the database back, 
   await expect
     .poll(() => site.inAll(() => `${window.name}, ${app.peer.status().state}`), patient)
     .toEqual(Array(3).fill('signed out, stopped'))
+  await expectStopped(3)
+  expect(await site.inAll(() => app.list.snapshot().entries)).toEqual([[], [], []])
   await site.inAll(() => app.peer.stop())
   expect(await leader.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name))).not.toContain('dynamesh:list')
   await closeAll()

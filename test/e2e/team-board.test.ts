@@ -67,3 +67,14 @@ test('the app server refuses whoever is not logged in, is somebody else, or does
   expect(await statusOf('POST', 'boards', { cookie, 'x-user': 'cyd' })).toBe(400)
   expect(await statusOf('PUT', `boards/${board}/members/ben`, { cookie, 'x-user': 'cyd' })).toBe(403)
 })
+
+test("a tab shows no board once the device's data is deleted, also if it is not told of the logout", async () => {
+  const other = await ada.page.context().newPage()
+  // As if the tab that logs out were closed before it has removed the session.
+  await other.addInitScript(() => void (Storage.prototype.removeItem = () => undefined))
+  await other.goto(run.url)
+  await ada.sees('All saved')
+  await ada.click('Log out', other)
+  await ada.sees('The data of this device was deleted.')
+  expect([await ada.page.getByText('Sample shop launch').count(), run.complaints]).toEqual([0, []])
+})

@@ -1,9 +1,10 @@
 /** React's hooks over the live values of a peer. */
 import { use, useEffect, useMemo, useSyncExternalStore } from 'react'
+import type { StoreError } from '../../core/errors.ts'
 import type { CollectionReads, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { Presence, Visitors } from '../../store/api/presence.ts'
-import type { RefusedWrite, SyncState } from '../../store/api/sync.ts'
+import type { RefusedWrites, SyncState } from '../../store/api/sync.ts'
 import type { WatchRangeOptions } from '../../store/api/requests.ts'
 import { unknownEntries, unknownEntry } from '../../store/collections/unknown.ts'
 import type { Live } from '../../store/runtime/live.ts'
@@ -81,8 +82,17 @@ export function useSyncState(of: Peer | CollectionReads<unknown> | undefined, id
  *
  * @example const refused = useRefused(peer)
  */
-export function useRefused(peer: Peer | undefined): readonly RefusedWrite[] {
+export function useRefused(peer: Peer | undefined): RefusedWrites {
   return useLive(peer?.refused(), none)
+}
+
+/**
+ * Why the peer has stopped, as after a sign-out in another tab. `undefined` until then.
+ *
+ * @example const reason = useStopped(peer)
+ */
+export function useStopped(peer: Peer | undefined): StoreError | undefined {
+  return useLive(peer?.stopped(), undefined)
 }
 
 const none: readonly never[] = []

@@ -31,15 +31,15 @@ class PagePeer {
   /** The options of each mounted component. The one that rendered last is at the end. */
   readonly #components = new Map<symbol, NamedPeerOptions>()
   #starting: Promise<Peer> | undefined
-  #started: Peer | undefined
   /** Counts the times that the last component has gone. */
   #releases = 0
   #cancelStop: () => void = () => undefined
 
   use(component: symbol, options: NamedPeerOptions): Promise<Peer> {
     this.#cancelStop()
+    const isInUse = this.#components.size > 0
     this.#components.set(component, options)
-    this.#starting = this.#running(this.#starting, options)
+    this.#starting = this.#running(this.#starting, options, isInUse)
     return this.#starting
   }
 
@@ -58,21 +58,19 @@ class PagePeer {
     this.#starting?.then(peer => stopWhenSent(peer, options, unused.signal)).catch(() => undefined)
   }
 
-  async #running(earlier: Promise<Peer> | undefined, options: NamedPeerOptions): Promise<Peer> {
+  async #running(earlier: Promise<Peer> | undefined, options: NamedPeerOptions, isInUse: boolean): Promise<Peer> {
     const peer = await earlier?.catch(() => undefined)
-    if (peer !== undefined && peer.status().state !== 'stopped') return peer
+    const reason = peer?.stopped().snapshot()
+    // A dialog that opens after a sign-out must not fetch the user's data again.
+    if (peer !== undefined && (reason === undefined || (isInUse && reason.details['isForgotten'] === true))) return peer
     await peer?.stop()
     // Imported here, so that the hooks load no network code on a server.
     const { createPeer } = await import('../../entry/browser-split.ts')
     const ticket: PeerOptions['ticket'] = request => this.#ticket(request)
-    this.#started = await createPeer(typeof options.ticket === 'function' ? { ...options, ticket } : options)
-    return this.#started
+    return createPeer(typeof options.ticket === 'function' ? { ...options, ticket } : options)
   }
 
   async #ticket(request: Parameters<TicketSource>[0]): Promise<string> {
-    const peer = this.#started
-    // Other tabs get their tickets through the leading one. When it stops, one of them leads, and repeats its calls with its own function.
-    if (this.#components.size === 0 && peer !== undefined && (await hasSuccessor(peer)) && this.#components.size === 0) await peer.stop()
     const releases = this.#releases
     const source = [...this.#components.values()].map(({ ticket }) => ticket).findLast(ticket => typeof ticket === 'function')
     if (source === undefined || request.signal.aborted) throw new StoreError('ERR_ABORTED', 'no component uses this peer any more')
@@ -80,13 +78,6 @@ class PagePeer {
     // The login may also have changed while the request was under way.
     return releases === this.#releases ? ticket : this.#ticket(request)
   }
-}
-
-/** True if this tab runs the peer, and another one waits for the lock of its database. */
-async function hasSuccessor(peer: Peer): Promise<boolean> {
-  const { tab, storage } = peer.status()
-  const { pending = [] } = tab === 'leader' ? await navigator.locks.query() : {}
-  return pending.some(({ name }) => name === storage.location)
 }
 
 /** A peer without a disk has the only copy of its unsent and refused writes, so it runs until they are sent or discarded. */

@@ -1,6 +1,7 @@
 /** React's hook for the peer itself. */
 import { createContext, createElement, useContext, useEffect, useState, type ReactNode } from 'react'
 import type { Peer } from '../../store/api/peer.ts'
+import { useStopped } from './live-hooks.ts'
 import { pagePeer, type NamedPeerOptions } from './page-peers.ts'
 
 const ProvidedPeer = /* @__PURE__ */ createContext<Peer | undefined>(undefined)
@@ -21,12 +22,18 @@ export function PeerProvider({ peer, children }: { readonly peer: Peer; readonly
  * The options of the first call count, but tickets are fetched with the `ticket` function of the latest render. A peer that no component
  * uses any more fetches no ticket, and stops once it has sent its writes.
  *
+ * When the peer stops, the component renders again with the stopped peer. After `forget`, no new
+ * peer starts until all components that use this one have gone.
+ *
  * @example const peer = usePeer({ cluster: 'family', storage: 'lists', join, secret })
  */
 export function usePeer(options: NamedPeerOptions | undefined): Peer | undefined {
   const provided = useContext(ProvidedPeer)
   const own = usePagePeer(provided === undefined ? options : undefined)
-  return options && (provided ?? own)
+  const peer = options && (provided ?? own)
+  // The component may show `peer.status()`.
+  useStopped(peer)
+  return peer
 }
 
 function usePagePeer(options: NamedPeerOptions | undefined): Peer | undefined {

@@ -147,9 +147,15 @@ export class SyncRun {
   }
 }
 
-/** TanStack DB takes no write in its error state. So a list that is only unknown, because the device is offline, is no failure. */
+/**
+ * TanStack DB takes no write in its error state, and `useLiveSuspenseQuery` throws the error into a
+ * render. So a list is no failure if it is unknown because the device is offline, or because the
+ * peer has stopped: by a call, or for a tab with a newer version or other options.
+ */
+const noFailures: readonly StoreError['code'][] = ['ERR_NOT_KNOWN_YET', 'ERR_CLOSED', 'ERR_STORE_VERSION', 'ERR_STORE_CLUSTER']
+
 function failureOf(shown: LiveEntries<unknown> | undefined): StoreError | undefined {
-  return shown === undefined || shown.isKnown || shown.error?.code === 'ERR_NOT_KNOWN_YET' ? undefined : shown.error
+  return shown?.error === undefined || shown.isKnown || noFailures.includes(shown.error.code) ? undefined : shown.error
 }
 
 /** TanStack DB finishes a step, and then throws what a listener of the app has thrown. The platform reports that, and the rows go on. */

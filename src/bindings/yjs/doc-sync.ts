@@ -1,6 +1,7 @@
 /** The sync of one document. It connects the `Doc` to a reader, a saver and a compactor, and says how they are doing. */
 import { encodeStateAsUpdate, type Doc, type Transaction } from 'yjs'
 import { logOf } from '../../core/document-log.ts'
+import type { StoreError } from '../../core/errors.ts'
 import type { KeyInput } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SyncState } from '../../store/api/sync.ts'
@@ -40,6 +41,8 @@ export class DocSync implements SyncedDoc {
 
   constructor(peer: Peer, given: KeyInput, doc: Doc, { onError, awareness }: DocOptions, surroundings: Surroundings) {
     const key = keyBytes(given)
+    const stopReason = peer.stopped().snapshot()
+    if (stopReason !== undefined) throw stopReason
     const failures = new Failures(onError, this.#changed)
     const items = new ItemMaker(surroundings)
     const parts = { peer, key, log: logOf(key), doc, items, failures, surroundings, signal: this.#stopped.signal }
@@ -50,6 +53,7 @@ export class DocSync implements SyncedDoc {
     this.loaded = loaded.promise
     // An application need not wait for it, since `onError` is told too.
     this.loaded.catch(() => undefined)
+    parts.signal.addEventListener('abort', peer.stopped().subscribe(this.#peerStopped))
     this.#reader = new Reader(parts, {
       changed: () => this.#compactor.consider(),
       loaded: () => {
@@ -99,6 +103,13 @@ export class DocSync implements SyncedDoc {
     this.#stopped.abort()
     await this.saved()
     await this.#compactor.idle()
+  }
+
+  readonly #peerStopped = (reason: StoreError | undefined): void => {
+    if (reason === undefined) return
+    // `stop()` and `leave()` are no failures. The status says it all the same.
+    if (reason.code !== 'ERR_CLOSED' || reason.details['isForgotten'] === true) this.#parts.failures.tell(reason)
+    this.#stopped.abort()
   }
 
   readonly #destroyed = (): void => void this.stop().catch(() => undefined)
@@ -162,7 +173,8 @@ export class DocSync implements SyncedDoc {
   readonly #changed = (): void => this.#show?.(this.#currentStatus())
 
   #currentStatus(): DocStatus {
-    const [{ error }, { isLoaded }, known] = [this.#parts.failures, this.#reader, this.#status]
+    const [{ peer, failures }, { isLoaded }, known] = [this.#parts, this.#reader, this.#status]
+    const error = peer.stopped().snapshot() ?? failures.error
     const sync = error !== undefined ? 'refused' : this.#saver.hasUnsaved ? 'saving' : this.#writes.snapshot()
     const isSame = known?.sync === sync && known.error === error && known.isLoaded === isLoaded
     return (this.#status = isSame ? known : { isLoaded, sync, error })

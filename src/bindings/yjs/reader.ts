@@ -51,10 +51,9 @@ export class Reader {
     this.#events = events
     const ofKey = (): AsyncIterable<WatchChange> => peer.watch(key, { signal })
     const ofLog = (): AsyncIterable<RangeChange> => peer.watchRange(log, { limit: Infinity, signal })
-    // The first watches begin here, so that the caller gets the error of a peer that has stopped.
     void Promise.all([
-      this.#follow('reading the key', ofKey(), ofKey, change => this.#takeKey(change)),
-      this.#follow('reading the log', ofLog(), ofLog, change => this.#takeLog(change))
+      this.#follow('reading the key', ofKey, change => this.#takeKey(change)),
+      this.#follow('reading the log', ofLog, change => this.#takeLog(change))
     ]).then(() => events.ended())
   }
 
@@ -71,14 +70,13 @@ export class Reader {
   /** A watch that is refused ends. The grant may come back, so it is begun again. */
   async #follow<Change>(
     source: 'reading the key' | 'reading the log',
-    first: AsyncIterable<Change>,
-    again: () => AsyncIterable<Change>,
+    watch: () => AsyncIterable<Change>,
     take: (change: Change) => void
   ): Promise<void> {
     const { failures, surroundings, signal } = this.#parts
-    for (let changes: AsyncIterable<Change> | undefined = first; !signal.aborted; changes = undefined) {
+    while (!signal.aborted) {
       try {
-        for await (const change of changes ?? again()) {
+        for await (const change of watch()) {
           if (isOver(signal)) return
           take(change)
           failures.passed(source)

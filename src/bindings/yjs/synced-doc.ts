@@ -7,7 +7,8 @@ import type { DocAwareness } from './awareness.ts'
 export interface DocOptions {
   /**
    * Called when a save or a read fails, a stored value is no Yjs update, cursors cannot be shared, or an observer throws. A failure that
-   * lasts is told once. Saves and reads are tried again by themselves.
+   * lasts is told once. Saves and reads are tried again by themselves. It is also called after
+   * `forget`: take the document off the screen then.
    */
   readonly onError?: ((error: StoreError) => void) | undefined
   /** An `Awareness` of `y-protocols`, whose states are shared with all who have the document open. Editors show cursors with it. */
@@ -19,7 +20,10 @@ export interface DocStatus {
   readonly isLoaded: boolean
   /** Where the edits are. It is `'refused'` for as long as there is an `error`. */
   readonly sync: SyncState
-  /** Why the document cannot be saved, or not all of it be read. It passes by itself when its cause does. */
+  /**
+   * Why the document cannot be saved, or not all of it be read. It passes with its cause, unless
+   * the peer has stopped.
+   */
   readonly error: StoreError | undefined
 }
 

@@ -8,6 +8,7 @@ import type { KeyInput } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SyncState } from '../../store/api/sync.ts'
 import { keyBytes } from '../../store/input/key-input.ts'
+import { useStopped } from '../react/live-hooks.ts'
 import { syncDoc } from './sync-doc.ts'
 import type { DocOptions, SyncedDoc } from './synced-doc.ts'
 
@@ -17,15 +18,25 @@ export interface UseDocOptions extends Pick<DocOptions, 'onError'> {
 }
 
 export interface OpenDoc {
-  /** `undefined` without a peer or a key, and in the first render with them. It stays the same object until one of them changes. */
+  /**
+   * `undefined` without a peer or a key, and in the first render with them. It stays the same
+   * object until one of them changes. A stopped peer opens no document, and `forget` takes an open
+   * one away.
+   */
   readonly doc: Doc | undefined
   /** Who has the document open, with their cursors. It comes and goes with `doc`. */
   readonly awareness: Awareness | undefined
   /** True once the stored document has been applied. */
   readonly isLoaded: boolean
-  /** Where the edits are. It is `'refused'` for as long as there is an `error`, and `undefined` without a `doc`. */
+  /**
+   * Where the edits are. It is `'refused'` for as long as there is an `error`, and otherwise
+   * `undefined` without a `doc`.
+   */
   readonly sync: SyncState | undefined
-  /** Why the document cannot be saved, or not all of it be read. It passes by itself when its cause does. */
+  /**
+   * Why the document cannot be saved, or not all of it be read. It passes with its cause, unless
+   * the peer has stopped.
+   */
   readonly error: StoreError | undefined
 }
 
@@ -49,10 +60,14 @@ const neverChanges = () => (): void => undefined
 export function useDoc(peer: Peer | undefined, key: KeyInput | undefined, { user, onError }: UseDocOptions = {}): OpenDoc {
   const name = key === undefined ? undefined : toMapKey(keyBytes(key))
   const [last, setLast] = useState<Opened>()
+  const stopReason = useStopped(peer)
+  const isForgotten = stopReason?.details['isForgotten'] === true
   const latest = useRef(onError)
   useEffect(() => void (latest.current = onError))
   useEffect(() => {
     if (peer === undefined || key === undefined || name === undefined) return undefined
+    // The peer may have stopped since the render.
+    if (peer.stopped().snapshot() !== undefined) return undefined
     const doc = new Doc()
     const awareness = new Awareness(doc)
     try {
@@ -66,9 +81,9 @@ export function useDoc(peer: Peer | undefined, key: KeyInput | undefined, { user
       doc.destroy()
       setLast(undefined)
     }
-  }, [peer, name])
+  }, [peer, name, isForgotten])
   // The render that brings another key must not show the document of the former one.
-  const opened = last !== undefined && last.peer === peer && last.name === name ? last : undefined
+  const opened = last !== undefined && last.peer === peer && last.name === name && !isForgotten ? last : undefined
   // Without a `user` the field is left alone, because Tiptap fills it by itself.
   useEffect(() => user && opened?.awareness.setLocalStateField('user', user), [opened, JSON.stringify(user)])
   const { status } = opened?.synced ?? {}
@@ -77,5 +92,6 @@ export function useDoc(peer: Peer | undefined, key: KeyInput | undefined, { user
     status?.snapshot ?? (() => closed),
     () => closed
   )
-  return { doc: opened?.doc, awareness: opened?.awareness, ...shown }
+  const stopped = stopReason && { sync: 'refused' as const, error: stopReason }
+  return { doc: opened?.doc, awareness: opened?.awareness, ...shown, ...stopped }
 }

@@ -1,6 +1,10 @@
 /**
  * This peer's ticket in a cluster with an authority. It is fetched at the start and when half of its time is left. The last one is stored,
  * so a peer that starts offline knows its role and grants.
+ *
+ * Tabs that share the peer each have a `ticket` function, and their logins may differ. A valid
+ * ticket with all rights of the held one is taken from any tab, and so is whatever `renewTicket()`
+ * gets. `ticket-choice.ts` decides the other cases.
  */
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -13,12 +17,16 @@ import type { Platform } from '../runtime/platform.ts'
 import { reasonOf, textOf, utf8 } from '../runtime/text.ts'
 import type { TicketInfo } from '../api/access.ts'
 import { lastRunKey } from '../disk/last-run-key.ts'
+import { askInTime, startWaitMs } from './ask-in-time.ts'
+import { askTabs } from './ask-tabs.ts'
+import { nextBest, rightsLost, type Candidate } from './ticket-choice.ts'
+import type { TicketSources } from './ticket-sources.ts'
 import { parseTicketText, ticketText, type TicketParts } from './ticket-text.ts'
 import { atMost } from '../runtime/wait.ts'
 
 const ticketKey = metaKey('ticket')
-/** How long a start with a stored ticket waits for a fresh one, the longest fetch, the pauses before a retry, and the longest sleep. */
-const ticketMs = { start: 500, fetch: 30_000, retry: 500, retryMax: 30_000, sleep: 86_400_000 } as const
+/** The pauses before a retry, and the longest sleep. */
+const ticketMs = { retry: 500, retryMax: 30_000, sleep: 86_400_000 } as const
 
 /** Without a ticket, a device refuses nothing by itself. */
 const everything = { prefix: new Uint8Array(), read: true, write: true }
@@ -26,6 +34,9 @@ const everything = { prefix: new Uint8Array(), read: true, write: true }
 interface HeldTicket extends TicketParts {
   readonly terms: TicketTerms
 }
+
+/** What the function of one tab gave. */
+type Answer = { readonly ticket: HeldTicket; readonly error?: never } | { readonly ticket?: never; readonly error: unknown }
 
 interface Listener {
   /** `readsLess` is true if the ticket lacks a right to read that the one before had. */
@@ -43,6 +54,15 @@ export class TicketHolder {
   readonly #options: CheckedPeerOptions
   readonly #storage: Storage
   readonly #peerId: PeerId
+  readonly #sources: TicketSources
+  /** The calls of `ticket` functions that are under way, by tab. A tab has one at a time. */
+  readonly #asking = new Map<string, Promise<Answer>>()
+  /** The tab whose login the peer goes by. It is asked first. */
+  #usualTab: string
+  /** Counts the tickets that were taken, also those that were held already. */
+  #taken = 0
+  /** The calls of `renew` are numbered: the last one, and the last whose ticket was taken. */
+  readonly #renewals = { begun: 0, taken: 0 }
   readonly #stopped = new AbortController()
   #hasStarted = false
   #listener: Listener | undefined
@@ -56,11 +76,13 @@ export class TicketHolder {
   #pauseMs: number = ticketMs.retry
   #cancel: () => void = () => undefined
 
-  constructor(platform: Platform, options: CheckedPeerOptions, storage: Storage, peerId: PeerId) {
+  constructor(platform: Platform, options: CheckedPeerOptions, storage: Storage, peerId: PeerId, sources: TicketSources) {
     this.#platform = platform
     this.#options = options
     this.#storage = storage
     this.#peerId = peerId
+    this.#sources = sources
+    this.#usualTab = sources.ownTab
   }
 
   get info(): TicketInfo | undefined {
@@ -76,11 +98,11 @@ export class TicketHolder {
 
   /** True while the ticket function is being retried. A device works offline meanwhile. */
   get isAwaited(): boolean {
-    return typeof this.#options.ticket === 'function' && (this.held === undefined || this.#leftMs <= 0)
+    return this.#sources.hasFunction && (this.held === undefined || this.#leftMs <= 0)
   }
 
   /** @throws `ERR_NOT_ADMITTED` for a wrong ticket text, and for a durable peer that has never had a ticket */
-  async load(): Promise<void> {
+  async load(isTakeover: boolean): Promise<void> {
     const { ticket, durable, timeoutMs } = this.#options
     try {
       const [stored] = await this.#storage.read([ticketKey])
@@ -88,8 +110,11 @@ export class TicketHolder {
     } catch {
       // There is none, or it is of another authority.
     }
-    const waitMs = this.held === undefined ? timeoutMs : ticketMs.start
-    const failure = await atMost(this.#platform.clock, waitMs, this.#fetch())
+    const waitMs = this.held === undefined ? timeoutMs : startWaitMs
+    // The other tabs cannot be asked yet. If this one has no login, they must not lose theirs.
+    const mayKeep = isTakeover && this.#sources.hasFunction && this.#isValid(this.held)
+    const fetching = mayKeep ? this.#ask(this.#usualTab).then(() => undefined) : this.#fetch()
+    const failure = await atMost(this.#platform.clock, waitMs, fetching)
     if (typeof ticket === 'string' ? failure !== undefined : this.held === undefined && durable) {
       this.stop()
       throw failure ?? this.#failure('the ticket function did not answer in time')
@@ -104,11 +129,17 @@ export class TicketHolder {
     if (this.#fetching === undefined) this.#schedule()
   }
 
-  async renew(): Promise<void> {
-    // A fetch that is under way may have begun before the login.
-    await this.#fetching
-    const failure = await this.#fetch()
+  /** Takes this tab's ticket, whatever it grants. If the tab gives none, the others may help. */
+  async renew(tab = this.#sources.ownTab): Promise<void> {
+    const before = this.held
+    const failure = await this.#outcomeOf(this.#takeFrom(tab), before)
     if (failure !== undefined) throw failure
+  }
+
+  /** A tab has come, which may have a login that the others lack. */
+  async try(tab: string): Promise<void> {
+    const { ticket } = await this.#ask(tab)
+    if (ticket !== undefined && !this.#isValid(this.held)) await this.#fetch()
   }
 
   /** A peer refused this one. The ticket may have expired while this device slept or was offline. */
@@ -129,7 +160,7 @@ export class TicketHolder {
     // While the issuer's clock is behind the operator's, each new ticket is refused again.
     this.#cutOffFetchMs = Math.max(nowMs, this.#cutOffFetchMs + ticketMs.retry)
     this.#cancelCutOff()
-    this.#cancelCutOff = clock.schedule(this.#cutOffFetchMs - nowMs, () => void this.renew().catch(() => undefined))
+    this.#cancelCutOff = clock.schedule(this.#cutOffFetchMs - nowMs, () => void this.#fetchAnew())
   }
 
   stop(): void {
@@ -163,23 +194,91 @@ export class TicketHolder {
 
   #fetch(): Promise<StoreError | undefined> {
     const before = this.held
-    this.#fetching ??= this.#take().then(
-      () => this.#fetched(undefined, this.held !== before),
-      (error: unknown) => this.#fetched(this.#failure(reasonOf(error), error))
+    this.#fetching ??= this.#outcomeOf(
+      this.#takeBest().finally(() => (this.#fetching = undefined)),
+      before
     )
     return this.#fetching
   }
 
-  async #take(): Promise<void> {
-    const held = this.#checked(await this.#ask())
-    if (this.#hasStarted && this.isClient !== (held.terms.role === 'client'))
-      throw new StoreError('ERR_NOT_ADMITTED', `its new role ${held.terms.role} needs a restart`)
+  /** A fetch that is under way may have begun before the grants changed. */
+  async #fetchAnew(): Promise<void> {
+    await this.#fetching
+    await this.#fetch()
+  }
+
+  #outcomeOf(taking: Promise<void>, before: HeldTicket | undefined): Promise<StoreError | undefined> {
+    return taking.then(
+      () => this.#fetched(undefined, this.held !== before),
+      (error: unknown) => this.#fetched(this.#failure(reasonOf(error), error))
+    )
+  }
+
+  async #takeFrom(tab: string): Promise<void> {
+    if (!this.#sources.tabs.includes(tab)) return this.#takeBest()
+    const number = ++this.#renewals.begun
+    // A call that is under way may have begun before the login.
+    await this.#asking.get(tab)
+    const answer = await this.#ask(tab)
+    if (answer.ticket === undefined) return this.#takeBest(new Map([[tab, answer]]))
+    if (number < this.#renewals.taken) return
+    this.#renewals.taken = number
+    this.#usualTab = tab
+    await this.#take(answer.ticket)
+  }
+
+  /** `answers` has those of the tabs that need not be asked again. */
+  async #takeBest(answers = new Map<string, Answer>()): Promise<void> {
+    const { tabs } = this.#sources
+    const usualTab = tabs.includes(this.#usualTab) ? this.#usualTab : (tabs[0] as string)
+    const taken = this.#taken
+    const isOver = (): boolean => this.#taken !== taken
+    // While the held ticket is valid, a slow usual tab gets as much time as if it were alone.
+    const mayDo = (tab: string, { ticket }: Answer): boolean => ticket !== undefined && (tab === usualTab || !this.#isValid(this.held))
+    await askTabs({ clock: this.#platform.clock, sources: this.#sources, ask: tab => this.#ask(tab), isOver, mayDo }, usualTab, answers)
+    if (isOver()) return
+    const judged = (ticket: HeldTicket | undefined): (HeldTicket & Candidate) | undefined =>
+      ticket && { ...ticket, isValid: this.#isValid(ticket) }
+    const others = [...answers].flatMap(([tab, { ticket }]) => (tab === usualTab ? [] : (judged(ticket) ?? [])))
+    const best = nextBest(judged(this.held), judged(answers.get(usualTab)?.ticket), others)
+    if (best !== undefined) return this.#take(best)
+    const failed = [...answers.values()].find(({ ticket }) => ticket === undefined)
+    throw failed === undefined ? new StoreError('ERR_ABORTED', 'the ticket function did not answer in time') : failed.error
+  }
+
+  #ask(tab: string): Promise<Answer> {
+    const asking = this.#asking.get(tab) ?? this.#answerOf(tab).finally(() => this.#asking.delete(tab))
+    this.#asking.set(tab, asking)
+    return asking
+  }
+
+  /** Takes the ticket at once if nothing is lost by that, however late it comes. */
+  async #answerOf(tab: string): Promise<Answer> {
+    const renewal = this.#renewals.taken
+    try {
+      const ticket = this.#checked(await askInTime(this.#sources.of(tab), this.#peerId, this.#platform.clock, this.#stopped.signal))
+      if (this.#hasStarted && this.isClient !== (ticket.terms.role === 'client'))
+        throw new StoreError('ERR_NOT_ADMITTED', `its new role ${ticket.terms.role} needs a restart`)
+      // An answer from before a sign-out in another tab must not undo that sign-out.
+      if (renewal === this.#renewals.taken && this.#isValid(ticket) && rightsLost(this.held?.terms, ticket.terms) === 0) {
+        this.#usualTab = tab
+        await this.#take(ticket)
+      }
+      return { ticket }
+    } catch (error) {
+      return { error }
+    }
+  }
+
+  async #take(held: HeldTicket): Promise<void> {
+    this.#taken += 1
     if (this.#stopped.signal.aborted || (this.held !== undefined && ticketText(held) === ticketText(this.held))) return
     const before = this.readGrants
     this.held = held
     this.changes += 1
     const readsLess = !keepsReading(before, this.readGrants)
     this.#listener?.renewed(held.ticket, readsLess)
+    if (this.#listener !== undefined) this.#schedule()
     const batch: StorageOperation[] = [{ type: 'put', key: ticketKey, value: utf8(ticketText(held)) }]
     // That row would let the next page show what the earlier ticket could read. The leading tab writes a new one.
     if (readsLess) batch.push({ type: 'delete', key: lastRunKey })
@@ -187,27 +286,7 @@ export class TicketHolder {
     await this.#storage.write(batch).catch(() => undefined)
   }
 
-  async #ask(): Promise<unknown> {
-    const { ticket } = this.#options
-    if (typeof ticket !== 'function') return ticket
-    const [asking, over] = [new AbortController(), new AbortController()]
-    const late = Promise.withResolvers<never>()
-    const giveUp = (): void => {
-      late.reject(new StoreError('ERR_ABORTED', 'the ticket function did not answer in time'))
-      asking.abort()
-    }
-    const cancel = this.#platform.clock.schedule(ticketMs.fetch, giveUp)
-    this.#stopped.signal.addEventListener('abort', giveUp, { signal: over.signal })
-    try {
-      return await Promise.race([ticket({ peerId: this.#peerId, signal: asking.signal }), late.promise])
-    } finally {
-      cancel()
-      over.abort()
-    }
-  }
-
   #fetched(failure: StoreError | undefined, isFresh = false): StoreError | undefined {
-    this.#fetching = undefined
     if (this.#stopped.signal.aborted) return failure
     // If this clock is ahead, fresh tickets look expired, or nearly so.
     const pauseMsMax = failure === undefined ? Math.min(this.#leftMsAt(0) / 2, ticketMs.retryMax) : ticketMs.retryMax
@@ -217,6 +296,12 @@ export class TicketHolder {
     if (failure !== undefined) this.#listener?.failed(failure)
     if (this.#listener !== undefined) this.#schedule()
     return failure
+  }
+
+  #isValid(ticket: HeldTicket | undefined): boolean {
+    if (ticket === undefined) return false
+    const { issuedMs, expiresMs } = ticket.terms
+    return issuedMs > this.#cutOffMs && (expiresMs === 0 || expiresMs > this.#platform.clock.wallMs())
   }
 
   get #leftMs(): number {
@@ -231,7 +316,7 @@ export class TicketHolder {
 
   #schedule(): void {
     this.#cancel()
-    if (typeof this.#options.ticket !== 'function') return
+    if (!this.#sources.hasFunction) return
     const delayMs = this.#pauseMs > 0 ? this.#pauseMs : Math.min(Math.max(this.#leftMs / 2, ticketMs.retry), ticketMs.sleep)
     this.#cancel = this.#platform.clock.schedule(delayMs, () => void this.#fetch())
   }

@@ -1,4 +1,5 @@
 /** The calls of a peer. The other files of this folder have the types of their arguments and results. */
+import type { StoreError } from '../../core/errors.ts'
 import type { ClearOptions, ClearResult } from './clearing.ts'
 import type { ExpireTicketsOptions, ExpireTicketsResult, RevokeOptions, RevokeResult } from './access.ts'
 import type { DeviceCalls } from './device.ts'
@@ -233,7 +234,8 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    */
   expireTickets(peerId: string, options?: ExpireTicketsOptions): Promise<ExpireTicketsResult>
   /**
-   * Calls the `ticket` function now, as after a login or a change of grants. Rejects with `ERR_NOT_ADMITTED` if that gives no ticket.
+   * Calls the `ticket` function of this tab now, as after a login or a change of grants. All tabs
+   * get that ticket. Rejects with `ERR_NOT_ADMITTED` if it gives none, and no other tab helps.
    *
    * @example await peer.renewTicket()
    */
@@ -244,6 +246,13 @@ export interface Peer extends EventTarget, DeviceCalls, OutboxCalls {
    * @example await peer.stop()
    */
   stop(): Promise<void>
+  /**
+   * Why the peer has stopped, or `undefined` while it runs. The error is `ERR_CLOSED` after `stop`,
+   * `leave` and `forget`. After a `forget` in any tab, its `details.isForgotten` is true.
+   *
+   * @example peer.stopped().subscribe(reason => reason && console.log(reason.message))
+   */
+  stopped(): Live<StoreError | undefined>
   /**
    * Stops the peer at the end of a block.
    *

@@ -15,7 +15,10 @@ export interface Visitor<State> {
 
 /** The visitors of a room, ordered by name. One that has not changed is the same object as before. */
 export type Visitors<State> = readonly Visitor<State>[] & {
-  /** Set while the room refuses you: `ERR_FORBIDDEN` without a grant, `ERR_OVERLOADED` when it is full. It passes by itself. */
+  /**
+   * Set while the room refuses you: `ERR_FORBIDDEN` without a grant, `ERR_OVERLOADED` when it is
+   * full. That passes by itself. Once the peer has stopped, the room is empty and this says why.
+   */
   readonly error?: StoreError
 }
 

@@ -7,6 +7,7 @@ import type { KeyPart, KeyInput } from './keys.ts'
  * Where this device's writes are. `'saving'`: a call is under way. `'saved here'`: stored, and on the way to a server if the cluster has
  * one. `'waiting for the network'`: stored, and no server can be reached. `'on the server'`: a durable peer has them all. `'refused'`: a
  * write is listed by `refused()`, or one has failed or was lost with the storage, and no write has begun since.
+ * A peer that has stopped takes no write, and says `'refused'` too.
  */
 export type SyncState = 'saving' | 'saved here' | 'waiting for the network' | 'on the server' | 'refused'
 
@@ -57,6 +58,12 @@ export interface RefusedWrite extends OutboxWrite {
   discard(): Promise<void>
 }
 
+/** The refused writes, oldest first. */
+export type RefusedWrites = readonly RefusedWrite[] & {
+  /** Set once the peer has stopped. After `forget` the list is empty. */
+  readonly error?: StoreError
+}
+
 export interface OutboxCalls {
   /**
    * The writes that no server has yet, oldest first.
@@ -70,5 +77,5 @@ export interface OutboxCalls {
    *
    * @example peer.refused().subscribe(writes => console.log(writes.map(({ item, error }) => [item, error.code])))
    */
-  refused(): Live<readonly RefusedWrite[]>
+  refused(): Live<RefusedWrites>
 }

@@ -105,7 +105,7 @@ export function collectionReads<Value>(
       typeof id === 'object' || id === undefined ? watchAll(id) : watchOne(id, options)) as CollectionReads<Value>['watch'],
     changes: options => collectionChanges(peer.changes(list, options), formats),
     live: options =>
-      following<LiveEntries<Value>, Entry<Value>, Unreadable>(unknownEntries, {
+      following<LiveEntries<Value>, Entry<Value>, Unreadable>(peer.stopped(), unknownEntries, {
         follow: (signal, follower) => {
           const { range } = checkRangeWatch(list, options, Infinity)
           mirrors.follow(rangeSubject(range), { limit: range.limit, turn: entryOf }, signal, follower)
@@ -113,7 +113,7 @@ export function collectionReads<Value>(
         stateOf: projected => ({ ...entriesOf(projected), error: undefined })
       }),
     liveEntry: id =>
-      following<LiveEntry<Value>, Omit<Item<Value>, 'from'>, never>(unknownEntry, {
+      following<LiveEntry<Value>, Omit<Item<Value>, 'from'>, never>(peer.stopped(), unknownEntry, {
         follow: (signal, follower) =>
           mirrors.follow(
             keySubject(keyBytes(entryKey(list, id))),

@@ -1,9 +1,10 @@
-/** The live values of a collection: what they show before the first read, and while there is an error. */
+/** What a collection's live values show before the first read, in an error, and after a stop. */
 import { StoreError } from '../../core/errors.ts'
 import type { Known } from '../api/collections.ts'
 import type { Follower } from '../mirror/mirrors.ts'
 import type { Projected } from '../mirror/projection.ts'
 import { live, type Live } from '../runtime/live.ts'
+import { isForgotten, untilStopped, type Stopped } from '../runtime/stop-reason.ts'
 
 interface Followed<State, Row, Fault> {
   /** Throws for bad arguments. */
@@ -11,7 +12,15 @@ interface Followed<State, Row, Fault> {
   stateOf(projected: Projected<Row, Fault>): Omit<State, 'isKnown'>
 }
 
-export function following<State extends Known, Row, Fault>(unknown: State, followed: Followed<State, Row, Fault>): Live<State> {
+export function following<State extends Known, Row, Fault>(
+  stopped: Stopped,
+  unknown: State,
+  followed: Followed<State, Row, Fault>
+): Live<State> {
+  // What the user may no longer read leaves the screen. After another error, it is the best
+  // that there is.
+  const failed = (error: StoreError, shown: State): State =>
+    error.code === 'ERR_FORBIDDEN' || isForgotten(error) ? { ...unknown, error } : { ...shown, from: 'kept', error }
   const value: Live<State> = live(unknown, (set, signal) => {
     let shown: Projected<Row, Fault> | undefined
     const show = (projected: Projected<Row, Fault>): void => {
@@ -25,9 +34,7 @@ export function following<State extends Known, Row, Fault>(unknown: State, follo
     }
     const fail = (error: StoreError): void => {
       const now = value.snapshot()
-      if (now.error?.code === error.code) return
-      // What the user may no longer read leaves the screen. After another error, it is the best that there is.
-      set(error.code === 'ERR_FORBIDDEN' ? { ...unknown, error } : { ...now, from: 'kept', error })
+      if (now.error?.code !== error.code) set(failed(error, now))
     }
     try {
       followed.follow(signal, { show, fail })
@@ -35,7 +42,7 @@ export function following<State extends Known, Row, Fault>(unknown: State, follo
       fail(error as StoreError)
     }
   })
-  return value
+  return untilStopped(stopped, value, failed)
 }
 
 function unavailable(): StoreError {

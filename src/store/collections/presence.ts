@@ -11,6 +11,7 @@ import type { Peer } from '../api/peer.ts'
 import type { Presence, Visitor, Visitors } from '../api/presence.ts'
 import { keyBytes } from '../input/key-input.ts'
 import { live } from '../runtime/live.ts'
+import { untilStopped, withReason } from '../runtime/stop-reason.ts'
 import { kindOf, utf8, utf8Bytes } from '../runtime/text.ts'
 import { compare } from './data-types/dot-store.ts'
 import { jsonCopy } from './formats.ts'
@@ -29,7 +30,7 @@ interface Somebody extends Own {
 }
 
 interface VisitParts {
-  readonly peer: Pick<Peer, 'peerId'>
+  readonly peer: Pick<Peer, 'peerId' | 'stopped'>
   readonly clock: Clock
   readonly random: { bytes(count: number): Uint8Array }
   /** Makes the call `visit`. */
@@ -42,12 +43,13 @@ export function presenceOf<State>(parts: VisitParts, room: string): Presence<Sta
   keyBytes(presencePrefix + room)
   let own: Own | undefined
   let visit: Visit | undefined
+  const running = live<Visitors<State>>([], (set, signal) => {
+    visit = new Visit(parts, room, visitors => set(visitors as Visitors<State>))
+    visit.set(own)
+    void visit.run(signal)
+  })
   return {
-    ...live<Visitors<State>>([], (set, signal) => {
-      visit = new Visit(parts, room, visitors => set(visitors as Visitors<State>))
-      visit.set(own)
-      void visit.run(signal)
-    }),
+    ...untilStopped(parts.peer.stopped(), running, reason => withReason([], reason)),
     set: given => {
       const { name, state } = jsonCopy(given ?? { name: '', state: undefined })
       if (typeof name !== 'string') throw new StoreError('ERR_VALUE_TYPE', `the name of a visitor must be a string, got ${kindOf(name)}.`)

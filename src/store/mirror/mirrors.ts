@@ -49,7 +49,7 @@ export class Mirrors {
     }
   }
 
-  /** Shows the state with this tab's edits on top, until the signal aborts or the peer stops. It goes on after every other error. */
+  /** Shows the state with this tab's edits on top until the signal aborts, also after errors. */
   follow<Row, Fault>(
     subject: Subject,
     reading: Omit<Reading<Row, Fault>, 'showsEdits'>,
@@ -60,9 +60,8 @@ export class Mirrors {
     const begin = (): void => {
       const changed = (): void => follower.show(projection.snapshot())
       const ended = (error: unknown): void => {
-        if (error === undefined) return
-        if (!isClosed(error)) stop = this.#link.clock.schedule(retryMs, begin)
-        follower.fail(error as StoreError)
+        stop = this.#link.clock.schedule(retryMs, begin)
+        if (error !== undefined) follower.fail(error as StoreError)
       }
       const projection = this.#open(subject, { ...reading, showsEdits: true }, { changed, ended })
       stop = () => projection.close()

@@ -17,6 +17,10 @@ export interface Live<Value> {
   readonly snapshot: () => Value
 }
 
+export function mustBeListener(listener: unknown): void {
+  if (typeof listener !== 'function') throw new StoreError('ERR_OPTIONS', 'subscribe needs a function.')
+}
+
 /** Runs `follow` from the first subscriber on. Its signal aborts when the last one has gone. */
 export function live<Value>(first: Value, follow: (set: (value: Value) => void, signal: AbortSignal) => void): Live<Value> {
   const listeners = new Set<() => Promise<void>>()
@@ -25,7 +29,7 @@ export function live<Value>(first: Value, follow: (set: (value: Value) => void, 
   return {
     snapshot: () => current,
     subscribe: listener => {
-      if (typeof listener !== 'function') throw new StoreError('ERR_OPTIONS', 'subscribe needs a function.')
+      mustBeListener(listener)
       if (following === undefined) {
         following = new AbortController()
         const { signal } = following

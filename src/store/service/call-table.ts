@@ -51,6 +51,8 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
   revoke: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   expireTickets: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   renewTicket: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
+  offerTickets: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },
+  tryTicket: { answer: 'result', isFrequent: false, isCounted: false, isEndless: true },
   evict: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   leave: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false }
 }

@@ -15,6 +15,7 @@ import type { CheckedScope } from '../input/call-input.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import { refusedWrites } from '../outbox/refused-writes.ts'
 import type { Live } from '../runtime/live.ts'
+import type { Stopped } from '../runtime/stop-reason.ts'
 import type { AnswerOf, CallerOf, CallName, InputOf } from './call-table.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import type { Link } from './link.ts'
@@ -33,6 +34,7 @@ export class DirectLink implements Link {
   readonly clock: Clock
   readonly random: Random
   readonly events: PeerEventEmitter
+  readonly stopped: Stopped
   readonly #peer: Lifecycle
   readonly #service: Service
   #refused: Live<readonly RefusedWrite[]> | undefined
@@ -41,6 +43,7 @@ export class DirectLink implements Link {
     this.clock = peer.run.clock
     this.random = peer.run.random
     this.events = peer.run.events
+    this.stopped = peer.stopReason.live
     this.#peer = peer
     this.#service = serviceOf(peer)
   }

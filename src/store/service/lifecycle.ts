@@ -1,5 +1,6 @@
 /** A peer from its start to its end: one run after the other, for as long as a lost storage can be reopened. */
 import { StoreError } from '../../core/errors.ts'
+import type { TicketSources } from '../access/ticket-sources.ts'
 import type { PeerStatus } from '../api/status.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import { SyncStates } from '../outbox/sync-state.ts'
@@ -10,6 +11,7 @@ import { Persistence } from '../device/persistence.ts'
 import type { Reads } from '../requests/reads.ts'
 import { Requests } from '../requests/requests.ts'
 import type { RememberedPeer } from '../disk/storage-state.ts'
+import { forgottenError, stoppedError, StopReason } from '../runtime/stop-reason.ts'
 import { reasonOf } from '../runtime/text.ts'
 import type { Run } from '../engine/run.ts'
 import type { KeptCopies } from '../local/kept-copies.ts'
@@ -45,6 +47,7 @@ export interface Started {
 
 /** Lifecycle hooks supplied by the peer's creator. */
 interface Origin {
+  readonly ticketSources: TicketSources
   /** Reopens the storage and restarts the peer on it. Uses `remembered` if the storage is empty. */
   restart(remembered: RememberedPeer): Promise<Started>
   /** Runs peers on the storages of closed tabs while `use` lasts. */
@@ -56,6 +59,7 @@ interface Origin {
 export class Lifecycle {
   readonly sync: SyncStates = new SyncStates(this)
   readonly persistence = new Persistence(() => this.run)
+  readonly stopReason = new StopReason()
   readonly #origin: Origin
   #started: Started
   #requests: Requests
@@ -104,6 +108,10 @@ export class Lifecycle {
     return this.#started.watchers
   }
 
+  get ticketSources(): TicketSources {
+    return this.#origin.ticketSources
+  }
+
   get isStopped(): boolean {
     return this.#phase === 'stopped'
   }
@@ -115,7 +123,7 @@ export class Lifecycle {
 
   /** @throws `ERR_CLOSED`, `ERR_STORE_EVICTED` */
   mustRun(): void {
-    if (this.#phase === 'stopped') throw new StoreError('ERR_CLOSED', 'The peer was stopped. Create a new one to go on.')
+    if (this.#phase === 'stopped') throw stoppedError()
     if (this.#phase === 'storage-lost') throw storageLostError(this.run.storage.status().location)
   }
 
@@ -196,12 +204,15 @@ export class Lifecycle {
     )
     await this.#returning
     await erased
+    // Before the event, because a listener may call `stop`, and the first reason stays.
+    const stopping = this.stop(forgottenError())
     events.emit('storage:forgotten', { location: storage.status().location })
-    await this.stop()
+    await stopping
   }
 
-  stop(): Promise<void> {
+  stop(reason = stoppedError()): Promise<void> {
     this.#stopping ??= this.#stop()
+    this.stopReason.set(reason)
     return this.#stopping
   }
 

@@ -11,6 +11,7 @@ import type { PeerEventEmitter } from '../engine/peer-events.ts'
 import type { CheckedScope } from '../input/call-input.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import type { Live } from '../runtime/live.ts'
+import type { Stopped } from '../runtime/stop-reason.ts'
 import type { AnswerOf, CallerOf, CallName, InputOf } from './call-table.ts'
 
 export interface Link {
@@ -19,6 +20,7 @@ export interface Link {
   readonly random: Random
   /** The application's listeners. */
   readonly events: PeerEventEmitter
+  readonly stopped: Stopped
 
   /** Makes `peer` the one that uses this link. */
   attach(peer: Peer): void

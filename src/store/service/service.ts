@@ -124,7 +124,13 @@ export function serviceOf(peer: Lifecycle) {
     cutNetwork: (_caller: Caller, isCut: boolean) => peer.cutNetwork(isCut),
     revoke: async ({ signal }: Caller, name: string, onlyClient: boolean) => revoke(running(), name, onlyClient, signal),
     expireTickets: async ({ signal }: Caller, peerId: string, lifetimeMs: number) => expireTickets(running(), peerId, lifetimeMs, signal),
-    renewTicket: async (_caller: Caller) => running().tickets?.renew(),
+    renewTicket: async (_caller: Caller, tab?: string) => running().tickets?.renew(tab),
+    offerTickets: ({ back, signal }: AskedCaller<string, string>, tab: string) =>
+      during(
+        signal,
+        peer.ticketSources.add(tab, ({ peerId }) => back(peerId))
+      ),
+    tryTicket: async (_caller: Caller, tab: string) => peer.run.tickets?.try(tab),
     evict: async ({ signal }: Caller, name: string, isForced: boolean) => evict(running(), name, isForced, signal),
     leave: ({ signal }: Caller) => peer.leave(signal)
   }
@@ -150,6 +156,13 @@ async function* chunksFrom(peer: Lifecycle, { signal, back }: AskedCaller<void, 
 
 /** Passes on notifications until the caller aborts. */
 function notifying<Value>({ signal, back }: AskedCaller<Value>, subscribe: (tell: (value: Value) => void) => () => void): Promise<void> {
-  const unsubscribe = subscribe(value => void back(value).catch(() => undefined))
-  return new Promise(resolve => signal?.addEventListener('abort', () => resolve(unsubscribe())))
+  return during(
+    signal,
+    subscribe(value => void back(value).catch(() => undefined))
+  )
+}
+
+/** Keeps a call open until its caller aborts, and then calls `end`. */
+function during(signal: AbortSignal | undefined, end: () => void): Promise<void> {
+  return new Promise(resolve => signal?.addEventListener('abort', () => resolve(end())))
 }

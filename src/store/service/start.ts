@@ -6,6 +6,7 @@ import type { Storage } from '../../ports/storage.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
 import { TicketHolder } from '../access/ticket-holder.ts'
+import { TicketSources } from '../access/ticket-sources.ts'
 import type { PeerOptions } from '../api/options.ts'
 import { nothingLeft } from '../device/forget.ts'
 import { ClosedTabs } from './closed-tabs.ts'
@@ -45,6 +46,13 @@ import { DirectLink } from './direct-link.ts'
 /** How long startup waits for the key count. */
 const indexWaitMs = 100
 
+interface Occasion {
+  /** The peer ran in another tab until now. Calls are waiting, so it waits for no other peer. */
+  readonly isTakeover?: boolean
+  /** The id of the tab that runs the peer for all tabs. */
+  readonly tabId?: string
+}
+
 /**
  * Starts a peer on `platform`, and returns the link to it. With addresses to join by, a peer that is new to the cluster waits until it can answer a
  * first read, for `timeoutMs` at most: without an answer it starts isolated, and joins when it can. A refused peer without data of its own
@@ -53,17 +61,32 @@ const indexWaitMs = 100
  * @throws `ERR_OPTIONS` and related codes for bad options; `ERR_STORE_*`, `ERR_IO`, `ERR_IDB_*` when the storage cannot be opened;
  * `ERR_LISTEN` when an address cannot be listened on; `ERR_NOT_ADMITTED` and related codes when it is new and nobody lets it in
  */
-export async function startPeer(platform: Platform, options: unknown, { waitsForOthers = true } = {}): Promise<DirectLink> {
-  return new DirectLink(await startLifecycle(platform, options, waitsForOthers))
+export async function startPeer(platform: Platform, options: unknown, occasion: Occasion = {}): Promise<DirectLink> {
+  return new DirectLink(await startLifecycle(platform, options, occasion))
 }
 
-async function startLifecycle(platform: Platform, options: unknown, waitsForOthers: boolean): Promise<Lifecycle> {
+/** The peer of a closed tab gets its tickets from the `shared` sources of the open tabs. */
+async function startLifecycle(
+  platform: Platform,
+  options: unknown,
+  { isTakeover = false, tabId }: Occasion,
+  shared?: TicketSources
+): Promise<Lifecycle> {
   const given = checkPeerOptions(platform, options, addressCheck(platform))
   for (const doubt of doubtsOf(given)) given.logger.warn('an option may not be what was meant', { doubt })
   const checked = { ...given, logger: sparingLogger(given.logger, platform.clock) }
   const storage = typeof checked.storage === 'string' ? platform.storage(checked.storage, checked.storageBytesMax) : checked.storage
   const issuers = Promise.all(checked.secrets.map(secret => platform.clusterKey(secret, checked.cluster)))
-  const lasting: LastingParts = { metrics: counters(), events: new PeerEventEmitter(), watchers: new Map(), issuers, added: [] }
+  const ticketSources = shared ?? new TicketSources(checked.ticket, tabId)
+  const lasting: LastingParts = {
+    metrics: counters(),
+    events: new PeerEventEmitter(),
+    watchers: new Map(),
+    issuers,
+    added: [],
+    ticketSources,
+    isTakeover
+  }
   let started = await startRun(platform, checked, storage, lasting)
   const { connectivity, protocol, tickets } = started.run
   const forgetGoodbye = platform.onGoodbye(() => {
@@ -72,8 +95,10 @@ async function startLifecycle(platform: Platform, options: unknown, waitsForOthe
   })
   const { otherTabs } = platform
   const closedTabs =
-    otherTabs && new ClosedTabs(otherTabs, more => startLifecycle(otherTabs.platform(), { ...(options as PeerOptions), ...more }, false))
+    otherTabs &&
+    new ClosedTabs(otherTabs, more => startLifecycle(otherTabs.platform(), { ...(options as PeerOptions), ...more }, {}, ticketSources))
   const peer: Lifecycle = new Lifecycle(started, {
+    ticketSources,
     restart: async remembered => {
       started = await startRun(platform, checked, storage, { ...lasting, added: started.run.connectivity.added }, remembered)
       started.run.connectivity.started()
@@ -83,7 +108,7 @@ async function startLifecycle(platform: Platform, options: unknown, waitsForOthe
     ended: forgetGoodbye
   })
   closedTabs?.send(peer)
-  if (!waitsForOthers) {
+  if (isTakeover || shared !== undefined) {
     connectivity.started()
     return peer
   }
@@ -138,6 +163,8 @@ interface LastingParts extends Pick<Run, 'metrics' | 'events'> {
   readonly issuers: Promise<readonly Identity[]>
   /** The addresses given to `join()`. */
   readonly added: readonly string[]
+  readonly ticketSources: TicketSources
+  readonly isTakeover: boolean
 }
 
 async function startOn(
@@ -166,8 +193,10 @@ async function startOn(
     mayBeUnguarded: !given.isLocalOnly,
     logger
   })
-  const tickets = hasAuthority ? new TicketHolder(platform, given, storage, platform.identity(state.seed).peerId) : undefined
-  if (tickets !== undefined) await tickets.load()
+  const tickets = hasAuthority
+    ? new TicketHolder(platform, given, storage, platform.identity(state.seed).peerId, lasting.ticketSources)
+    : undefined
+  if (tickets !== undefined) await tickets.load(lasting.isTakeover)
   const options = tickets?.isClient === true ? { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] } : given
   const ringPeer = createRingPeer(platform, options, configuration, state, issuers, tickets)
   const { usable: join, problems } = sortAddresses(platform, [...new Set([...options.join, ...added])])

@@ -206,7 +206,7 @@ function writes(tab: Tab): Careful {
   }
 }
 
-/** The calls that change the tab too. */
+/** The calls that change the tab too, or name it. */
 function others(tab: Tab): Careful {
   return {
     join: (caller, addresses) => {
@@ -216,6 +216,7 @@ function others(tab: Tab): Careful {
       tab.direct.call('join', caller, addresses)
       remember()
     },
+    renewTicket: () => tab.calls.run('renewTicket', [tab.id]),
     leave: async ({ signal }) => {
       await tab.calls.run('leave', [], { signal })
       await tab.stop()

@@ -1,4 +1,7 @@
-/** The messages between tabs. They come from this origin, which can read the database anyway, so they are trusted. None has a secret. */
+/**
+ * The messages between tabs. They come from this origin, which can read the database anyway, so
+ * they are trusted. None has the cluster's secret. Some have a ticket, as the database has.
+ */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { Mirror } from './route.ts'
 import type { CallName } from '../service/call-table.ts'

@@ -2,6 +2,7 @@
 import { isStoreError } from '../../core/errors.ts'
 import { startPeer } from '../service/start.ts'
 import type { Platform } from '../runtime/platform.ts'
+import { isForgotten } from '../runtime/stop-reason.ts'
 import { lastRunRow } from './last-run-row.ts'
 import { LeaderSession } from './leader-session.ts'
 import type { Mirror, Route } from './route.ts'
@@ -14,6 +15,8 @@ export interface Term {
   readonly lease: AbortSignal
   /** Calls are waiting, so the start does not wait for other peers. */
   readonly isTakeover: boolean
+  /** The id of the tab that leads. */
+  readonly tabId: string
   /** See `last-run.ts`. */
   readonly runName: string
   /** The database shows that another tab has taken over. */
@@ -29,7 +32,7 @@ export async function lead(platform: Platform, options: unknown, term: Term): Pr
     goodbye = say
     return () => leader?.peerStopped()
   }
-  const link = await startPeer({ ...platform, onGoodbye }, options, { waitsForOthers: !term.isTakeover })
+  const link = await startPeer({ ...platform, onGoodbye }, options, term)
   leader = new Leader(link, term, goodbye)
   return leader
 }
@@ -43,7 +46,6 @@ export class Leader {
   readonly #sessions = new Set<LeaderSession>()
   #isResigning = false
   #lastFollower: PromiseWithResolvers<void> | undefined
-  #isForgotten = false
   #saved = ''
 
   constructor(link: DirectLink, term: Term, goodbye: () => void) {
@@ -52,7 +54,6 @@ export class Leader {
     this.#goodbye = goodbye
     this.route = routeOver(link)
     link.events.addEventListener('storage:lost', ({ detail }) => detail.code === 'ERR_STORE_LOCKED' && queueMicrotask(term.fenced))
-    link.events.addEventListener('storage:forgotten', () => (this.#isForgotten = true))
     this.#save()
   }
 
@@ -80,7 +81,7 @@ export class Leader {
     if (this.#isResigning) return
     // Keep the lock until the followers know, or one of them would start the peer again.
     if (this.#sessions.size > 0) this.#lastFollower = Promise.withResolvers()
-    this.#term.ended(this.#isForgotten)
+    this.#term.ended(isForgotten(this.link.stopped.snapshot()))
   }
 
   /** Sends the followers away and stops the peer. */

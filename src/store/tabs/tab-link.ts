@@ -14,6 +14,7 @@ import type { CheckedScope } from '../input/call-input.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import { scopesOf } from '../outbox/sync-scopes.ts'
 import { live, type Live } from '../runtime/live.ts'
+import type { Stopped } from '../runtime/stop-reason.ts'
 import type { AnswerOf, CallerOf, CallName, InputOf } from '../service/call-table.ts'
 import type { Link } from '../service/link.ts'
 import { carrier } from './carrier.ts'
@@ -24,6 +25,7 @@ export class TabLink implements Link {
   readonly clock: Clock
   readonly random: Random
   readonly events: PeerEventEmitter
+  readonly stopped: Stopped
   readonly call: <Name extends CallName>(name: Name, caller: CallerOf<Name>, ...input: InputOf<Name>) => AnswerOf<Name>
   readonly #tab: Tab
   /** The events that the leader sends to this tab. */
@@ -35,6 +37,7 @@ export class TabLink implements Link {
     this.clock = tab.platform.clock
     this.random = tab.platform.random
     this.events = tab.events
+    this.stopped = tab.stopped
     this.call = carrier(tab)
     this.#tab = tab
   }

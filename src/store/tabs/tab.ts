@@ -1,16 +1,18 @@
 /** One tab's use of the shared peer, from `createPeer` to `stop`: it joins the election, the open calls and the early reads. */
 import { toHex } from '../../core/bytes.ts'
-import { isStoreError, StoreError } from '../../core/errors.ts'
+import { isStoreError, type StoreError } from '../../core/errors.ts'
 import { sha256 } from '../../core/hash.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Random } from '../../ports/random.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
+import { startWaitMs } from '../access/ask-in-time.ts'
 import type { RefusedWrite } from '../api/sync.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import { PeerEventEmitter } from '../engine/peer-events.ts'
 import type { StoredRows } from '../local/stored-view.ts'
 import { refusedWrites } from '../outbox/refused-writes.ts'
 import type { Live } from '../runtime/live.ts'
+import { forgottenError, stoppedError, StopReason, type Stopped } from '../runtime/stop-reason.ts'
 import { EarlyReads, type EarlyParts } from './early-reads.ts'
 import { Election } from './election.ts'
 import { FollowedSync } from './followed-sync.ts'
@@ -18,6 +20,7 @@ import { readLastRun } from './last-run.ts'
 import type { Leader, Term } from './leader.ts'
 import { tickMs, type Route, type Mirror } from './route.ts'
 import { leaderWaitMs, noTab, OpenCalls } from './open-calls.ts'
+import { offerTickets } from './ticket-offer.ts'
 import { atMost, pause } from '../runtime/wait.ts'
 import type { Link } from '../service/link.ts'
 
@@ -49,6 +52,7 @@ export interface TabPlatform {
 }
 
 export class Tab {
+  readonly id: string
   readonly calls = new OpenCalls(() => this.platform.clock.wallMs())
   readonly events = new PeerEventEmitter()
   readonly sync = new FollowedSync()
@@ -60,6 +64,7 @@ export class Tab {
   readonly #ready = Promise.withResolvers<void>()
   readonly #runName: string
   readonly #release: () => void
+  readonly #stopReason = new StopReason()
   #source: { readonly mirror: Mirror } | undefined
   readonly #firstLink = Promise.withResolvers<undefined>()
   #early: Promise<EarlyReads | undefined> | undefined
@@ -73,6 +78,7 @@ export class Tab {
   #stopping: Promise<void> | undefined
 
   constructor(platform: TabPlatform, options: CheckedPeerOptions) {
+    this.id = toHex(platform.random.bytes(8))
     this.platform = platform
     this.options = options
     this.join = options.join
@@ -86,7 +92,7 @@ export class Tab {
         (async term => {
           const lead = await this.#load(load)
           if (this.#source !== undefined) await this.#mustBeStored()
-          return lead({ ...term, isTakeover: this.#wasLinked, runName: this.#runName })
+          return lead({ ...term, isTakeover: this.#wasLinked, tabId: this.id, runName: this.#runName })
         }),
       linked: route => this.#linked(route),
       starting: () => void (this.#early ??= this.#startEarly()),
@@ -103,6 +109,9 @@ export class Tab {
 
   /** Resolves when there is a mirror: the leader's, or that of the last run. */
   start(): Promise<void> {
+    const { ticket } = this.options
+    // As the first call, it reaches each leader before any `renewTicket` of this tab does.
+    if (typeof ticket === 'function') this.unawaited(offerTickets(this, ticket))
     this.#election.enter()
     this.platform.clock.schedule(loadWaitMs, () => this.#isSlow.resolve(true))
     return this.#ready.promise
@@ -115,6 +124,10 @@ export class Tab {
   /** The direct link to the peer, while this tab runs it. */
   get direct(): Link | undefined {
     return this.#election.leader?.link
+  }
+
+  get stopped(): Stopped {
+    return this.#stopReason.live
   }
 
   get isStopped(): boolean {
@@ -157,8 +170,9 @@ export class Tab {
     this.events.emit('error', { code: error.code, message: error.message, outcome: error.outcome })
   }
 
-  stop(reason = new StoreError('ERR_CLOSED', 'The peer was stopped. Create a new one to go on.')): Promise<void> {
+  stop(reason = stoppedError()): Promise<void> {
     this.#stopping ??= this.#stop(reason)
+    this.#stopReason.set(reason)
     return this.#stopping
   }
 
@@ -214,9 +228,12 @@ export class Tab {
     this.#wasLinked = true
     this.#firstLink.resolve(undefined)
     this.#isSlow.resolve(false)
-    this.#join().then(this.#ready.resolve, (error: unknown) => {
-      if (before === undefined && isStoreError(error)) this.#refused(error)
-    })
+    Promise.all([this.#join(), this.#tryTicket()]).then(
+      () => this.#ready.resolve(),
+      (error: unknown) => {
+        if (before === undefined && isStoreError(error)) this.#refused(error)
+      }
+    )
     // Events were missed while there was no route.
     const self = route.mirror.members.find(member => member.self)
     if (self !== undefined) this.events.emit('members:changed', self)
@@ -227,6 +244,14 @@ export class Tab {
     this.#following = new AbortController()
     this.unawaited(this.sync.follow(this.calls, this.#following.signal))
     this.refusedWrites()
+  }
+
+  /** This tab may have a login that the leader lacks. Its first calls need those grants. */
+  async #tryTicket(): Promise<void> {
+    if (typeof this.options.ticket !== 'function' || this.direct !== undefined) return
+    const trying = this.calls.run('tryTicket', [this.id])
+    this.unawaited(trying)
+    await atMost(this.platform.clock, startWaitMs, Promise.allSettled([trying]))
   }
 
   /** The leader may be reopening a storage that was lost. That takes a moment, so it does not fail the start. */
@@ -276,10 +301,6 @@ function fingerprintsOf(options: CheckedPeerOptions): readonly string[] {
   const { cluster, isLocalOnly, partitions, replicas, r, w, durable } = options
   const keys = [...options.secrets, ...options.authorities]
   return (keys.length > 0 ? keys : ['']).map(key => digest([cluster, key, isLocalOnly, partitions, replicas, r, w, durable]))
-}
-
-function forgottenError(): StoreError {
-  return new StoreError('ERR_CLOSED', 'The data of this device was deleted. Reload the page to go on.')
 }
 
 function digest(value: unknown): string {

@@ -56,6 +56,27 @@ test('a following tab sees refused writes, also after it has taken the lead, and
   expect([(await server.range('prices')).entries.map(({ itemText }) => itemText), follower.refused().snapshot()]).toEqual([['tea'], []])
 })
 
+test.each(['stop', 'forget'] as const)('after %s the list of refused writes says so', async end => {
+  const key = createKey()
+  const common = { cluster: 'tabs', partitions: 64, authority: authorityOf(key) }
+  const server = await startPeer({ ...common, ticket: ({ peerId }) => issueTicket(key, { cluster: 'tabs', peerId, role: 'operator' }) })
+  const grant = { prefix: 'prices', read: true, write: true }
+  const tab = await origin()({
+    ...common,
+    join: addressOf(server),
+    ticket: ({ peerId }) => issueTicket(key, { cluster: 'tabs', peerId, grants: [grant] })
+  })
+  tab.cutNetwork(true)
+  await tab.put(['prices', 'tea'], null, '0.30')
+  grant.write = false
+  await tab.renewTicket()
+  tab.cutNetwork(false)
+  await when(tab.refused(), ({ length }) => length === 1)
+  await (end === 'stop' ? tab.stop() : tab.forget({ force: true, timeoutMs: 0 }))
+  const { length, error } = tab.refused().snapshot()
+  expect([length, error?.code]).toEqual([end === 'stop' ? 1 : 0, 'ERR_CLOSED'])
+})
+
 test.each(links)('a value that is too large leaves the sync state at refused $link', async ({ open }) => {
   const peer = await open()
   const notes = peer.collection('notes', { of: text() })

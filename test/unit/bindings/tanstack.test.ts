@@ -194,6 +194,18 @@ describe('reading', () => {
     await ada.stop()
     await expect(rows.delete('tea').when('settled')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
     expect(titles()).toBe('Milk Tea')
+    expect(rows.utils.state.snapshot()).toMatchObject({ from: 'kept', errors: [{ error: { code: 'ERR_CLOSED' } }] })
+  })
+
+  test('after a sign-out, queries are empty and have no error to throw, also one that starts later', async () => {
+    const { ada, rows } = await begin()
+    const queryOf = (table: typeof rows) => loaded(createLiveQueryCollection(query => query.from({ row: table })))
+    const query = await queryOf(rows)
+    await ada.forget()
+    const late = await loaded(createCollection(dynameshOptions(tasksOf(ada))))
+    for (const each of [rows, query, late, await queryOf(late)]) expect([each.size, each.status]).toEqual([0, 'ready'])
+    for (const { utils } of [rows, late])
+      expect(utils.state.snapshot()).toMatchObject({ from: 'kept', isWhole: false, errors: [{ error: ada.stopped().snapshot() }] })
   })
 })
 

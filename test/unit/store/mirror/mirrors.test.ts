@@ -12,6 +12,7 @@ import { checkRangeWatch } from '../../../../src/store/input/watch-input.ts'
 import { Edit } from '../../../../src/store/mirror/edits.ts'
 import { Mirrors } from '../../../../src/store/mirror/mirrors.ts'
 import { watchRange } from '../../../../src/store/mirror/raw-watches.ts'
+import { stoppedError, StopReason } from '../../../../src/store/runtime/stop-reason.ts'
 import { textOf, utf8 } from '../../../../src/store/runtime/text.ts'
 import type { Link } from '../../../../src/store/service/link.ts'
 import type { RangePatch, RangeState, ViewItem } from '../../../../src/store/watch/patches.ts'
@@ -39,13 +40,18 @@ function scriptedTab(decodeMs = 0) {
   const mirrors = new Mirrors({ call, clock, random: { bytes: (count: number) => new Uint8Array(count) } } as unknown as Link)
   const codec = json<number>()
   const format = codecFormat({ codec: { ...codec, decode: bytes => (counts.decoded++, codec.decode(bytes)) }, merge: 'last-write-wins' })
-  const numbers = collectionReads({ peer: {} as Peer, mirrors, mustRun: () => undefined }, 'numbers', () => format)
+  const stopReason = new StopReason()
+  const numbers = collectionReads(
+    { peer: { stopped: () => stopReason.live } as Peer, mirrors, mustRun: () => undefined },
+    'numbers',
+    () => format
+  )
   const send = (patch: Partial<RangePatch>): Promise<void> => {
     streams.at(-1)?.enqueue({ isFirst: false, changed: [], removed: [], view: current, ...patch })
     return settled()
   }
   const fail = (error: StoreError): Promise<void> => (streams.at(-1)?.error(error), settled())
-  return { timers, calls, counts, mirrors, numbers, send, fail }
+  return { timers, calls, counts, mirrors, numbers, send, fail, stopReason }
 }
 
 test('watches and live values of one range share one stream, which is as long as the largest limit', async () => {
@@ -90,7 +96,7 @@ test('a listing in pieces is shown only when it is whole, and raw entries that i
 })
 
 test('a live list keeps its entries through an error that can pass, and an unreadable entry hides only itself', async () => {
-  const { numbers, send, fail, timers, calls } = scriptedTab()
+  const { numbers, send, fail, timers, calls, stopReason } = scriptedTab()
   const live = numbers.live()
   live.subscribe(() => undefined)
   await send({ isFirst: true, changed: [itemOf('a', 1), itemOf('b', 'no JSON')] })
@@ -100,7 +106,8 @@ test('a live list keeps its entries through an error that can pass, and an unrea
   expect(live.snapshot()).toMatchObject({ ...read, from: 'kept', error: { code: 'ERR_STORE_EVICTED' } })
   await send({ isFirst: true, changed: [itemOf('a', 1), itemOf('b', 2)] })
   expect(live.snapshot()).toMatchObject({ entries: [{ id: 'a' }, { id: 'b' }], unreadable: [], from: 'owners', error: undefined })
-  await fail(new StoreError('ERR_CLOSED', 'The peer was stopped.'))
+  await fail(new StoreError('ERR_STORE_EVICTED', 'The storage is gone.'))
+  stopReason.set(stoppedError())
   await timers.advance(60_000)
   expect(calls).toEqual(['watchList', 'watchList'])
 })

@@ -3,7 +3,7 @@
  *
  * @jsxImportSource react
  */
-import { useEntries, usePeer } from 'dynamesh/react'
+import { useEntries, usePeer, useStopped } from 'dynamesh/react'
 import { lazy, Suspense, useMemo } from 'react'
 import { boardsOf, cluster } from '../../model.ts'
 import { BoardView } from '../board/board-view.tsx'
@@ -12,6 +12,7 @@ import { DeviceContext, useDevice } from '../state/device.ts'
 import { wordsOf } from '../state/problem.ts'
 import { myCards, useRoute } from '../state/route.ts'
 import { ask, type Session } from '../state/session.ts'
+import { Stopped } from './crash.tsx'
 import { Navigation } from './navigation.tsx'
 import { RefusedEdits } from './refused-edits.tsx'
 import { TopBar } from './top-bar.tsx'
@@ -28,6 +29,9 @@ export function App({ session: { user, authority } }: { session: Session }) {
     ticket: async ({ peerId, signal }) => (await ask<{ ticket: string }>(user, 'POST', `tickets/${peerId}`, { signal })).ticket
   })
   const device = useMemo(() => peer && { peer, user }, [peer, user])
+  // Another tab has logged out, or runs a newer version of the board.
+  const stopReason = useStopped(peer)
+  if (stopReason !== undefined) return <Stopped message={stopReason.message} />
   if (device === undefined) return <p className='note'>Starting…</p>
   return (
     <DeviceContext value={device}>

@@ -13,13 +13,16 @@ export class Crash extends Component<{ children: ReactNode }, { message?: string
   }
 
   override render() {
-    if (this.state.message === undefined) return this.props.children
-    return (
-      <main className='login'>
-        <h1>The board has stopped</h1>
-        <p role='alert'>{this.state.message}</p>
-        <button onClick={() => location.reload()}>Reload</button>
-      </main>
-    )
+    return this.state.message === undefined ? this.props.children : <Stopped message={this.state.message} />
   }
+}
+
+export function Stopped({ message }: { message: string }) {
+  return (
+    <main className='login'>
+      <h1>The board has stopped</h1>
+      <p role='alert'>{message}</p>
+      <button onClick={() => location.reload()}>Reload</button>
+    </main>
+  )
 }
