@@ -53,6 +53,10 @@ export class Protocol {
     return this.#peer.gate.isClient
   }
 
+  hasMemberOfFirstVersion(): boolean {
+    return this.#peer.gate.hasMemberOfFirstVersion()
+  }
+
   /** True once this peer has exchanged views with a member. */
   get knowsMembers(): boolean {
     return this.#peer.membership.knowsMembers
@@ -99,6 +103,10 @@ export class Protocol {
   /** Bytes of values in one part of a record. */
   get partBytesMax(): number {
     return this.#peer.replica.partBytesMax
+  }
+
+  partitionOf(key: Uint8Array): number {
+    return partitionOfKey(this.#peer.ring(), key)
   }
 
   owners(key: Uint8Array): readonly PeerId[] {

@@ -6,7 +6,7 @@ import { beginningFirst } from '../../core/versions/beginning.ts'
 import { covers, joinContexts } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
-import { expiring, mergeRecords, type Seen, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { expiring, mergeRecords, type Seen, type StoredRecord, type ValueSize, type WholeRecord } from '../../core/versions/record.ts'
 import { writeOf } from '../../core/versions/order.ts'
 import { deltaOf, afterPut } from '../../core/versions/puts.ts'
 import { unknownDot } from '../../core/versions/unknown-dot.ts'
@@ -109,6 +109,11 @@ export class Entry implements Write {
   mayBeOtherAttempt = false
   /** Its dot, if owners have shown the write before they acknowledged it. A feed does not name it again once it is superseded. */
   echo: Dot | undefined
+  /**
+   * Shown in place of a retry that the owners knew already. Only they know what its first attempt
+   * has superseded, so this is their record as it was read back. Set by `Entries.show`.
+   */
+  readBack: WholeRecord | undefined
   reason: RefusalReason | undefined
 
   constructor(number: number, { key, seen, value, request, isUpdate, expiresAtMs }: Write, madeAtMs: number) {
@@ -186,8 +191,10 @@ export class Entry implements Write {
   }
 
   /** The record after this write, which it does not have yet. */
-  onTopOf(record: WholeRecord): WholeRecord {
-    const { request, value, expiresAtMs, seen, receipt } = this
+  onTopOf<Value extends ValueSize>(record: StoredRecord<Value | Uint8Array>): StoredRecord<Value | Uint8Array> {
+    const { request, value, expiresAtMs, seen, receipt, readBack } = this
+    // A retry that nobody could read back is shown only where the key would otherwise look absent.
+    if (readBack !== undefined && readBack.siblings.length + record.siblings.length > 0) return mergeRecords(record, readBack)
     if (receipt !== undefined && !this.mayBeOtherAttempt) return mergeRecords(record, this.recordWith(receipt))
     const dot = provisionalDot(request)
     if (covers(record.context, dot)) return record
