@@ -67,7 +67,7 @@ export function keepsReading(before: readonly Grant[], after: readonly Grant[]):
     .every(({ exact, prefix }) => (exact ? grantsKey(after, 'read', prefix) : readsAllUnder(after, prefix)))
 }
 
-function isForRooms({ prefix }: Grant): boolean {
+export function isForRooms({ prefix }: Grant): boolean {
   return isRoomKey(prefix) || equalBytes(prefix, allRooms)
 }
 

@@ -2,7 +2,8 @@
  * Which tab's ticket a shared peer takes by itself. A ticket names no user, so only its grants can
  * tell a tab without a login, or the tab of another user, from one more tab of the same user.
  */
-import { keepsReading, type Grant, type Right } from '../../core/members/grants.ts'
+import { toMapKey } from '../../core/bytes.ts'
+import { isForRooms, keepsReading, type Grant, type Right } from '../../core/members/grants.ts'
 import type { TicketTerms } from '../../core/members/ticket.ts'
 
 const everything: Grant = { prefix: new Uint8Array(), read: true, write: true }
@@ -17,7 +18,10 @@ export interface Candidate {
 export function rightsLost(before: TicketTerms | undefined, after: TicketTerms | undefined): number {
   const lost = (right: Right): number => {
     const kept = asReading(after, right)
-    return asReading(before, right).filter(grant => !keepsReading([grant], kept)).length
+    // `keepsReading` is about keys, and passes over grants for rooms.
+    const rooms = new Set(kept.filter(isForRooms).map(({ prefix }) => toMapKey(prefix)))
+    const isKept = (grant: Grant): boolean => (isForRooms(grant) ? rooms.has(toMapKey(grant.prefix)) : keepsReading([grant], kept))
+    return asReading(before, right).filter(grant => !isKept(grant)).length
   }
   return lost('read') + lost('write')
 }
