@@ -74,6 +74,7 @@ test('the app server refuses whoever is not logged in, is somebody else, or does
 })
 
 test("a tab shows no board once the device's data is deleted, also if it is not told of the logout", async () => {
+  const earlierComplaints = run.complaints.length
   const other = await ada.page.context().newPage()
   // As if the tab that logs out were closed before it has removed the session.
   await other.addInitScript(() => void (Storage.prototype.removeItem = () => undefined))
@@ -81,5 +82,5 @@ test("a tab shows no board once the device's data is deleted, also if it is not 
   await ada.sees('All saved')
   await ada.click('Log out', other)
   await ada.sees('The data of this device was deleted.')
-  expect([await ada.page.getByText('Sample shop launch').count(), run.complaints]).toEqual([0, []])
+  expect([await ada.page.getByText('Sample shop launch').count(), run.complaints.slice(earlierComplaints)]).toEqual([0, []])
 })
