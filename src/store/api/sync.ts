@@ -8,6 +8,7 @@ import type { KeyPart, KeyInput } from './keys.ts'
  * one. `'waiting for the network'`: stored, and no server can be reached. `'on the server'`: a durable peer has them all. `'refused'`: a
  * write is listed by `refused()`. Or no write has begun since one was lost with the storage, or since a call
  * was rejected in the last five seconds.
+ * A peer that has stopped takes no write, and says `'refused'` too.
  */
 export type SyncState = 'saving' | 'saved here' | 'waiting for the network' | 'on the server' | 'refused'
 
@@ -58,6 +59,12 @@ export interface RefusedWrite extends OutboxWrite {
   discard(): Promise<void>
 }
 
+/** The refused writes, oldest first. */
+export type RefusedWrites = readonly RefusedWrite[] & {
+  /** Set once the peer has stopped. After `forget` the list is empty. */
+  readonly error?: StoreError
+}
+
 export interface OutboxCalls {
   /**
    * The writes that no server has yet, oldest first.
@@ -71,5 +78,5 @@ export interface OutboxCalls {
    *
    * @example peer.refused().subscribe(writes => console.log(writes.map(({ item, error }) => [item, error.code])))
    */
-  refused(): Live<readonly RefusedWrite[]>
+  refused(): Live<RefusedWrites>
 }
