@@ -64,7 +64,7 @@ import { Mirrors } from './mirror/mirrors.ts'
 import { watchKey, watchRange } from './mirror/raw-watches.ts'
 import type { PlannedWrite, UpdateRound } from './requests/update.ts'
 import type { Live } from './runtime/live.ts'
-import { isForgotten, untilStopped, withReason } from './runtime/stop-reason.ts'
+import { isForgotten, unlessOrdinary, untilStopped, withReason } from './runtime/stop-reason.ts'
 import { kindOf } from './runtime/text.ts'
 import { preparing } from './service/failing-early.ts'
 import type { Link } from './service/link.ts'
@@ -201,7 +201,8 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 
   sync(scope?: SyncScope): Live<SyncState> {
-    return untilStopped(this.stopped(), this.#link.sync(checkScope(scope)), () => 'refused')
+    // Programs read the state after `stop()`, to learn whether their writes have arrived.
+    return untilStopped(unlessOrdinary(this.stopped()), this.#link.sync(checkScope(scope)), () => 'refused')
   }
 
   outbox(): Promise<readonly UnsentWrite[]> {

@@ -109,6 +109,7 @@ export class DocSync implements SyncedDoc {
     if (reason === undefined) return
     // `stop()` and `leave()` are no failures. The status says it all the same.
     if (reason.code !== 'ERR_CLOSED' || reason.details['isForgotten'] === true) this.#parts.failures.tell(reason)
+    this.#changed()
     this.#stopped.abort()
   }
 

@@ -8,7 +8,7 @@ import type { KeyPart, KeyInput } from './keys.ts'
  * one. `'waiting for the network'`: stored, and no server can be reached. `'on the server'`: a durable peer has them all. `'refused'`: a
  * write is listed by `refused()`. Or no write has begun since one was lost with the storage, or since a call
  * was rejected in the last five seconds.
- * A peer that has stopped takes no write, and says `'refused'` too.
+ * Or the peer has ended by other means than `stop()` or `leave()`, as after `forget`.
  */
 export type SyncState = 'saving' | 'saved here' | 'waiting for the network' | 'on the server' | 'refused'
 

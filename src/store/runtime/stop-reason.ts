@@ -39,6 +39,13 @@ export function isForgotten(reason: StoreError | undefined): boolean {
   return reason?.details['isForgotten'] === true
 }
 
+/** Like `stopped`, but silent after `stop()` and `leave()`, which the application has called. */
+export function unlessOrdinary(stopped: Stopped): Stopped {
+  const told = (reason: StoreError | undefined): StoreError | undefined =>
+    reason?.code === 'ERR_CLOSED' && !isForgotten(reason) ? undefined : reason
+  return { snapshot: () => told(stopped.snapshot()), subscribe: listener => stopped.subscribe(reason => listener(told(reason))) }
+}
+
 /** The list with the field `error`, which is not enumerable: an empty room still equals `[]`. */
 export function withReason<Item>(items: readonly Item[], reason: StoreError): readonly Item[] & { readonly error?: StoreError } {
   return Object.defineProperty([...items], 'error', { value: reason })

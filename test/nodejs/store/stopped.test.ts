@@ -37,9 +37,9 @@ function expectStopped(peer: Peer, told: Record<string, unknown>, isForgotten: b
   expect(told).toMatchObject({
     list: { entries: isForgotten ? [] : [{ value: 'private' }], from: 'kept', error },
     entry: { value: isForgotten ? undefined : 'private', from: 'kept', error },
-    sync: 'refused',
     note: { sync: 'refused', error }
   })
+  expect(told['sync'] === 'refused').toBe(isForgotten)
   for (const name of ['room', 'refused']) expect([told[name], (told[name] as { error?: unknown }).error]).toEqual([[], error])
 }
 
@@ -54,7 +54,7 @@ describe.each(links)('$link', ({ open }) => {
 
     const { list, entry, room, refused, sync } = valuesOf(peer)
     for (const late of [list, entry, room, refused]) expect(late.snapshot().error).toBe(peer.stopped().snapshot())
-    expect([await when(sync, () => true), await when(list, () => true)]).toEqual(['refused', list.snapshot()])
+    expect([sync.snapshot() === 'refused', await when(list, () => true)]).toEqual([end === 'forget', list.snapshot()])
   })
 })
 
@@ -76,7 +76,7 @@ test('a tab that a newer version stops says that, and one whose leader only stop
   expect(follower.stopped().snapshot()).toBeUndefined()
   await open({}, '99.0.0')
   const error = { code: 'ERR_STORE_VERSION' }
-  expect([told, errors]).toMatchObject([{ list: { from: 'kept', error }, note: { error } }, [error.code]])
+  expect([told, errors]).toMatchObject([{ list: { from: 'kept', error }, note: { error }, sync: 'refused' }, [error.code]])
 })
 
 test('a sign-out that is refused stops no live value', async () => {
