@@ -1,58 +1,10 @@
 /** The files of the guide on testing pass, run by Vitest in the real jsdom against the built package. */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
-import type { JsonTestResults } from 'vitest/node'
-import { isBuilt } from '../setup/built.ts'
-import { run, tool } from '../setup/installed.ts'
-import { patienceMs } from '../setup/patience.ts'
-import { projectFolder } from '../setup/project.ts'
+import { test } from 'vitest'
 import { readmeBlocks } from '../setup/readme-blocks.ts'
+import { expectAppTestsPass } from './app-tests.ts'
 
 const blocks = readmeBlocks().filter(({ page, file }) => (page === 'docs/guides/testing.md' && file !== '') || file === 'my-cards.jsx')
 
-/** A project with a copy of the package. Vite would take a linked one for the project's own code, and compile it. */
-function appProject(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-app-'))
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  const [modules, ours] = [join(projectFolder, 'node_modules'), join(folder, 'node_modules', 'dynamesh')]
-  mkdirSync(ours, { recursive: true })
-  for (const name of ['package.json', 'dist']) cpSync(join(projectFolder, name), join(ours, name), { recursive: true })
-  symlinkSync(modules, join(ours, 'node_modules'), 'junction')
-  for (const name of ['vitest', 'jsdom', 'react', 'react-dom', '@testing-library', '@tanstack'])
-    symlinkSync(join(modules, name), join(folder, 'node_modules', name), 'junction')
-  writeFileSync(join(folder, 'package.json'), JSON.stringify({ name: 'app', private: true, type: 'module' }))
-  for (const { file, text } of blocks) writeFileSync(join(folder, file), text)
-  return folder
-}
-
 test('every test of the guide passes, and none prints a warning', () => {
-  if (!isBuilt) expect(run(projectFolder, 'npm', ['run', 'build'])).toMatchObject({ exitCode: 0 })
-  const folder = appProject()
-  // The guide's files wait for a second, as users' tests do. That is too little where the whole suite runs beside them.
-  writeFileSync(
-    join(folder, 'patience.js'),
-    `import { configure } from '@testing-library/react'\nconfigure({ asyncUtilTimeout: ${patienceMs} })`
-  )
-  writeFileSync(
-    join(folder, 'patient.config.js'),
-    `import config from './vitest.config.js'
-    const limits = { testTimeout: ${patienceMs}, hookTimeout: ${patienceMs}, expect: { poll: { timeout: ${patienceMs} } } }
-    export default { ...config, test: { ...config.test, ...limits, setupFiles: [...config.test.setupFiles, './patience.js'] } }`
-  )
-  const flags = [
-    '--config',
-    'patient.config.js',
-    '--maxWorkers=1',
-    '--no-isolate',
-    '--reporter=default',
-    '--reporter=json',
-    '--outputFile=results.json'
-  ]
-  const { exitCode, stdout, stderr } = run(folder, tool('vitest'), ['run', ...flags])
-  expect({ exitCode, stderr }, stdout).toEqual({ exitCode: 0, stderr: '' })
-  const { numPassedTests } = JSON.parse(readFileSync(join(folder, 'results.json'), 'utf8')) as JsonTestResults
-  expect(numPassedTests).toBe(blocks.flatMap(({ text }) => text.match(/^test\(/gm) ?? []).length)
-  expect(numPassedTests).toBeGreaterThan(4)
+  expectAppTestsPass(blocks)
 })
