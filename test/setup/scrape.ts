@@ -18,9 +18,9 @@ export async function scrape(peer: RunningPeer): Promise<string> {
   return (await fetch(await urlOf(peer))).text()
 }
 
-/** For conditions in other processes that send no event. Fails after two minutes. */
-export async function poll(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  const untilMs = performance.now() + 120_000
+/** For conditions in other processes that send no event. Fails after two minutes, or `withinMs`. */
+export async function poll(what: string, holds: () => boolean | Promise<boolean>, withinMs = 120_000): Promise<void> {
+  const untilMs = performance.now() + withinMs
   for await (const _ of setInterval(200)) {
     if (await holds()) return
     if (performance.now() > untilMs) throw new Error(`waited in vain: ${what}`)

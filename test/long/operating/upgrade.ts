@@ -1,6 +1,7 @@
 /**
- * `npm run upgrade`: three servers go from the newest release to today's code and back, one at a time and under load. The release is the
- * real one, built from git. A client and a page of each version stay connected throughout, so each meets old, mixed and new servers.
+ * `npm run upgrade [-- RELEASE]`: three servers go from a release to today's code and back, one at a
+ * time and under load. The release is the newest unless one is named, and is built from git. A client
+ * and a page of each version stay connected throughout, so each meets old, mixed and new servers.
  */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
@@ -8,13 +9,16 @@ import { pathToFileURL } from 'node:url'
 import * as today from '../../../src/entry/nodejs.ts'
 import { startBrowser } from '../../setup/launch.ts'
 import { Device, serveDevicePage } from '../../setup/releases/device.ts'
-import { newestRelease } from '../../setup/releases/fixtures.ts'
+import { compatibleReleases, newestRelease } from '../../setup/releases/fixtures.ts'
 import { lossesOf, type StoredCollection, type StoredData, type StoredEntry } from '../../setup/releases/stored-data.ts'
 import { poll } from '../../setup/scrape.ts'
 import { builtRelease } from './built-release.ts'
 import { RollingCluster } from './rolling-cluster.ts'
 
-const release = newestRelease()
+const [asked = newestRelease().name] = process.argv.slice(2)
+const release =
+  compatibleReleases.find(({ commit }) => commit.startsWith(asked)) ??
+  assert.fail(`name one of these releases: ${compatibleReleases.map(({ name }) => name).join(', ')}`)
 const dist = join(builtRelease(release), 'dist')
 const released = (await import(pathToFileURL(join(dist, 'entry', 'nodejs.js')).href)) as typeof today
 const programs = { old: join(dist, 'cli', 'main.js'), new: undefined }

@@ -1,13 +1,13 @@
 /**
- * `npm run long -- add-release`: makes the commit that is checked out a release. It writes that commit's stored data, names, declarations
- * and programs into a new folder beside this file. From then on `npm test` holds every later commit to them.
+ * `npm run long -- add-release [COMMIT]`: makes a commit a release, by default the one that is
+ * checked out. It writes that commit's stored data, names, declarations and programs into a new
+ * folder beside this file. From then on `npm test` holds every later commit to them.
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { gzipSync } from 'node:zlib'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { authorityOf, createKey, createPeer, createSecret, issueTicket, type Peer } from '../../../src/entry/nodejs.ts'
 import { startBrowser } from '../../setup/launch.ts'
@@ -18,40 +18,41 @@ import { releasesFolder, type Expected, type StoredFolder } from '../../setup/re
 import { hintsOf, keysOf, stopAll, untilMet } from '../../setup/releases/servers.ts'
 import { poll } from '../../setup/scrape.ts'
 import { Declarations } from './declarations.ts'
+import { Draft } from './draft.ts'
+import { httpNames } from './http-answers.ts'
 import { declarationsOf, readFiles } from './programs.ts'
-import { likes, writeCollections, writeKeys, writeLists, type Writers } from './samples.ts'
+import { likes, writeCollections, writeFeed, writeJobs, writeKeys, writeLists, writeLogs, writeOrders, type Writers } from './samples.ts'
 import { commandNames, outputNames, runtimeNames, type Surface } from './surface.ts'
+import { saveTeam } from './team-samples.ts'
 
 const git = (...words: string[]): string => execFileSync('git', words, { cwd: projectFolder, encoding: 'utf8' }).trim()
-const [name = '', commit, committedAt] = git('log', '-1', '--format=%h %H %cI', '--abbrev=7').split(' ')
+const [name = '', commit = '', committedAt] = git('log', '-1', '--format=%h %H %cI', '--abbrev=7', process.argv[2] ?? 'HEAD', '--').split(
+  ' '
+)
 const target = join(releasesFolder, name)
 if (existsSync(target)) stop(`${name} is a release already, and the files of a release never change.`)
-if (git('status', '--porcelain') !== '') stop('There are changes that are not committed. A release is a commit, so commit them first.')
+
+// Only the tests may be newer than the release, so that the samples can be added afterwards.
+const product = ['--', '.', ':!test']
+const changed = `${git('diff', '--name-only', commit, ...product)}\n${git('ls-files', '--others', '--exclude-standard', ...product)}`.trim()
+if (changed !== '')
+  stop(`A release writes its own fixtures, and these files differ from ${name}. Commit them, or take them from ${name}:\n${changed}`)
 
 const scratch = mkdtempSync(join(tmpdir(), 'dynamesh-release-'))
 process.on('exit', () => rmSync(scratch, { recursive: true, force: true }))
-/** The files are gathered here, so that a failure leaves no half of a release behind. */
-const draft = join(scratch, 'release')
-mkdirSync(draft)
+const draft = new Draft(scratch)
 
 /** The secret and the key of the ticket's authority are made for these files, and guard nothing. */
 const options = { cluster: 'shop', secret: createSecret() }
+/** A busy machine must not fail a sample. No timeout is stored. */
+const timeoutMs = 60_000
 const folderNames = ['a', 'b', 'c']
 /** So many offline writes make the device move its log into pages. */
-const offlineWrites = 600
+const offlineWrites = 1200
 
 function stop(reason: string): never {
   console.error(reason)
   process.exit(1)
-}
-
-function save(file: string, content: Buffer | object): void {
-  const bytes = Buffer.isBuffer(content) ? content : Buffer.from(`${JSON.stringify(content, undefined, 1)}\n`)
-  writeFileSync(join(draft, file), file.endsWith('.gz') ? gzipSync(bytes, { level: 9 }) : bytes)
-}
-
-function pack(archive: string, folders: readonly string[]): void {
-  execFileSync('tar', ['--numeric-owner', '-czf', join(draft, archive), '-C', scratch, ...folders])
 }
 
 /** The peers publish no address (`/webrtc` alone is none), so that whoever opens their folders later dials no port of this run. */
@@ -59,7 +60,7 @@ async function startCluster(): Promise<{ readonly peers: Writers; readonly addre
   const [peers, addresses]: [Peer[], string[]] = [[], []]
   for (const [at, port] of (await freePorts('127.0.0.1', folderNames.length)).entries()) {
     const [address, storage] = [`/ip4/127.0.0.1/tcp/${port}/ws`, join(scratch, folderNames[at] ?? '')]
-    const peer = await createPeer({ ...options, storage, listen: [address], announce: ['/webrtc'], join: [...addresses] })
+    const peer = await createPeer({ ...options, timeoutMs, storage, listen: [address], announce: ['/webrtc'], join: [...addresses] })
     peers.push(peer)
     addresses.push(`${address}/p2p/${peer.peerId}`)
   }
@@ -81,14 +82,13 @@ async function saveFolders(peers: Writers): Promise<Required<Pick<Expected, 'fol
   const value = 'written while c was away'
   await a.put('hinted', null, value)
   await poll('a hint is stored', async () => hintsOf(a) + hintsOf(b) > 0 && (await agree([a, b])))
-  const chunks: Uint8Array[] = []
-  for await (const chunk of a.export()) chunks.push(chunk)
-  save('backup.gz', Buffer.concat(chunks))
+  const copies = await draft.saveBackup('backup.gz', a)
+  assert.ok(copies > keys, 'the backup has every key, beside the copies that were kept for the watches of documents')
   const complete = (peer: Peer): StoredFolder => ({ peerId: peer.peerId, keys: keys + 1, hints: hintsOf(peer) })
   const folders = { a: complete(a), b: complete(b), c: { peerId: c.peerId, keys, hints: 0, lacksHinted: true } }
   await stopAll([a, b])
-  pack('folders.tar.gz', folderNames)
-  return { folders, hinted: [{ key: 'hinted', values: [value] }], backup: { copies: keys + 1, skipped: 0 } }
+  draft.pack('folders.tar.gz', folderNames)
+  return { folders, hinted: [{ key: 'hinted', values: [value] }], backup: { copies, skipped: 0 } }
 }
 
 async function saveCluster(device: Device): Promise<Omit<Expected, 'ticket'>> {
@@ -97,12 +97,19 @@ async function saveCluster(device: Device): Promise<Omit<Expected, 'ticket'>> {
   // A second start moves LevelDB's logs into tables. What is written after it stays in the logs.
   await stopAll(first.peers)
   const { peers, addresses } = await startCluster()
-  const collections = await writeCollections(peers)
-  const data = { keys, collections, ...(await writeLists(peers)) }
+  const [feed, jobs, lists] = [await writeFeed(peers), await writeJobs(peers), await writeLists(peers)]
+  const collections = [...(await writeCollections(peers)), jobs.counters]
+  const data = {
+    keys,
+    collections,
+    ...lists,
+    documents: [...lists.documents, ...(await writeLogs(peers))],
+    orders: await writeOrders(peers)
+  }
 
   // The device reads everything, so that it keeps copies. Then it loses its network, and writes on.
   const deviceOptions = { ...options, storage: 'shop-data', listen: [] }
-  const peerId = await device.call('start', { ...deviceOptions, join: addresses })
+  const peerId = await device.call('start', { ...deviceOptions, timeoutMs, join: addresses })
   assert.deepEqual(await device.call('losses', data), [])
   await device.call('cutNetwork', true)
   const saved = await saveFolders(peers)
@@ -112,12 +119,12 @@ async function saveCluster(device: Device): Promise<Omit<Expected, 'ticket'>> {
   const databases = await device.call('dumpDatabases')
   for (const [store, records] of databases.flatMap(({ stores }) => Object.entries(stores)))
     assert.notEqual(records.length, 0, `the samples leave the object store ${store} empty`)
-  save('device.json.gz', databases)
+  draft.save('device.json.gz', databases)
 
   const kept = { keys, lists: data.lists, collections: collections.filter(stored => stored.name !== likes.name) }
   const counted = { ...likes, entries: { post: Number(likes.entries['post']) + offlineWrites } }
   const offline = { keys: [{ key: 'offline', values: ['not delivered yet'] }], collections: [counted] }
-  return { options, data, context, ...saved, device: { options: deviceOptions, peerId, data: kept, offline } }
+  return { options, data, context, feed, jobs, ...saved, device: { options: deviceOptions, peerId, data: kept, offline } }
 }
 
 /** A cluster with an authority. Its peer is an operator, because the ticket of a client would expire. */
@@ -135,27 +142,33 @@ async function saveTicket(revoked: string): Promise<NonNullable<Expected['ticket
   await edge.put('user:4/name', null, 'Ada')
   await edge.revoke(revoked)
   await edge.stop()
-  pack('ticket.tar.gz', ['edge'])
+  draft.pack('ticket.tar.gz', ['edge'])
   return { cluster, key, authority, ticket, role, peerId: edge.peerId, revoked, data: { keys: [{ key: 'user:4/name', values: ['Ada'] }] } }
 }
 
 async function savePrograms(): Promise<void> {
   const types = new Declarations([projectFolder]).names(projectFolder)
-  const surface: Surface = { names: await runtimeNames(types), types, commands: await commandNames(), output: await outputNames(scratch) }
-  save('surface.json', surface)
-  save('declarations.json.gz', declarationsOf(projectFolder))
+  const [names, commands, output] = [await runtimeNames(types), await commandNames(), await outputNames(scratch)]
+  const surface: Surface = { names, types, commands, output, http: await httpNames() }
+  draft.save('surface.json', surface)
+  draft.save('declarations.json.gz', declarationsOf(projectFolder))
   const programs = readmeBlocks().filter(({ file, prints }) => /\.m[jt]s$/.test(file) && prints.length > 0)
-  save('programs.json', Object.fromEntries(programs.map(({ file, text }) => [file, text])))
+  draft.save('programs.json', Object.fromEntries(programs.map(({ file, text }) => [file, text])))
+  const others = readmeBlocks().filter(({ file }) => file !== '' && !programs.some(program => program.file === file))
+  draft.save('examples.json', Object.fromEntries(others.map(({ file, text }) => [file, text])))
   const typed = Object.fromEntries(programs.filter(({ file }) => file.endsWith('.mts')).map(({ file, text }) => [file, text]))
-  save('typed-programs.json.gz', { ...typed, ...readFiles(projectFolder, ['web/**/*.{ts,tsx}']) })
+  draft.save('typed-programs.json.gz', { ...typed, ...readFiles(projectFolder, ['web/**/*.{ts,tsx}']) })
 }
 
 const [browser, page] = await Promise.all([startBrowser(), serveDevicePage(scratch)])
-const cluster = await saveCluster(await Device.open(browser, page))
+const [cluster] = await Promise.all([
+  saveCluster(await Device.open(browser, page)),
+  saveTeam(draft, ticketFor => Device.open(browser, page, ticketFor))
+])
 page.close()
 await browser.close()
-save('expected.json', { ...cluster, ticket: await saveTicket(cluster.device.peerId) } satisfies Expected)
+draft.save('expected.json', { ...cluster, ticket: await saveTicket(cluster.device.peerId) } satisfies Expected)
 await savePrograms()
-save('release.json', { commit, committedAt })
-cpSync(draft, target, { recursive: true })
+draft.save('release.json', { commit, committedAt })
+draft.copyTo(target)
 console.log(`Wrote ${target}. Check it with "npm test -- test/package/releases", and commit it.`)

@@ -3,7 +3,7 @@
  * reader what to change for each, and the checks of the releases excuse nothing else.
  */
 
-type Check = 'names' | 'types' | 'commands' | 'output' | 'programs' | 'compiling'
+type Check = 'names' | 'types' | 'commands' | 'output' | 'http' | 'programs' | 'compiling'
 
 export interface Contradiction {
   /** What the later release does. */

@@ -26,7 +26,8 @@ export function entriesOf(folder: string): readonly Entry[] {
     if (typeof target === 'string') return join(folder, target)
     return fileOf(Object.entries(target).find(([condition]) => ['types', platform, 'default'].includes(condition))?.[1] ?? '', platform)
   }
-  const modules = Object.entries(exports).filter(([path]) => !path.endsWith('.json'))
+  // The carried libraries are exported for the package's own imports, and promise nothing.
+  const modules = Object.entries(exports).filter(([path]) => !path.endsWith('.json') && !path.startsWith('./carried/'))
   return (['node', 'browser'] as const).flatMap(platform =>
     modules.map(([path, target]) => ({ specifier: `dynamesh${path.slice(1)}`, platform, file: fileOf(target, platform) }))
   )

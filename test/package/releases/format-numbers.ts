@@ -6,7 +6,7 @@ interface Format {
   readonly content: unknown
 }
 
-const advice = 'this stored format differs from that of the newest release: undo the change, or give it a new number and a migration'
+const advice = 'this stored format differs from that of a release: undo the change, or give it a new number and a migration'
 
 export function expectSameFormat(released: Format, today: Format): void {
   expect(today.number, 'the number of a format never goes down').toBeGreaterThanOrEqual(released.number)

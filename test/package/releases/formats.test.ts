@@ -1,20 +1,26 @@
 /**
- * Today's code writes what the newest release wrote, or else gives the format a higher number. Otherwise that release would take the new
- * data for its own, and misread it. A format with a higher number is free until the next release is added.
+ * Today's code writes what each compatible release wrote, or else gives the format a higher number.
+ * Otherwise that release would take the new data for its own, and misread it. A format with a higher
+ * number is free until the next release is added.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import protobuf from 'protobufjs'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { decodeMember, encodeMember } from '../../../src/core/members/member-record.ts'
 import * as library from '../../../src/entry/nodejs.ts'
 import type { Peer, StorageRow } from '../../../src/entry/nodejs.ts'
+import { changeOf, changeRow, headCodec, headsPrefix, unbrokenCodec, unbrokenKey } from '../../../src/protocol/feed/log-rows.ts'
 import { decodeNumber, decodeRow, formatKey, prefixes } from '../../../src/protocol/machine/storage-layout.ts'
 import { encodeRow } from '../../../src/protocol/machine/row-encoding.ts'
+import { gravesIn, rowOfGrave } from '../../../src/protocol/replica/grave-rows.ts'
+import { encodeKept } from '../../../src/store/local/kept-row-writing.ts'
+import { decodeKept } from '../../../src/store/local/kept-rows.ts'
+import { decodeEntry, encodeEntry } from '../../../src/store/outbox/entry-row.ts'
 import { rowsOnDisk } from '../../setup/disk-rows.ts'
 import { readText } from '../../setup/project.ts'
-import { newestRelease } from '../../setup/releases/fixtures.ts'
+import { compatibleReleases, newestRelease, type ClusterOptions, type Release } from '../../setup/releases/fixtures.ts'
 import { collectionOf } from '../../setup/releases/stored-data.ts'
 import { expectSameFormat } from './format-numbers.ts'
 import type { Files } from './programs.ts'
@@ -31,53 +37,71 @@ interface Stored {
   readonly schema: string
 }
 
-const release = newestRelease()
-const { options, context } = release.expected
-let scratch: string
-let old: Stored
+const scratch = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
 let now: Stored
 
 const numberIn = (text: Buffer): number => Number(/^dynamesh \D+(\d+)\n/.exec(text.toString('latin1', 0, 100))?.[1])
-const isOfKind = (prefix: Uint8Array, { key }: StorageRow): boolean => key[0] === prefix[0]
 const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
+const startsWith = (key: Uint8Array, prefix: Uint8Array): boolean => prefix.every((byte, at) => key[at] === byte)
+const kindsOf = (keys: readonly Uint8Array[]): readonly string[] => [...new Set(keys.map(key => String.fromCharCode(key[0] ?? 0)))]
+const rowsIn = (folder: string): Promise<readonly StorageRow[]> => rowsOnDisk(library.filesystemStorage(folder))
 
-/**
- * The stored text of each entry, without the ids and times that differ from run to run. The note on the latest attempts is left out too:
- * the release keeps it without reading it, as `test/unit/store/data-types/released-pages.test.ts` shows.
- */
+function formatOf({ rows }: Stored): number {
+  const row = rows.find(({ key }) => hexOf(key) === hexOf(formatKey))
+  return row === undefined ? 2 : decodeNumber(row.value)
+}
+
+/** The stored text of each entry, without the ids and times that differ from run to run. */
 async function entriesOf(peer: Peer): Promise<Stored['entries']> {
   const entries: Record<string, readonly string[]> = {}
   for (const stored of writtenOnce)
     for (const id of Object.keys(stored.entries)) {
       const { texts } = await peer.get([collectionOf({ library, peer }, stored).list, id], { r: 1 })
       entries[`${stored.name} ${id}`] = texts.map((text = '') =>
-        text
-          .replace(/,\["@",.*(?=]]]$)/, '')
-          .replaceAll(/"([\da-f]{16}|[\w-]{6}\.[\w-]{12})"/g, 'ID')
-          .replaceAll(/(?<=,)(\d{13}|0)(?=,")/g, 'TIME')
+        text.replaceAll(/"([\da-f]{16}|[\w-]{6}\.[\w-]{12})\\?"/g, 'ID').replaceAll(/(?<=,)\d{13}(?=,")/g, 'TIME')
       )
     }
   return entries
 }
 
+/**
+ * What 817c4ac reads of the entries. It keeps the note on the latest attempts without reading it, as
+ * `test/unit/store/data-types/released-pages.test.ts` shows. And a value that equals its default is
+ * now stored with the time 0, which is a time like any other to that release.
+ */
+function asReadInFormat2(entries: Stored['entries']): Stored['entries'] {
+  const asRead = (text: string): string => text.replace(/,\["@",.*(?=]]]$)/, '').replaceAll(/(?<=,)0(?=,")/g, 'TIME')
+  return Object.fromEntries(Object.entries(entries).map(([name, texts]) => [name, texts.map(asRead)]))
+}
+
 /** The folder is looked at before today's code opens it, which may change it. */
-async function storedIn(folder: string): Promise<Pick<Stored, 'folderNumber' | 'files' | 'rows' | 'entries'>> {
+async function storedIn(folder: string, options: ClusterOptions): Promise<Pick<Stored, 'folderNumber' | 'files' | 'rows' | 'entries'>> {
   const [folderNumber, files] = [numberIn(readFileSync(join(folder, 'FORMAT'))), readdirSync(folder)]
-  const rows = await rowsOnDisk(library.filesystemStorage(folder))
+  const rows = await rowsIn(folder)
   const peer = await library.createPeer({ ...options, storage: folder, listen: [] })
   const entries = await entriesOf(peer)
   await peer.stop()
   return { folderNumber, files, rows, entries }
 }
 
-beforeAll(async () => {
-  scratch = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
-  old = {
-    ...(await storedIn(join(release.unpack('folders.tar.gz', scratch), 'a'))),
+async function storedBy(release: Release): Promise<Stored> {
+  const { options, context } = release.expected
+  const copy = release.unpack('folders.tar.gz', scratch)
+  // Only one of the servers has the hint. Only the team has graves, and a client in a folder.
+  const team = release.has('team.tar.gz') ? release.unpack('team.tar.gz', scratch) : undefined
+  const others = [join(copy, 'b'), ...(team === undefined ? [] : [join(team, 'hub'), join(team, 'client')])]
+  const stored = await storedIn(join(copy, 'a'), options)
+  return {
+    ...stored,
+    rows: [...stored.rows, ...(await Promise.all(others.map(rowsIn))).flat()],
     backupNumber: numberIn(release.bytes('backup.gz')),
     contextNumber: Buffer.from(context.token, 'base64url').readUInt8(),
     schema: Object.entries(release.json<Files>('declarations.json.gz')).find(([path]) => path.endsWith('.proto'))?.[1] ?? ''
   }
+}
+
+beforeAll(async () => {
+  const { options } = newestRelease().expected
   const peer = await library.createPeer({ ...options, storage: join(scratch, 'today'), listen: [] })
   for (const stored of writtenOnce) await fill(peer, stored, { w: 1 })
   await peer.put('large', null, new Uint8Array(100_000), { expiresAt: Date.UTC(2200, 0, 1) })
@@ -87,7 +111,7 @@ beforeAll(async () => {
   for await (const chunk of peer.export()) chunks.push(chunk)
   await peer.stop()
   now = {
-    ...(await storedIn(join(scratch, 'today'))),
+    ...(await storedIn(join(scratch, 'today'), options)),
     backupNumber: numberIn(Buffer.concat(chunks)),
     contextNumber: Buffer.from(written.context).readUInt8(),
     schema: readText('src/protocol/wire/wire.proto')
@@ -106,49 +130,75 @@ function fieldsOf(schema: string, message: string): readonly string[] {
   return below(protobuf.parse(schema).root.lookupType(message), message)
 }
 
-test.each([
-  ['a folder', 'folderNumber', ['Record', 'Member', 'Revocation']],
-  ['a backup', 'backupNumber', ['KeyCopy']],
-  ['a context', 'contextNumber', ['Seen']]
-] as const)('the messages that are stored in %s have the same fields', (_where, number, messages) => {
-  const fields = ({ schema }: Stored): readonly string[] => messages.flatMap(message => fieldsOf(schema, message))
-  expectSameFormat({ number: old[number], content: fields(old) }, { number: now[number], content: fields(now) })
-})
-
-function expectSameFolder(oldContent: unknown, content: unknown): void {
-  expectSameFormat({ number: old.folderNumber, content: oldContent }, { number: now.folderNumber, content })
+function writtenAgain<Row>(row: Row | undefined, encode: (row: Row) => Uint8Array | undefined): Uint8Array | undefined {
+  return row === undefined ? undefined : encode(row)
 }
 
-test('a folder has the same files', () => {
-  expectSameFolder(old.files, now.files)
-})
+function logRowAgain(row: StorageRow): Uint8Array | undefined {
+  if (startsWith(row.key, unbrokenKey)) return writtenAgain(unbrokenCodec.decode(row.value), age => unbrokenCodec.encode(age))
+  if (startsWith(row.key, headsPrefix)) return writtenAgain(headCodec.decode(row.value), head => headCodec.encode(head))
+  const written = changeRow(new Uint8Array(0), changeOf(row))
+  return written.type === 'put' ? written.value : undefined
+}
 
-// A release leaves rows of an unknown kind alone, so these need a new format but no new label.
-test('a folder has no new kind of row', () => {
-  const formatOf = ({ rows }: Stored): number => {
-    const row = rows.find(({ key }) => hexOf(key) === hexOf(formatKey))
-    return row === undefined ? 2 : decodeNumber(row.value)
+/** How each kind of row is read and written again, and the first format whose fixtures have it. */
+const codecs: readonly (readonly [kind: keyof typeof prefixes, format: number, again: (row: StorageRow) => Uint8Array | undefined])[] = [
+  ['row', 2, ({ value }) => encodeRow(decodeRow(value))],
+  ['member', 2, ({ value }) => encodeMember(decodeMember(value))],
+  ['outbox', 3, row => writtenAgain(decodeEntry(row), encodeEntry)],
+  ['kept', 3, ({ value }) => writtenAgain(decodeKept(value), ({ usedMs, record }) => encodeKept(usedMs, record))],
+  ['grave', 3, row => gravesIn([row]).map(rowOfGrave)[0]?.value],
+  ['log', 3, logRowAgain]
+]
+
+describe.each(compatibleReleases)('beside release $name', release => {
+  let old: Stored
+
+  beforeAll(async () => {
+    old = await storedBy(release)
+  })
+
+  function expectSameFolder(oldContent: unknown, content: unknown): void {
+    expectSameFormat({ number: old.folderNumber, content: oldContent }, { number: now.folderNumber, content })
   }
-  const kindsOf = (rows: readonly StorageRow[]): readonly string[] => [...new Set(rows.map(({ key }) => String.fromCharCode(key[0] ?? 0)))]
-  expectSameFormat(
-    { number: formatOf(old), content: kindsOf(old.rows) },
-    { number: formatOf(now), content: kindsOf([...old.rows, ...now.rows]) }
-  )
-})
 
-test('the rows of the release come out byte for byte when they are read and written again', () => {
-  const [records = [], members = []] = [prefixes.row, prefixes.member].map(kind => old.rows.filter(row => isOfKind(kind, row)))
-  expect([records.length, members.length]).not.toContain(0)
-  expectSameFolder(
-    [...records, ...members].map(({ value }) => hexOf(value)),
-    [...records.map(({ value }) => encodeRow(decodeRow(value))), ...members.map(({ value }) => encodeMember(decodeMember(value)))].map(
-      hexOf
+  test.each([
+    ['a folder', 'folderNumber', ['Record', 'Member', 'Revocation', 'Grave', 'Cutoff']],
+    ['a backup', 'backupNumber', ['KeyCopy', 'Revocation', 'Grave']],
+    ['a context', 'contextNumber', ['Seen']]
+  ] as const)('the messages that are stored in %s have the same fields', (_where, number, messages) => {
+    const known = messages.filter(message => old.schema.includes(`message ${message} {`))
+    expect(known).toContain(messages[0])
+    const fields = ({ schema }: Stored): readonly string[] => known.flatMap(message => fieldsOf(schema, message))
+    expectSameFormat({ number: old[number], content: fields(old) }, { number: now[number], content: fields(now) })
+  })
+
+  test('a folder has the same files', () => {
+    expectSameFolder(old.files, now.files)
+  })
+
+  // A release leaves rows of an unknown kind alone, so these need a new format but no new label.
+  test('a folder has no new kind of row', () => {
+    // No fixture can have these two: today's code only deletes edits, and drafts end with a migration.
+    const { edit: _edit, draft: _draft, ...lasting } = prefixes
+    const released = old.rows.map(({ key }) => key)
+    expectSameFormat(
+      { number: formatOf(old), content: kindsOf(released) },
+      { number: formatOf(now), content: kindsOf([...released, ...now.rows.map(({ key }) => key), ...Object.values(lasting)]) }
     )
-  )
-})
+  })
 
-// A value that equals its default is stored without a time, so that it loses against every edit. The release reads that as the earliest time.
-test('the data types store the same values in the same way', () => {
-  expect(Object.values(old.entries)).not.toContainEqual([])
-  expectSameFolder(old.entries, now.entries)
+  test('the rows of the release come out byte for byte when they are read and written again', () => {
+    for (const [kind, , again] of codecs.filter(([, format]) => format <= formatOf(old))) {
+      const rows = old.rows.filter(({ key }) => startsWith(key, prefixes[kind]))
+      expect(rows, kind).not.toEqual([])
+      expectSameFolder({ [kind]: rows.map(({ value }) => hexOf(value)) }, { [kind]: rows.map(again).map(bytes => bytes && hexOf(bytes)) })
+    }
+  })
+
+  test('the data types store the same values in the same way', () => {
+    expect(Object.values(old.entries)).not.toContainEqual([])
+    const asRead = (entries: Stored['entries']): Stored['entries'] => (formatOf(old) === 2 ? asReadInFormat2(entries) : entries)
+    expectSameFolder(asRead(old.entries), asRead(now.entries))
+  })
 })

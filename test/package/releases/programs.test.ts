@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { projectFolder, readText } from '../../setup/project.ts'
-import { newestRelease, releases } from '../../setup/releases/fixtures.ts'
+import { compatibleReleases, releases } from '../../setup/releases/fixtures.ts'
 import { contradictions, unexcused } from './contradictions.ts'
 import { Declarations } from './declarations.ts'
+import { httpNames } from './http-answers.ts'
 import { compilerErrors, declarationsOf, installDeclarations, printsOf, runPrograms, workspaceIn, type Files } from './programs.ts'
 import { commandNames, missingNames, outputNames, runtimeNames, type Surface } from './surface.ts'
 
@@ -14,7 +15,7 @@ let scratch: string
 let workspace: string
 let today: Files
 let surface: Surface
-let brokenSignatures: readonly string[]
+let brokenSignatures: ReadonlyMap<string, readonly string[]>
 
 function projectWith(declarations: Files): string {
   const project = mkdtempSync(join(workspace, 'project-'))
@@ -26,10 +27,15 @@ beforeAll(async () => {
   scratch = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
   workspace = workspaceIn(scratch)
   today = declarationsOf(projectFolder)
-  const newest = installDeclarations(join(workspace, 'newest'), newestRelease().json('declarations.json.gz'))
+  const earlier = new Map(
+    compatibleReleases.map(release => [
+      release.name,
+      installDeclarations(join(workspace, release.name), release.json('declarations.json.gz'))
+    ])
+  )
   const present = installDeclarations(join(workspace, 'today'), today)
-  const declarations = new Declarations([newest, present])
-  brokenSignatures = declarations.brokenSignatures(newest, present)
+  const declarations = new Declarations([...earlier.values(), present])
+  brokenSignatures = new Map([...earlier].map(([name, folder]) => [name, declarations.brokenSignatures(folder, present)]))
   const types = declarations.names(present)
   surface = { types, names: await runtimeNames(types), commands: await commandNames(), output: await outputNames(scratch) }
 })
@@ -45,6 +51,12 @@ describe.each(releases)('release $name', release => {
   ] as const)('%s', (_title, check) => {
     expect(unexcused(release.name, check, missingNames(release.json<Surface>('surface.json')[check], surface[check]))).toEqual([])
   })
+
+  const { http } = release.json<Surface>('surface.json')
+  if (http !== undefined)
+    test('each request over HTTP gets its status, code, headers and fields, and the OpenAPI file has every route', async () => {
+      expect(unexcused(release.name, 'http', missingNames(http, await httpNames()))).toEqual([])
+    })
 
   test('the programs of its documents print what they say', () => {
     const programs = release.json<Files>('programs.json')
@@ -64,9 +76,8 @@ describe.each(releases)('release $name', release => {
   })
 })
 
-// Each release passed this test against the one before it, so the newest stands for them all.
-test('no signature of the newest release has changed in a way that stops a program from compiling', () => {
-  expect(brokenSignatures).toEqual([])
+test.each(compatibleReleases)('no signature of $name has changed in a way that stops a program from compiling', ({ name }) => {
+  expect(brokenSignatures.get(name)).toEqual([])
 })
 
 test('the page on upgrading explains every contradiction between the releases', () => {

@@ -12,7 +12,7 @@ export function readFiles(folder: string, patterns: readonly string[]): Files {
   return Object.fromEntries(paths.toSorted().map(path => [path, readFileSync(join(folder, path), 'utf8')]))
 }
 
-function writeFiles(folder: string, files: Files): void {
+export function writeFiles(folder: string, files: Files): void {
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, path)), { recursive: true })
     writeFileSync(join(folder, path), text)
@@ -41,6 +41,7 @@ export function installDeclarations(project: string, declarations: Files): strin
 const compilerOptions = {
   target: 'es2024',
   lib: ['esnext', 'dom', 'dom.iterable', 'dom.asynciterable'],
+  moduleDetection: 'force',
   strict: true,
   noUncheckedIndexedAccess: true,
   exactOptionalPropertyTypes: true,
@@ -49,18 +50,20 @@ const compilerOptions = {
   noEmit: true
 }
 
-/** The programs of the documents are written for Node.js, and the page is written for a bundler. */
+/** The documents' programs and the examples' servers run under Node.js, and pages in a bundler. */
+const servers = 'web/examples/*/server'
 const configurations = {
-  'nodejs.json': { include: ['*.mts'], compilerOptions: { ...compilerOptions, module: 'nodenext', types: ['node'] } },
+  'nodejs.json': { include: ['*.mts', servers], compilerOptions: { ...compilerOptions, module: 'nodenext', types: ['node'] } },
   'page.json': {
     include: ['web'],
+    exclude: [servers],
     compilerOptions: { ...compilerOptions, module: 'preserve', customConditions: ['browser'], jsx: 'react-jsx', jsxImportSource: 'preact' }
   }
 }
 
 /** What the compiler has against the programs, in a project that has installed declarations. Each is `file(line,column): error …`. */
 export function compilerErrors(project: string, programs: Files): readonly string[] {
-  writeFiles(project, programs)
+  writeFiles(project, { ...programs, 'package.json': JSON.stringify({ type: 'module' }) })
   return Object.entries(configurations).flatMap(([name, configuration]) => {
     writeFileSync(join(project, name), JSON.stringify(configuration))
     const { exitCode, stdout, stderr } = run(project, tool('tsc'), ['-p', name, '--pretty', 'false', '--checkers', '1'])
@@ -85,6 +88,8 @@ export function runPrograms(workspace: string, programs: Files): Readonly<Record
   const runner = names.flatMap((name, at) => [
     `process.chdir(${JSON.stringify(join(project, `${at}`))})`,
     `await import('./${at}/${name}').catch(error => console.log(String(error)))`,
+    // A program may print after its last line, so the next one waits until nothing is left to run.
+    `await new Promise(resolve => process.once('beforeExit', () => setImmediate(resolve)))`,
     `console.log('${separator}')`
   ])
   writeFiles(project, Object.fromEntries(Object.entries(programs).map(([name, source], at) => [`${at}/${name}`, source])))

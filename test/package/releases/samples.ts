@@ -3,14 +3,20 @@
  *
  * What is expected is noted as it is written, and never read back, so that a fault of the release cannot become a promise.
  */
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
 import { Doc, encodeStateAsUpdate } from 'yjs'
 import { DynameshLevel } from '../../../src/entry/level.ts'
 import * as library from '../../../src/entry/nodejs.ts'
 import type { Collection, Context, Peer } from '../../../src/entry/nodejs.ts'
-import { syncDoc } from '../../../src/entry/yjs.ts'
+import { move, placeFor } from '../../../src/entry/order.ts'
+import { deleteDoc, syncDoc, type SyncedDoc } from '../../../src/entry/yjs.ts'
 import type { Expected } from '../../setup/releases/fixtures.ts'
+import { cardsOf } from '../../setup/releases/servers.ts'
 import { bytesOf, collectionOf, described, keyOf } from '../../setup/releases/stored-data.ts'
 import type { StoredCollection, StoredData, StoredEntry, StoredKey } from '../../setup/releases/stored-data.ts'
+import { poll } from '../../setup/scrape.ts'
+import { caughtUp } from './feed-reader.ts'
 
 /** Three peers of one cluster. Writing through each of them puts several authors into the records. */
 export type Writers = readonly [Peer, Peer, Peer]
@@ -121,6 +127,16 @@ export async function writeCollections([a, b, c]: Writers): Promise<readonly Sto
   await fill(a, { ...notes, type: 'note, version 1', entries: { old: { title: 'Old' }, upgraded: { title: 'Upgraded' } } })
   await fill(b, { ...notes, entries: { upgraded } })
 
+  // An old app has added a euro without seeing the upgrade. Its edit lies beside the upgraded entry.
+  const costs: StoredCollection = { name: 'costs', type: 'cost, version 2', entries: { tea: { euros: 4, cents: 450 } } }
+  const late = await library.createPeer({ cluster: 'late', storage: 'memory', listen: [] })
+  await fill(a, { ...costs, type: 'cost, version 1', entries: { tea: { euros: 3 } } })
+  for (const value of (await a.get([costs.name, 'tea'])).values) await late.put([costs.name, 'tea'], null, value)
+  await fill(late, { ...costs, type: 'cost, version 1', entries: { tea: { euros: 4 } } }, { w: 1 })
+  await fill(b, { ...costs, entries: { tea: { euros: 3, cents: 350 } } })
+  for (const value of (await late.get([costs.name, 'tea'])).values) await c.put([costs.name, 'tea'], null, value, everywhere)
+  await late.stop()
+
   const gifts: StoredCollection = { name: 'gifts', type: 'text', keys: [newerKey, olderKey], entries: { ada: 'a book', ben: 'a kite' } }
   await fill(a, { ...gifts, keys: [olderKey], entries: { ben: 'a kite' } })
   await fill(b, { ...gifts, entries: { ada: 'a book' } })
@@ -128,7 +144,7 @@ export async function writeCollections([a, b, c]: Writers): Promise<readonly Sto
   await addSibling(a, wishes, 'cyd', ['a bike'])
   await addSibling(c, wishes, 'cyd', ['a drum'])
 
-  return [...writtenOnce, carts, settings, tags, likes, stock, notes, gifts, wishes].map(stored => ({ ...stored, isListed: true }))
+  return [...writtenOnce, carts, settings, tags, likes, stock, notes, costs, gifts, wishes].map(stored => ({ ...stored, isListed: true }))
 }
 
 /** A list, and what the bindings keep in lists. */
@@ -161,4 +177,78 @@ export async function writeLists([a, b, c]: Writers): Promise<Required<Pick<Stor
     documents: [{ key, content: { text: 'Boil water.', list: ['salt', 'leek'], map: { serves: 4 } } }],
     levels: [{ list: 'stock', entries }]
   }
+}
+
+async function editDoc(peer: Peer, key: string, edit: (doc: Doc, synced: SyncedDoc) => unknown): Promise<void> {
+  const doc = new Doc()
+  const synced = syncDoc(peer, key, doc)
+  await synced.loaded
+  await edit(doc, synced)
+  await synced.stop()
+}
+
+/** Yjs logs: one with a snapshot and later saves, one with a save in parts, and a deleted one. */
+export async function writeLogs([a, b, c]: Writers): Promise<NonNullable<StoredData['documents']>> {
+  const itemsOf = async (key: string): Promise<readonly string[]> =>
+    (await a.range(`${key}:@yjs`, { limit: 1000 })).entries.map(({ itemText = '' }) => itemText)
+  const typed = 'Each letter is saved by itself. '.repeat(4)
+  await editDoc(a, 'diary', async (doc, synced) => {
+    for (const [at, letter] of typed.split('').entries()) {
+      doc.getText('text').insert(at, letter)
+      await synced.saved()
+    }
+    // The name of a save begins with the generation 0.
+    await poll('the log has a snapshot', async () => (await itemsOf('diary')).some(item => !item.startsWith('0.')))
+  })
+  await editDoc(b, 'diary', doc => doc.getText('text').delete(0, 'Each '.length))
+  await editDoc(c, 'diary', doc => doc.getMap('map').set('days', 1))
+
+  const novel = Array.from({ length: 300 }, (_, page) => `${page}: ${'and so on, '.repeat(360)}`).join('\n')
+  await editDoc(b, 'novel', doc => doc.getText('text').insert(0, novel))
+  assert.ok((await itemsOf('novel')).length > 1, 'the novel is saved in parts')
+
+  await editDoc(a, 'draft', doc => doc.getText('text').insert(0, 'Thrown away.'))
+  await deleteDoc(c, 'draft')
+  return [
+    { key: 'diary', content: { text: typed.slice('Each '.length), list: [], map: { days: 1 } } },
+    { key: 'novel', content: { text: await described(novel), list: [], map: {} } },
+    { key: 'draft', content: { text: '', list: [], map: {} }, isDeleted: true }
+  ]
+}
+
+/** Cards that were inserted and moved. One was written before the type had a place. */
+export async function writeOrders([a, b, c]: Writers): Promise<NonNullable<StoredData['orders']>> {
+  const name = 'cards'
+  await fill(a, { name, type: 'note, version 1', entries: { unplaced: { title: 'unplaced' } } })
+  const inserts = [
+    [a, 'plan', { column: 'open' }],
+    [b, 'ship', { column: 'open' }],
+    [c, 'build', { before: 'ship' }],
+    [a, 'check', { after: 'build' }],
+    [b, 'wish', { column: 'done' }]
+  ] as const
+  const entries = async () => (await cardsOf(a, name).entries({ r: 3 })).entries
+  for (const [peer, id, destination] of inserts)
+    await cardsOf(peer, name).put(id, { title: id, place: placeFor(await entries(), id, destination) }, everywhere)
+  await move(cardsOf(c, name), await entries(), 'plan', { column: 'done', index: 0 })
+  return [{ name, columns: { open: ['unplaced', 'build', 'check', 'ship'], done: ['plan', 'wish'] } }]
+}
+
+/** A back end follows a list and saves. Then an item is changed, one deleted and one added. */
+export async function writeFeed([a, b, c]: Writers): Promise<NonNullable<Expected['feed']>> {
+  const list = 'orders'
+  for (const item of ['1', '2', '3']) await a.put([list, item], null, 'ordered', everywhere)
+  const { cursor, copy } = await caughtUp(b, list)
+  await a.update([list, '1'], () => 'paid', everywhere)
+  await b.delete([list, '2'], (await b.get([list, '2'])).context, everywhere)
+  await c.put([list, '4'], null, 'ordered', everywhere)
+  return { list, saved: { cursor, copy }, items: { 1: 'paid', 3: 'ordered', 4: 'ordered' } }
+}
+
+/** So many requests that the counter remembers the first ones in its short form. */
+export async function writeJobs([a]: Writers): Promise<NonNullable<Expected['jobs']>> {
+  const requestIds = Array.from({ length: 80 }, () => randomBytes(16).toString('hex'))
+  const counters: StoredCollection = { name: 'jobs', type: 'counter', entries: { done: requestIds.length } }
+  for (const requestId of requestIds) await on<number>(a, counters).update('done', count => (count ?? 0) + 1, { ...everywhere, requestId })
+  return { counters, requestIds: requestIds.filter((_id, at) => at % 20 === 0 || at === requestIds.length - 1) }
 }

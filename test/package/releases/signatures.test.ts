@@ -11,6 +11,8 @@ declare const brand: unique symbol
 export type Token = Uint8Array & { readonly [brand]: true }
 export interface Options { readonly w?: number; readonly mode?: 'fast' | 'safe' }
 export interface Result { readonly state: 'up' | 'down'; readonly texts: readonly string[]; readonly token: Token }
+export type Tree = boolean | readonly Tree[]
+export declare function depthOf(tree: Tree): number
 export interface Storage { read(key: string): Promise<string> }
 export interface Events { readonly joined: { readonly peer: string } }
 export interface Peer {
@@ -35,6 +37,7 @@ const changes: readonly (readonly [title: string, before: string, after: string,
   ['a function that becomes asynchronous', 'storage(): Storage', 'storage(): Promise<Storage>', ['Storage.read is gone']],
   ['a listener that gets something else', 'result: Result', 'result: null', ['Peer.watch(listener)(result) was']],
   ['an event with another detail', 'peer: string', 'peer: number', ['Events.joined.peer was']],
+  ['a type that contains itself, and takes less', 'Tree = boolean', 'Tree = true', ['depthOf(tree) was']],
   ['a new method of what programs implement', 'Storage { read', 'Storage { erase(): void; read', ['Storage.erase is required now']],
   ['a new method of what programs only pass back', 'storage(): Storage', 'storage(): Storage; stop(): void', []],
   ['a new option', 'w?: number;', 'w?: number; r?: number;', []],

@@ -134,7 +134,12 @@ class Comparison {
     if (!isAlike) return this.#isOurs(given) ? this.#shapeBreaks(pair) : [this.#changed(pair)]
     const [givens = [], wanteds = []] = [given, wanted].map(type => checker.getTypeArguments(type as ts.TypeReference))
     if (checker.isTupleType(wanted) && givens.length !== wanteds.length) return [this.#changed(pair)]
-    return givens.flatMap((held, at) => this.breaks(withEnds(pair, held, wanteds[at] ?? wanteds[0] ?? held)))
+    // A type may contain itself through an array alone, as that of JSON does.
+    if (this.#entered.has(pair.old)) return []
+    this.#entered.add(pair.old)
+    const found = givens.flatMap((held, at) => this.breaks(withEnds(pair, held, wanteds[at] ?? wanteds[0] ?? held)))
+    this.#entered.delete(pair.old)
+    return found
   }
 
   #memberBreaks(pair: Pair): readonly string[] {

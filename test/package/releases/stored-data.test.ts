@@ -9,11 +9,12 @@ import type { Peer, PeerOptions } from '../../../src/entry/nodejs.ts'
 import { startBrowser } from '../../setup/launch.ts'
 import type { DatabaseDump } from '../../setup/releases/database-dump.ts'
 import { Device, serveDevicePage } from '../../setup/releases/device.ts'
-import { newestRelease, releases, type Release } from '../../setup/releases/fixtures.ts'
+import { compatibleReleases, releases, type Release } from '../../setup/releases/fixtures.ts'
 import { hintsOf, keysOf, loopback, serverLosses, startFolders, stopAll } from '../../setup/releases/servers.ts'
-import { keyOf, writeOn } from '../../setup/releases/stored-data.ts'
+import { collectionOf, keyOf, writeOn } from '../../setup/releases/stored-data.ts'
 import type { TabPage } from '../../setup/tab-page.ts'
 import { eventually, until } from '../../setup/until.ts'
+import { caughtUp } from './feed-reader.ts'
 import { expectSameFormat } from './format-numbers.ts'
 
 const running: Peer[] = []
@@ -52,7 +53,7 @@ async function openDevice(release: Release): Promise<Device> {
 }
 
 describe.each(releases)('release $name', release => {
-  const { options, folders, data, hinted = [], context, backup, ticket, device: stored } = release.expected
+  const { options, folders, data, hinted = [], context, feed, jobs, backup, ticket, device: stored } = release.expected
 
   // A folder is opened alone, so that no other replica can hide a loss.
   test.each(Object.entries(folders))('the folder %s has its peer id, its members, its hints and every value', async (name, folder) => {
@@ -61,7 +62,9 @@ describe.each(releases)('release $name', release => {
     expect(peer.peerId).toBe(folder.peerId)
     expect(idsOf(peer.members())).toEqual(idsOf(Object.values(folders)))
     expect(hintsOf(peer)).toBe(folder.hints)
-    expect(await serverLosses(peer, folder.lacksHinted === true ? data : release.data, { r: 1 })).toEqual([])
+    // One owner cannot vouch that a document is empty, so a deleted one would not load.
+    const documents = data.documents?.filter(({ isDeleted }) => isDeleted !== true) ?? []
+    expect(await serverLosses(peer, { ...(folder.lacksHinted === true ? data : release.data), documents }, { r: 1 })).toEqual([])
     expect(await keysOf(peer)).toHaveLength(folder.keys)
   })
 
@@ -84,6 +87,16 @@ describe.each(releases)('release $name', release => {
     const after = { keys: [{ key: context.key, values: [...context.unseen, 'written later'] }] }
     expect(await serverLosses(peers[0], after, { r: peers.length })).toEqual([])
   })
+
+  if (feed !== undefined && jobs !== undefined)
+    test('a saved cursor is resumed at every peer, and a request that was counted is not counted again', async () => {
+      const peers = await startCluster(release)
+      for (const peer of peers) expect(await caughtUp(peer, feed.list, feed.saved)).toMatchObject({ wasReset: false, copy: feed.items })
+      const counters = collectionOf<number>({ library, peer: peers.at(-1) ?? peers[0] }, jobs.counters)
+      for (const id of Object.keys(jobs.counters.entries))
+        for (const requestId of jobs.requestIds) await counters.update(id, count => (count ?? 0) + 1, { requestId })
+      expect(await serverLosses(peers[0], { keys: [], collections: [jobs.counters] }, { r: peers.length })).toEqual([])
+    })
 
   if (backup !== undefined)
     test('a backup fills a new cluster with every value', async () => {
@@ -144,8 +157,7 @@ describe.each(releases)('release $name', release => {
 })
 
 // This belongs with `formats.test.ts`, and stands here to share the browser.
-test("a browser's database has the name and the object stores of the newest release, or a higher version", async () => {
-  const release = newestRelease()
+test.each(compatibleReleases)("a browser's database has the name and the object stores of $name, or a higher version", async release => {
   const device = await Device.open(browser, page)
   onTestFinished(() => device.close())
   await device.call('start', release.expected.device.options)

@@ -9,7 +9,7 @@ import { runCommand } from '../../setup/test-terminal.ts'
 import { entriesOf, sortedNames, type Names } from './declarations.ts'
 
 /** The file `surface.json` of a release. */
-export type Surface = Readonly<Record<'names' | 'types' | 'commands' | 'output', Names>>
+export type Surface = Readonly<Record<'names' | 'types' | 'commands' | 'output', Names>> & { readonly http?: Names }
 
 /** Inside the project the package's own name leads to `dist/`, by the same `exports` that a user's import goes through. */
 const built = <Module = object>(specifier: string): Promise<Module> => import(specifier) as Promise<Module>
@@ -23,6 +23,7 @@ export async function runtimeNames(declared: Names): Promise<Names> {
   const peer = await createPeer({ cluster: 'shop', storage: 'memory', listen: [] })
   const members = (declared['members of Peer in dynamesh'] ?? []).filter(name => name in peer)
   await peer.stop()
+  for (const each of errorCodes()) found[`the error ${each.code}`] = [`class ${each.class}`, `retryable ${each.retryable}`]
   return { ...found, 'error codes': sortedNames(errorCodes().map(({ code }) => code)), 'members of a peer': members }
 }
 

@@ -5,7 +5,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { Browser, Page } from 'playwright'
 import { projectFolder } from '../project.ts'
 import { serveTabPage, type TabPage } from '../tab-page.ts'
-import type { DeviceCalls } from './device-script.ts'
+import type { DeviceCalls, TicketRoute } from './device-script.ts'
 
 /**
  * Serves the page. Its entry is written below `folder`, and imports `library` from there: a file, or `dynamesh` if the folder is a project
@@ -16,7 +16,7 @@ export function serveDevicePage(folder: string, library = join(projectFolder, 's
   const lines = [
     `import * as library from ${JSON.stringify(library)}`,
     `import { deviceCalls } from ${JSON.stringify(fileURLToPath(new URL('device-script.ts', import.meta.url)))}`,
-    'globalThis.device = deviceCalls(library)'
+    'globalThis.device = deviceCalls(library, globalThis.ticketFor)'
   ]
   writeFileSync(entry, lines.join('\n'))
   return serveTabPage(pathToFileURL(entry))
@@ -30,8 +30,9 @@ export class Device {
   }
 
   /** Opens the page in a browser context of its own, so its databases are empty. */
-  static async open(browser: Browser, { url }: TabPage): Promise<Device> {
+  static async open(browser: Browser, { url }: TabPage, ticketFor?: TicketRoute): Promise<Device> {
     const page = await (await browser.newContext()).newPage()
+    if (ticketFor !== undefined) await page.exposeFunction('ticketFor', ticketFor)
     await page.goto(url)
     return new Device(page)
   }

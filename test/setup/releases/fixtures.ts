@@ -1,11 +1,11 @@
 /** The releases whose promises the project keeps. Each has a folder of files in `test/package/releases/`, and those files never change. */
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import type { Role } from '../../../src/entry/public.ts'
 import { projectFolder } from '../project.ts'
-import type { StoredData, StoredEntry, StoredValue } from './stored-data.ts'
+import type { StoredCollection, StoredData, StoredEntry, StoredValue } from './stored-data.ts'
 
 export const releasesFolder: string = join(projectFolder, 'test', 'package', 'releases')
 
@@ -22,6 +22,12 @@ export interface StoredFolder {
   readonly lacksHinted?: boolean
 }
 
+/** What a reader of a list's feed has saved: its cursor, and its copy of the items. */
+export interface FollowedList {
+  readonly cursor: string
+  readonly copy: Readonly<Record<string, string>>
+}
+
 /** The file `expected.json`: what the release stored in its other files. */
 export interface Expected {
   readonly options: ClusterOptions
@@ -30,6 +36,10 @@ export interface Expected {
   readonly hinted?: readonly StoredEntry[]
   /** A context of `key` that has seen every value but those that are `unseen`. */
   readonly context: { readonly key: string; readonly token: string; readonly unseen: readonly StoredValue[] }
+  /** A list that has changed since its reader saved. `items` is what the list has now. */
+  readonly feed?: { readonly list: string; readonly saved: FollowedList; readonly items: FollowedList['copy'] }
+  /** The one counter of this collection has counted each of these requests. */
+  readonly jobs?: { readonly counters: StoredCollection; readonly requestIds: readonly string[] }
   readonly backup?: { readonly copies: number; readonly skipped: number }
   readonly ticket?: {
     readonly cluster: string
@@ -72,6 +82,11 @@ export class Release {
     return { ...data, keys: [...data.keys, ...hinted] }
   }
 
+  /** An earlier release lacks the files for what it could not do yet. */
+  has(file: string): boolean {
+    return existsSync(join(this.folder, file))
+  }
+
   bytes(file: string): Buffer {
     const bytes = readFileSync(join(this.folder, file))
     return file.endsWith('.gz') ? gunzipSync(bytes) : bytes
@@ -94,6 +109,9 @@ export const releases: readonly Release[] = readdirSync(releasesFolder, { withFi
   .filter(entry => entry.isDirectory())
   .map(({ name }) => new Release(name))
   .toSorted((a, b) => Date.parse(a.committedAt) - Date.parse(b.committedAt))
+
+/** The releases that work beside today's code, and that a storage can be rolled back to. */
+export const compatibleReleases: readonly Release[] = releases.filter(({ name }) => name !== 'ab2b810')
 
 export function newestRelease(): Release {
   const newest = releases.at(-1)

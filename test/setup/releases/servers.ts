@@ -3,11 +3,12 @@ import { join } from 'node:path'
 import { Doc } from 'yjs'
 import { DynameshLevel } from '../../../src/entry/level.ts'
 import * as library from '../../../src/entry/nodejs.ts'
-import type { GetOptions, Peer, PeerOptions } from '../../../src/entry/nodejs.ts'
+import type { Collection, GetOptions, Peer, PeerOptions } from '../../../src/entry/nodejs.ts'
+import { inColumns, place, type Place } from '../../../src/entry/order.ts'
 import { syncDoc } from '../../../src/entry/yjs.ts'
 import { poll } from '../scrape.ts'
 import type { Release } from './fixtures.ts'
-import { failuresOf, lossesOf, type Probe, type StoredData } from './stored-data.ts'
+import { described, failuresOf, lossesOf, type Probe, type StoredData } from './stored-data.ts'
 
 export const loopback: readonly string[] = ['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws']
 
@@ -44,17 +45,26 @@ export async function startFolders(
   return peers
 }
 
-/** What the peer does not show of `data`. Unlike a page, it also reads the Yjs documents and the LevelDB databases. */
+export interface Card {
+  readonly title: string
+  readonly place: Place
+}
+
+export function cardsOf(peer: Peer, name: string): Collection<Card> {
+  return peer.collection(name, { of: library.record({ title: library.text(), place: place('open') }) })
+}
+
+/** What the peer does not show of `data`. Unlike a page, it also reads what the bindings store. */
 export async function serverLosses(peer: Peer, data: StoredData, options?: GetOptions): Promise<readonly string[]> {
   const documents = (data.documents ?? []).map(({ key, content }) => ({
-    name: `the Yjs document ${key.join('/')}`,
+    name: `the Yjs document ${[key].flat().join('/')}`,
     expected: content,
     read: async () => {
       const doc = new Doc()
       const synced = syncDoc(peer, key, doc)
       await synced.loaded
       await synced.stop()
-      return { text: doc.getText('text').toJSON(), list: doc.getArray('list').toJSON(), map: doc.getMap('map').toJSON() }
+      return { text: await described(doc.getText('text').toJSON()), list: doc.getArray('list').toJSON(), map: doc.getMap('map').toJSON() }
     }
   }))
   const levels = (data.levels ?? []).map(({ list, entries }) => ({
@@ -67,6 +77,14 @@ export async function serverLosses(peer: Peer, data: StoredData, options?: GetOp
       return all
     }
   }))
-  const bindings: readonly Probe[] = [...documents, ...levels]
+  const orders = (data.orders ?? []).map(({ name, columns }) => ({
+    name: `the order of the cards in ${name}`,
+    expected: columns,
+    read: async () => {
+      const sorted = inColumns((await cardsOf(peer, name).entries(options)).entries, Object.keys(columns))
+      return Object.fromEntries([...sorted].map(([column, cards]) => [column, cards.map(({ id }) => id)]))
+    }
+  }))
+  const bindings: readonly Probe[] = [...documents, ...levels, ...orders]
   return [...(await lossesOf({ library, peer }, data, options)), ...(bindings.length === 0 ? [] : await failuresOf(bindings))]
 }

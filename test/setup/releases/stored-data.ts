@@ -43,7 +43,13 @@ export interface StoredData {
   readonly collections?: readonly StoredCollection[]
   /** Each item is its name, followed by its values. */
   readonly lists?: readonly { readonly list: string; readonly items: readonly (readonly string[])[] }[]
-  readonly documents?: readonly { readonly key: readonly [string, string]; readonly content: unknown }[]
+  readonly documents?: readonly {
+    readonly key: string | readonly [string, string]
+    readonly content: unknown
+    readonly isDeleted?: boolean
+  }[]
+  /** Collections of cards, with the ids in each column from top to bottom. */
+  readonly orders?: readonly { readonly name: string; readonly columns: Readonly<Record<string, readonly string[]>> }[]
   readonly levels?: readonly { readonly list: string; readonly entries: readonly (readonly [string, unknown])[] }[]
 }
 
@@ -93,6 +99,12 @@ function collectionTypes({ counter, flag, json, map, number, record, register, s
       of: record({ title: text(), shops: set() }),
       version: 2,
       upgrade: (note: object) => ({ ...note, shops: ['market'] })
+    },
+    'cost, version 1': { of: record({ euros: counter() }) },
+    'cost, version 2': {
+      of: record({ euros: counter(), cents: counter() }),
+      version: 2,
+      upgrade: (cost: { readonly euros: number }) => ({ ...cost, cents: 100 * cost.euros })
     }
   }
 }
