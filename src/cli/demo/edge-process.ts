@@ -12,13 +12,16 @@ import { secretVariable } from '../access/secrets.ts'
 import { stopMessage, type ParentMessage } from '../terminal/terminal.ts'
 import { choosePorts, demoHost, type EdgePlan } from './layout.ts'
 
-/** Longest wait for a first sign of life, and for a clean end before it is forced. */
-const readyWaitMs = 60_000
+/** How often the user is told of a peer that is still starting. */
+const reminderMs = 30_000
+/** Longest wait for a clean end before it is forced. */
 const stopWaitMs = 10_000
 /** Exponential backoff for restarting a dead peer. It resets once the peer has run for longer than `last`. */
 const restartWaitMs = { first: 500, last: 30_000 } as const
 /** Attempts with new ports when a peer finds its port taken at startup. */
 const portAttempts = 3
+
+type ReadyMessage = Extract<ParentMessage, { type: 'ready' }>
 
 /** What the demo gives to its peers. */
 export interface EdgeSurroundings {
@@ -101,7 +104,7 @@ export class EdgeProcess {
     child.once('exit', () => {
       if (this.#child === child) this.#child = undefined
     })
-    const ready = await firstMessage(child, this.plan.name)
+    const ready = await firstMessage(child, this.plan.name, this.#surroundings.note)
     this.plan.peerId = ready.peerId
     this.addresses = ready.addresses
     this.#readyAtMs = Date.now()
@@ -155,19 +158,29 @@ function programFile(): string {
   return fileURLToPath(new URL(import.meta.url.endsWith('.ts') ? '../main.ts' : '../main.js', import.meta.url))
 }
 
-async function firstMessage(child: ChildProcess, name: string): Promise<Extract<ParentMessage, { type: 'ready' }>> {
-  const timeout = AbortSignal.timeout(readyWaitMs)
-  const silent = new StoreError('ERR_INTERNAL', `${name} ended before it was ready.`)
-  const ended = once(child, 'exit', { signal: timeout }).then(() => Promise.reject(silent))
-  const message = once(child, 'message', { signal: timeout }).then(([first]) => first as ParentMessage)
-  ended.catch(() => {})
-  message.catch(() => {})
-  const first = await Promise.race([message, ended]).catch((error: unknown) => {
-    child.kill('SIGKILL')
-    throw timeout.aborted
-      ? new StoreError('ERR_INTERNAL', `${name} was not ready within ${readyWaitMs / 1000} s.`, { cause: error })
-      : error
-  })
-  if (first.type === 'ready') return first
-  throw new StoreError(first.code as ErrorCode, `${name}: ${first.message}`)
+/**
+ * Waits for as long as the process lives. No deadline could tell a busy machine from a process that
+ * hangs, so the user is told, and decides.
+ */
+async function firstMessage(child: ChildProcess, name: string, note: EdgeSurroundings['note']): Promise<ReadyMessage> {
+  const slow = `${name} is still starting, as process ${child.pid ?? '-'}. A busy machine can take minutes. Ctrl-C stops the demo.`
+  const reminder = setInterval(() => note(slow), reminderMs)
+  try {
+    const first = await new Promise<ParentMessage>((resolve, reject) => {
+      child.once('message', resolve)
+      child.once('error', reject)
+      // The event `exit` may come before the last message, which says why the process has ended.
+      child.once('close', (code, signal) => reject(endedEarly(name, code, signal)))
+    })
+    if (first.type === 'ready') return first
+    throw new StoreError(first.code as ErrorCode, `${name}: ${first.message}`)
+  } finally {
+    clearInterval(reminder)
+  }
+}
+
+function endedEarly(name: string, code: number | null, signal: NodeJS.Signals | null): StoreError {
+  if (signal === null) return new StoreError('ERR_INTERNAL', `${name} ended before it was ready, with exit code ${code}.`)
+  const advice = 'A machine that is short of memory does that. Start the demo again, with fewer --peers if it happens again.'
+  return new StoreError('ERR_CLOSED', `${name} was ended by ${signal} before it was ready. ${advice}`)
 }
