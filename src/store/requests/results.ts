@@ -39,26 +39,30 @@ export function getError(outcome: GetOutcome, partial: GetResult, isFirm: boolea
   if (outcome.status === 'overloaded') return new StoreError('ERR_OVERLOADED', tooBusy, { details })
   if (!isFirm)
     return new StoreError('ERR_NOT_KNOWN_YET', notKnownYet, { details: { needed: outcome.r, n: outcome.n, replied: outcome.replied } })
-  return new StoreError('ERR_READ_QUORUM', `${readShort(outcome)} Try again, or read with a smaller r. details.values holds what came.`, {
+  return new StoreError('ERR_READ_QUORUM', `${readShort(outcome)} details.values holds what came.`, {
     details
   })
 }
 
 /** R replies may not be enough: a fallback or an owner with incomplete copies cannot rule out a newer version. */
 function readShort({ replied, r, n }: Pick<GetOutcome, 'replied' | 'r' | 'n'>): string {
+  if (n === 0) return noOwners
+  const advice = 'Try again, or read with a smaller r.'
+  if (n < r) return `This read needs replies of ${r} owners (R), and this peer knows of only ${n} so far. ${advice}`
   const needs = `This read needs replies of ${r} of the ${counted(n, 'owner')} (R)`
-  if (replied.length < r) return `${needs}, and ${counted(replied.length, 'peer')} replied in time.`
-  return `${needs}. ${counted(replied.length, 'peer')} replied, but too few of them are owners that have all copies: others are away, or still receive theirs.`
+  if (replied.length < r) return `${needs}, and ${counted(replied.length, 'peer')} replied in time. ${advice}`
+  return `${needs}. ${counted(replied.length, 'peer')} replied, but too few of them are owners that have all copies: others are away, or still receive theirs. ${advice}`
 }
 
 /** The error of a range that did not reach its quorum. */
 export function rangeError(replied: readonly string[], r: number, n: number, isFirm: boolean): StoreError {
   const details = { needed: r, n, replied: [...replied] }
   if (!isFirm) return new StoreError('ERR_NOT_KNOWN_YET', notKnownYet.replace('this key has a value', 'this list has items'), { details })
-  const message = `${readShort({ replied: replied as GetOutcome['replied'], r, n })} Try again, or read with a smaller r.`
-  return new StoreError('ERR_READ_QUORUM', message, { details })
+  return new StoreError('ERR_READ_QUORUM', readShort({ replied: replied as GetOutcome['replied'], r, n }), { details })
 }
 
+const noOwners =
+  'This peer knows no owner to ask: it has not met its cluster yet, or no member stores data. Try again when it has joined. status().joinFailures says why an address leads to no peer.'
 const mergeFirst = 'details.values holds the first of them: merge these, write the result with details.context, and read again.'
 const notKnownYet =
   'Whether this key has a value is not known yet: its owners cannot be reached, and this peer keeps no copy of it. Show that it is loading, and try again. Or put without a context, which writes beside whatever is there (with w: 1 where only this peer is left).'

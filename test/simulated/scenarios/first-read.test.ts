@@ -36,3 +36,13 @@ test('a newcomer does not wait for closed tabs beside a server', async () => {
   expect(await cluster.ask(newcomer, peer => peer.get('cart'))).toMatchObject({ texts: ['milk'], from: 'owners' })
   expect(cluster.time.nowMs - startMs).toBeLessThan(1000)
 })
+
+test.each([0, 1])('a newcomer of weight %i that has met nobody does not ask for more owners than it knows', async weight => {
+  const cluster = await clusterOf(3)
+  const newcomer = cluster.add({ weight })
+  cluster.network.isolate(newcomer)
+  const message = expect.stringMatching(/has not met its cluster yet|needs replies of 2 owners \(R\), and this peer knows of only 1/)
+  const failure = { code: 'ERR_READ_QUORUM', message }
+  await expect(cluster.ask(newcomer, peer => peer.range('carts', { r: 2 }))).rejects.toMatchObject(failure)
+  if (weight === 0) await expect(cluster.ask(newcomer, peer => peer.get('cart', { r: 2 }))).rejects.toMatchObject(failure)
+})
