@@ -9,6 +9,7 @@ import { cluster } from '../model.ts'
 import { createApp } from './app.ts'
 import { buildPage } from './build-page.ts'
 import { startEdgePeers } from './edge-peers.ts'
+import { patience } from './patience.ts'
 import { addSampleBoard } from './sample-board.ts'
 import { Sharing } from './sharing.ts'
 
@@ -34,7 +35,8 @@ const peer = await createPeer({
   ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
 })
 const sharing = new Sharing(peer, key)
-await addSampleBoard(peer, sharing, Number(flags.cards))
+const patiently = patience(line => process.stderr.write(`${line}\n`))
+await addSampleBoard(peer, sharing, Number(flags.cards), patiently)
 
 const app = createApp({ key, sharing, join: edges.map(({ address }) => address), pageFolder: join(folder, 'page') })
 const server = app.listen(Number(flags.port), '127.0.0.1')

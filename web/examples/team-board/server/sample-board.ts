@@ -3,6 +3,7 @@ import type { Peer } from 'dynamesh'
 import { placesFor } from 'dynamesh/order'
 import { accounts } from '../accounts.ts'
 import { allCards, boardsOf, columns, commentsOf, labels, newId } from '../model.ts'
+import type { Patiently } from './patience.ts'
 import type { Sharing } from './sharing.ts'
 
 type Sample = readonly [column: string, title: string, label: string, assignee: string]
@@ -21,11 +22,15 @@ const samples: readonly Sample[] = [
   ['Done', 'The logo is blurred on phones', 'Bug', 'ada']
 ]
 
-/** Numbered cards fill the board up to `cardCount`, to try a large one. */
-export async function addSampleBoard(peer: Peer, sharing: Sharing, cardCount: number): Promise<void> {
-  if ((await boardsOf(peer, 'ada').keys({ r: 2 })).length > 0) return
-  const board = await sharing.create('ada', 'Sample shop launch')
-  for (const member of ['ben', 'cyd']) await sharing.setMember('ada', board, member, true)
+/**
+ * Numbered cards fill the board up to `cardCount`, to try a large one. Each id is made outside the
+ * step that writes it, so a step that is repeated adds nothing twice.
+ */
+export async function addSampleBoard(peer: Peer, sharing: Sharing, cardCount: number, patiently: Patiently): Promise<void> {
+  if ((await patiently(() => boardsOf(peer, 'ada').keys({ r: 2 }))).length > 0) return
+  const board = newId()
+  await patiently(() => sharing.create('ada', 'Sample shop launch', board))
+  for (const member of ['ben', 'cyd']) await patiently(() => sharing.setMember('ada', board, member, true))
 
   const all = [...samples, ...Array.from({ length: Math.max(cardCount - samples.length, 0) }, numbered)]
   const cards = columns.flatMap(column => {
@@ -39,20 +44,21 @@ export async function addSampleBoard(peer: Peer, sharing: Sharing, cardCount: nu
   // The workers share one iterator, so that a hundred writes are in flight.
   const waiting = cards.values()
   const work = async (): Promise<void> => {
-    for (const { id, value } of waiting) await allCards(peer).in(board).put(id, value)
+    for (const { id, value } of waiting) await patiently(() => allCards(peer).in(board).put(id, value))
   }
   await Promise.all(Array.from({ length: 100 }, work))
-  await addComments(peer, board, cards.find(({ value }) => value.place.column === 'Doing')?.id ?? '')
+  await addComments(peer, board, cards.find(({ value }) => value.place.column === 'Doing')?.id ?? '', patiently)
 }
 
 function numbered(_: unknown, index: number): Sample {
   return [columns[index % 4] ?? '', `Sample card ${index + 1}`, labels[index % 5] ?? '', accounts[index % 7]?.id ?? '']
 }
 
-async function addComments(peer: Peer, board: string, card: string): Promise<void> {
+async function addComments(peer: Peer, board: string, card: string, patiently: Patiently): Promise<void> {
   for (let number = 1; number <= 12; number++) {
     const timeMs = Date.now() - (13 - number) * 3_600_000
     const comment = { author: accounts[number % 3]?.id ?? '', text: `Sample comment ${number}`, writtenAt: new Date(timeMs).toISOString() }
-    await commentsOf(peer, board, card).put(newId(timeMs), comment)
+    const id = newId(timeMs)
+    await patiently(() => commentsOf(peer, board, card).put(id, comment))
   }
 }

@@ -30,9 +30,9 @@ export class Sharing {
     })
   }
 
-  async create(owner: string, name: unknown): Promise<string> {
+  /** After a failure, a call with the same `id` makes no second board. */
+  async create(owner: string, name: unknown, id = newId()): Promise<string> {
     if (typeof name !== 'string' || name.trim() === '' || name.length > 80) throw new Refusal(400, 'A name has 1 to 80 characters.')
-    const id = newId()
     await this.#inTurn(async () => {
       await this.#checkRoom(owner)
       await boardsOf(this.#peer, owner).put(id, { name: name.trim(), owner, members: [owner] })

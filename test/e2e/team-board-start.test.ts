@@ -1,0 +1,47 @@
+/** The start of the team board, while its edge peer is as silent as on a very busy machine. */
+import { expect, test } from 'vitest'
+import { authorityOf, createKey, createPeer, issueTicket, type PeerOptions } from '../../src/entry/nodejs.ts'
+import { allCards, boardsOf, cluster } from '../../web/examples/team-board/model.ts'
+import { patience, type Patiently } from '../../web/examples/team-board/server/patience.ts'
+import { addSampleBoard } from '../../web/examples/team-board/server/sample-board.ts'
+import { Sharing } from '../../web/examples/team-board/server/sharing.ts'
+
+const key = createKey()
+const server: PeerOptions = {
+  cluster,
+  storage: 'memory',
+  durable: true,
+  authority: authorityOf(key),
+  ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
+}
+
+test('the sample board is written once, though the ring is not there yet and an answer is lost', async () => {
+  await using edge = await createPeer({ ...server, listen: ['/ip4/127.0.0.1/tcp/0'] })
+  const join = edge.status().addresses
+  edge.cutNetwork(true)
+  await using app = await createPeer({ ...server, weight: 0, listen: [], join, timeoutMs: 1000 })
+  // The first write is that of the board. It is stored, and its answer never leaves.
+  edge.addEventListener('key:changed', () => edge.cutNetwork(true), { once: true })
+
+  const told: string[] = []
+  const bringBack = (line: string): void => {
+    told.push(line)
+    edge.cutNetwork(false)
+  }
+  // Each step has a patience of its own, so that each failure is told at once.
+  const patiently: Patiently = step => patience(bringBack)(step)
+  await addSampleBoard(app, new Sharing(app, key), 0, patiently)
+
+  expect(told[0]).toMatch(/^Waiting for the edge peers\..*has not met its cluster yet/)
+  expect(told).toContainEqual(expect.stringContaining('may still become visible'))
+  const boards = await boardsOf(edge, 'cyd').keys()
+  expect(await boardsOf(edge, 'ada').keys()).toEqual(boards)
+  expect(await Promise.all(boards.map(async board => (await allCards(edge).in(board).keys()).length))).toEqual([11])
+})
+
+test('a failure that cannot pass ends the start', async () => {
+  const stopped = await createPeer({ ...server, listen: [] })
+  await stopped.stop()
+  const start = addSampleBoard(stopped, new Sharing(stopped, key), 0, patience(expect.unreachable))
+  await expect(start).rejects.toMatchObject({ code: 'ERR_CLOSED' })
+})
