@@ -1,7 +1,9 @@
 /** The page with real edge peers and real tabs. */
 import { fileURLToPath } from 'node:url'
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { pageServer } from '../../src/cli/demo/page-server.ts'
+import { createPeer, createSecret } from '../../src/entry/nodejs.ts'
 import { launchOptions, startBrowser } from '../setup/launch.ts'
 import { long } from '../setup/sample.ts'
 import type { DemoRun, Tab } from './page-demo.ts'
@@ -359,6 +361,38 @@ describe('a tab', () => {
     await devtools.send('Storage.clearDataForOrigin', { origin: new URL(page.url()).origin, storageTypes: 'indexeddb' })
     await expect.poll(() => page.locator('body').innerText(), patient).toContain('data was cleared. The other peers have refilled it.')
     await page.getByText(/kept for good|it declined to keep it/).waitFor(patient)
+  })
+})
+
+describe('a refusal', () => {
+  test('is a red banner while the tab is kept out, and none once the tab is up', async () => {
+    const [cluster, secret] = ['banner', createSecret()]
+    const options = { cluster, storage: 'memory', durable: true, listen: ['/ip4/127.0.0.1/tcp/0/ws'] }
+    await using server = await createPeer({ ...options, secret })
+    await using stranger = await createPeer({ ...options, secret: createSecret() })
+    const join = [...server.status().addresses]
+    const device = await browser.newContext({ reducedMotion: 'reduce' })
+    onTestFinished(() => device.close())
+    const site = await pageServer(fileURLToPath(new URL('../../dist/web', import.meta.url)), 0, () => ({
+      cluster,
+      secret,
+      join,
+      peers: []
+    }))
+    onTestFinished(() => site.close())
+    const { page } = await openTab(device, `http://localhost:${site.port}`)
+    await page.getByText('Up, 2 members').waitFor(patient)
+
+    // A tab that was a member starts although the only peer that answers turns it away.
+    server.cutNetwork(true)
+    join.push(...stranger.status().addresses)
+    await page.reload()
+    const banners = page.locator('.notice-trouble')
+    await banners.filter({ hasText: 'ERR_NOT_ADMITTED' }).waitFor(patient)
+
+    server.cutNetwork(false)
+    await page.getByText('Up, 2 members').waitFor(patient)
+    await expect.poll(() => banners.allInnerTexts(), patient).toEqual([])
   })
 })
 

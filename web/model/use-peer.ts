@@ -47,7 +47,8 @@ const changes = [
   'hint:delivered',
   'key:changed',
   'connection:opened',
-  'connection:closed'
+  'connection:closed',
+  'join:refused'
 ] as const satisfies readonly (keyof PeerEvents)[]
 
 /** Numbers without an event of their own (bytes stored, connections that became direct) are polled this often. */

@@ -1,21 +1,14 @@
-/** Conditions that a person should know of, in plain words, above everything else. */
+/** Conditions that a person should know of, in plain words, above everything else. Red is for what is wrong now. */
 import type { ComponentChildren } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import { visibleText } from '../model/plain-text.ts'
 import { usePeerView } from '../model/use-peer.ts'
+import { useTroubles } from '../model/use-troubles.ts'
 
 export function Notices() {
   const { peer, status, ring } = usePeerView()
-  const [trouble, setTrouble] = useState<string>()
+  const { storageFull, earlier, dismissEarlier } = useTroubles(peer)
   const [dismissedReplica, setDismissedReplica] = useState<string>()
-  useEffect(() => {
-    const ended = new AbortController()
-    const show = (event: CustomEvent<{ readonly message: string; readonly code?: string }>): void =>
-      setTrouble(event.detail.code === undefined ? event.detail.message : `${event.detail.message} (${event.detail.code})`)
-    for (const name of ['join:refused', 'peer:refused', 'storage:full', 'storage:corrupt', 'error'] as const)
-      peer.addEventListener(name, show, { signal: ended.signal })
-    return () => ended.abort()
-  }, [peer])
   return (
     <div class='notices'>
       {status.networkCut && (
@@ -49,9 +42,11 @@ export function Notices() {
           {visibleText(warning)}
         </Notice>
       ))}
-      {trouble !== undefined && (
-        <Notice tone='trouble' onClose={() => setTrouble(undefined)}>
-          {visibleText(trouble)}
+      {status.refusal !== undefined && <Notice tone='trouble'>{visibleText(`${status.refusal.message} (${status.refusal.code})`)}</Notice>}
+      {storageFull !== undefined && <Notice tone='trouble'>{storageFull}</Notice>}
+      {earlier !== undefined && (
+        <Notice tone='plain' onClose={dismissEarlier}>
+          {visibleText(earlier)}
         </Notice>
       )}
     </div>
