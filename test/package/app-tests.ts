@@ -1,4 +1,7 @@
-/** Runs the tests of an app as its author would: by Vitest, in the real jsdom, against the built package. */
+/**
+ * Runs the tests of an app as its author would: by Vitest, in the real jsdom, against the built
+ * package.
+ */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,7 +14,10 @@ import { projectFolder } from '../setup/project.ts'
 
 type AppFiles = readonly { readonly file: string; readonly text: string }[]
 
-/** A project with a copy of the package. Vite would take a linked one for the project's own code, and compile it. */
+/**
+ * A project with a copy of the package. Vite would take a linked one for the project's own code,
+ * and compile it.
+ */
 function appProject(blocks: AppFiles): string {
   const folder = mkdtempSync(join(tmpdir(), 'dynamesh-app-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
@@ -30,7 +36,8 @@ function appProject(blocks: AppFiles): string {
 export function expectAppTestsPass(blocks: AppFiles): void {
   if (!isBuilt) expect(run(projectFolder, 'npm', ['run', 'build'])).toMatchObject({ exitCode: 0 })
   const folder = appProject(blocks)
-  // The guide's files wait for a second, as users' tests do. That is too little where the whole suite runs beside them.
+  // The guide's files wait for a second, as users' tests do. That is too little where the whole
+  // suite runs beside them.
   writeFileSync(
     join(folder, 'patience.js'),
     `import { configure } from '@testing-library/react'\nconfigure({ asyncUtilTimeout: ${patienceMs} })`

@@ -1,7 +1,7 @@
 /**
- * What the peer's events say has gone wrong. An event tells of a moment, and may be over at once: on
- * a busy machine a handshake times out, and the next one succeeds. So only a full storage counts as
- * lasting. The activity list has all of these events, also the refused handshakes.
+ * What the peer's events say has gone wrong. An event tells of a moment, and may be over at once:
+ * on a busy machine a handshake times out, and the next one succeeds. So only a full storage counts
+ * as lasting. The activity list has all of these events, also the refused handshakes.
  */
 import type { Peer } from 'dynamesh'
 import { useEffect, useState } from 'preact/hooks'

@@ -1,4 +1,7 @@
-/** Conditions that a person should know of, in plain words, above everything else. Red is for what is wrong now. */
+/**
+ * Conditions that a person should know of, in plain words, above everything else. Red is for what
+ * is wrong now.
+ */
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { visibleText } from '../model/plain-text.ts'

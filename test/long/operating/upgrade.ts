@@ -1,7 +1,8 @@
 /**
- * `npm run upgrade [-- RELEASE]`: three servers go from a release to today's code and back, one at a
- * time and under load. The release is the newest unless one is named, and is built from git. A client
- * and a page of each version stay connected throughout, so each meets old, mixed and new servers.
+ * `npm run upgrade [-- RELEASE]`: three servers go from a release to today's code and back, one at
+ * a time and under load. The release is the newest unless one is named, and is built from git. A
+ * client and a page of each version stay connected throughout, so each meets old, mixed and new
+ * servers.
  */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

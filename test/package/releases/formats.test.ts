@@ -1,7 +1,7 @@
 /**
  * Today's code writes what each compatible release wrote, or else gives the format a higher number.
- * Otherwise that release would take the new data for its own, and misread it. A format with a higher
- * number is free until the next release is added.
+ * Otherwise that release would take the new data for its own, and misread it. A format with a
+ * higher number is free until the next release is added.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -65,9 +65,9 @@ async function entriesOf(peer: Peer): Promise<Stored['entries']> {
 }
 
 /**
- * What 817c4ac reads of the entries. It keeps the note on the latest attempts without reading it, as
- * `test/unit/store/data-types/released-pages.test.ts` shows. And a value that equals its default is
- * now stored with the time 0, which is a time like any other to that release.
+ * What 817c4ac reads of the entries. It keeps the note on the latest attempts without reading it,
+ * as `test/unit/store/data-types/released-pages.test.ts` shows. And a value that equals its default
+ * is now stored with the time 0, which is a time like any other to that release.
  */
 function asReadInFormat2(entries: Stored['entries']): Stored['entries'] {
   const asRead = (text: string): string => text.replace(/,\["@",.*(?=]]]$)/, '').replaceAll(/(?<=,)0(?=,")/g, 'TIME')
@@ -179,7 +179,8 @@ describe.each(compatibleReleases)('beside release $name', release => {
 
   // A release leaves rows of an unknown kind alone, so these need a new format but no new label.
   test('a folder has no new kind of row', () => {
-    // No fixture can have these two: today's code only deletes edits, and drafts end with a migration.
+    // No fixture can have these two: today's code only deletes edits, and drafts end with a
+    // migration.
     const { edit: _edit, draft: _draft, ...lasting } = prefixes
     const released = old.rows.map(({ key }) => key)
     expectSameFormat(

@@ -18,7 +18,7 @@ const ofJson = { 'content-type': 'application/json' }
 const voter = { authorization: 'voter' }
 const withContext = { 'dynamesh-context': 'CONTEXT' }
 const trusted = { origin: 'https://app.example' }
-const todo = JSON.stringify({ title: 'Milk', done: false, likes: 2 })
+const milk = JSON.stringify({ title: 'Milk', done: false, likes: 2 })
 const everyOption = `w=1&sloppy=false&timeoutMs=${patienceMs}&requestId=${'d4'.repeat(16)}&expiresAt=${Date.UTC(2200, 0, 1)}`
 
 /**
@@ -54,8 +54,8 @@ const exchanges: readonly Exchange[] = [
   ['the feed of a list from now', 'GET /lists/chat:7/changes?cursor=now'],
 
   ['a read of an entry that is not there', 'GET /collections/todos/entries/milk'],
-  ['a write of an entry', 'PUT /collections/todos/entries/milk', ofJson, todo],
-  ['a write of an entry in a group', 'PUT /collections/todos/entries/tea?group=home', ofJson, todo],
+  ['a write of an entry', 'PUT /collections/todos/entries/milk', ofJson, milk],
+  ['a write of an entry in a group', 'PUT /collections/todos/entries/tea?group=home', ofJson, milk],
   ['a patch of an entry', 'PATCH /collections/todos/entries/milk', { 'content-type': 'application/merge-patch+json' }, '{"done":true}'],
   ['a read of an entry', 'GET /collections/todos/entries/milk'],
   ['a write of an item that is no entry', 'PUT /lists/todos/items/junk', {}, 'no entry'],
@@ -89,7 +89,9 @@ const exchanges: readonly Exchange[] = [
   ['a preflight from a trusted site', 'OPTIONS /keys/a', { ...trusted, 'access-control-request-method': 'PUT' }]
 ]
 
-/** The path and the type of `value` and of every field below it, such as `.siblings[].text: string`. */
+/**
+ * The path and the type of `value` and of every field below it, such as `.siblings[].text: string`.
+ */
 function typedFieldsOf(value: unknown, path: string): readonly string[] {
   if (typeof value !== 'object' || value === null) return [`${path}: ${value === null ? 'null' : typeof value}`]
   if (Array.isArray(value)) return [`${path}: array`, ...value.flatMap(each => typedFieldsOf(each, `${path}[]`))]

@@ -127,7 +127,8 @@ export async function writeCollections([a, b, c]: Writers): Promise<readonly Sto
   await fill(a, { ...notes, type: 'note, version 1', entries: { old: { title: 'Old' }, upgraded: { title: 'Upgraded' } } })
   await fill(b, { ...notes, entries: { upgraded } })
 
-  // An old app has added a euro without seeing the upgrade. Its edit lies beside the upgraded entry.
+  // An old app has added a euro without seeing the upgrade. Its edit lies beside the upgraded
+  // entry.
   const costs: StoredCollection = { name: 'costs', type: 'cost, version 2', entries: { tea: { euros: 4, cents: 450 } } }
   const late = await library.createPeer({ cluster: 'late', storage: 'memory', listen: [] })
   await fill(a, { ...costs, type: 'cost, version 1', entries: { tea: { euros: 3 } } })

@@ -1,4 +1,7 @@
-/** Writes the cluster `team` of a new release. As in `samples.ts`, what is expected is never read back. */
+/**
+ * Writes the cluster `team` of a new release. As in `samples.ts`, what is expected is never read
+ * back.
+ */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { freePorts } from '../../../src/cli/start/listen.ts'
@@ -74,7 +77,9 @@ async function writeGraves(scratch: string): Promise<Pick<Team, 'buried' | 'unde
   return { buried, undelivered: { keys: [{ key: 'undelivered', values: ['the only copy'] }] } }
 }
 
-/** The client follows a list, has one write delivered and one refused, and stops with many unsent. */
+/**
+ * The client follows a list, has one write delivered and one refused, and stops with many unsent.
+ */
 async function useClient<Kind extends Client>(
   open: (ticketFor: TicketRoute) => Kind | Promise<Kind>,
   options: PeerOptions
@@ -109,7 +114,9 @@ async function useClient<Kind extends Client>(
   return { client, peerId, outbox }
 }
 
-/** The server goes on meanwhile. Its app is upgraded, so the clients' edit of the cost comes late. */
+/**
+ * The server goes on meanwhile. Its app is upgraded, so the clients' edit of the cost comes late.
+ */
 async function editOnServer(peer: Peer): Promise<Pick<Team, 'served' | 'offline' | 'merged' | 'kept'>> {
   const { t4: _deleted, ...written } = serverEdits
   for (const stored of [tasks(written), likes(1005), costs(3, 350)]) await fill(peer, stored, alone)
@@ -130,7 +137,9 @@ async function editOnServer(peer: Peer): Promise<Pick<Team, 'served' | 'offline'
   }
 }
 
-/** One client has a thousand grants and limits, one has had its tickets ended, and one is revoked. */
+/**
+ * One client has a thousand grants and limits, one has had its tickets ended, and one is revoked.
+ */
 async function writeTickets(scratch: string, hub: Hub): Promise<Team['tickets']> {
   const visit = async (folder: string, terms: Terms, afterwards?: (peerId: string) => Promise<unknown>): Promise<string> => {
     let ticket = ''

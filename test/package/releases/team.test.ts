@@ -1,4 +1,6 @@
-/** What a release stored in a cluster with an authority: outboxes, kept lists, graves and tickets. */
+/**
+ * What a release stored in a cluster with an authority: outboxes, kept lists, graves and tickets.
+ */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,7 +1,7 @@
 /**
- * The cluster `team` of a release. It has an authority, so it holds what needs tickets: clients with
- * refused writes, grants, cutoffs and revocations. `team-samples.ts` writes it, and `team.test.ts`
- * opens it.
+ * The cluster `team` of a release. It has an authority, so it holds what needs tickets: clients
+ * with refused writes, grants, cutoffs and revocations. `team-samples.ts` writes it, and
+ * `team.test.ts` opens it.
  */
 import * as library from '../../../src/entry/nodejs.ts'
 import type { Peer, PeerOptions, TicketOptions } from '../../../src/entry/nodejs.ts'
@@ -15,13 +15,17 @@ export interface StoredClient {
   readonly outbox: Awaited<ReturnType<DeviceCalls['outbox']>>
 }
 
-/** The file `team.json`: what the release stored in the other files whose names begin with `team`. */
+/**
+ * The file `team.json`: what the release stored in the other files whose names begin with `team`.
+ */
 export interface Team {
   /** Made for these files. It guards nothing. */
   readonly key: string
   /** When the last ticket was issued, in milliseconds since 1970. */
   readonly issuedAt: number
-  /** Writes that were deleted, and whose tombstones are reaped. The evicted server still has them. */
+  /**
+   * Writes that were deleted, and whose tombstones are reaped. The evicted server still has them.
+   */
   readonly buried: readonly { readonly key: string; readonly value: string; readonly requestId: string }[]
   /** What only the evicted server has. */
   readonly undelivered: StoredData
