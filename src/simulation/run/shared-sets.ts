@@ -151,9 +151,7 @@ export class SharedSet {
           // The owners' answer replaces a kept copy.
           const before = shown.from === 'kept' && from === 'owners' ? [] : shown.value
           const missing = before?.filter(element => !value.includes(element)) ?? []
-          // A peer that has evicted all others is the only owner, and a watch takes back what no owner has.
-          const isOnlyOwner = (): boolean => asked.members().every(({ peerId, status }) => peerId === peer || status === 'evicted')
-          if (missing.length > 0 && !(this.#cluster.peers.length > 1 && isOnlyOwner()))
+          if (missing.length > 0 && !this.#isOnlyWithEvicted(asked, missing))
             this.#lostSights.push({ peer, missing, atMs: this.#cluster.time.nowMs })
           shown = { value, from }
           if (this.isDone) return
@@ -164,6 +162,22 @@ export class SharedSet {
       if (!isStoreError(error)) throw error
     }
     if (!this.isDone) this.#watchSoon(watch)
+  }
+
+  /**
+   * True if the watching peer takes all other members for evicted, or all that have copies of what
+   * it no longer shows. No owner in its ring has that then, and a watch takes such a write back.
+   */
+  #isOnlyWithEvicted(watching: Peer, missing: Elements): boolean {
+    const cluster = this.#cluster
+    const others = watching.members().filter(({ peerId }) => peerId !== watching.peerId)
+    const evicted = new Set(others.flatMap(({ peerId, status }) => (status === 'evicted' ? [peerId] : [])))
+    if (cluster.peers.length > 1 && evicted.size === others.length) return true
+    return missing.every(shown => {
+      const key = this.#listed.find(listed => shownItem(listed.slice(name.length + 1)) === shown) ?? `${name}:${id}`
+      const holders = cluster.peers.filter(peer => !cluster.departed.has(peer) && cluster.copy(peer, key) !== undefined)
+      return holders.length > 0 && holders.every(holder => evicted.has(holder))
+    })
   }
 
   #anyPeer(): PeerId | undefined {
