@@ -8,6 +8,7 @@
  */
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
+import { Circuit, TCP, WebRTC, WebRTCDirect, WebSockets, WebSocketsSecure } from '@multiformats/multiaddr-matcher'
 import type { PeerId } from '../../core/identifiers.ts'
 import { addressBytesMax } from '../../core/limits.ts'
 import type { ConnectionInfo } from '../../ports/network.ts'
@@ -33,9 +34,20 @@ export function checkAddress(text: string): string | undefined {
   if (isUrl(text)) return checkUrl(text)
   const parsed = parseAddress(text)
   if (parsed === undefined) return whyMalformed(text)
-  if (parsed.transport === 'other') return 'it names no transport that is supported: tcp, ws, wss, webrtc or webrtc-direct'
   const port = partValue(parsed.multiaddr, 'tcp') ?? partValue(parsed.multiaddr, 'udp')
-  return port === '0' ? 'its port is 0, which nobody can be reached at' : undefined
+  return port === '0' ? 'its port is 0, which nobody can be reached at' : whyUnsupported(parsed)
+}
+
+/** The forms that libp2p's transports take. They drop any other address without dialling it. */
+const dialledForms = [TCP, WebSockets, WebSocketsSecure, WebRTCDirect, Circuit, WebRTC]
+
+/** Why no transport dials the address, or `undefined` when one does. */
+export function whyUnsupported({ multiaddr: address, transport }: ParsedAddress): string | undefined {
+  if (partValue(address, 'http-path') !== undefined)
+    return 'a multiaddr with /http-path is not supported; join a server below a path by its URL, like https://shop.example/edge1/'
+  if (transport === 'other') return 'it names no transport that is supported: tcp, ws, wss, webrtc or webrtc-direct'
+  if (dialledForms.some(form => form.exactMatch(address))) return undefined
+  return 'these parts in this order are not supported; examples are /dns4/edge.example/tcp/443/wss and https://shop.example'
 }
 
 function whyMalformed(text: string): string {

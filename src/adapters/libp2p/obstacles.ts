@@ -4,7 +4,7 @@ import { membersMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { IceServer, Obstacle } from '../../ports/network.ts'
-import { parseAddress, type ParsedAddress } from './addresses.ts'
+import { parseAddress, whyUnsupported, type ParsedAddress } from './addresses.ts'
 import { iceObstacle, usesTurn } from './ice.ts'
 import { PeerListError, type PeerList } from './peer-list.ts'
 import type { TransportSet } from './transport-set.ts'
@@ -15,12 +15,17 @@ const probeLastsMs = 60_000
 /** Why none of a peer's addresses led to a connection. */
 export function dialObstacle(addresses: readonly string[], barrier: (address: ParsedAddress) => Obstacle | undefined): Obstacle {
   const parsed = addresses.flatMap(text => parseAddress(text) ?? [])
-  const barriers = parsed.map(barrier)
+  const barriers = parsed.map(address => unsupported(address) ?? barrier(address))
   const barred = barriers.find(each => each?.reason === 'not-https') ?? barriers.at(-1)
   if (barred !== undefined && !barriers.includes(undefined)) return barred
   return parsed.every(({ relay }) => relay !== undefined)
     ? { reason: 'no-relay', message: 'No relay leads to it: it was closed or is offline, or its edge peers cannot be reached.' }
     : { reason: 'no-answer', message: 'It does not answer: it is not running, or a firewall is in the way.' }
+}
+
+function unsupported(address: ParsedAddress): Obstacle | undefined {
+  const why = whyUnsupported(address)
+  return why === undefined ? undefined : { reason: 'not-dialable', message: `Its address was not dialled: ${why}.` }
 }
 
 /** Why the list of peers at a URL could not be read. */

@@ -28,6 +28,7 @@ test.each([
   ['not-https', ['/dns4/a.example/tcp/2/ws', '/dns4/a.example/tcp/1']],
   ['no-answer', ['/dns4/a.example/tcp/2/ws', '/dns4/a.example/tcp/443/wss']],
   ['not-dialable', ['/ip4/10.0.0.1/tcp/443/wss']],
+  ['not-dialable', ['/dns4/a.example/tcp/443/wss/http-path/edge1']],
   ['no-relay', [`/dns4/a.example/tcp/443/wss/p2p/${relay}/p2p-circuit`]]
 ])('an https page says %s of a peer at %j', (reason, addresses) => {
   vi.stubGlobal('location', { protocol: 'https:' })

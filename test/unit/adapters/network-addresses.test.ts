@@ -19,6 +19,7 @@ describe('a join address', () => {
     `/ip6/::1/tcp/4001/p2p/${relay}`,
     `/dns4/edge.example/tcp/443/wss/p2p/${relay}`,
     `/dns4/edge.example/tcp/443/tls/ws`,
+    `/ip4/9.9.9.9/tcp/443/tls/sni/edge.example/ws/p2p/${relay}`,
     `${viaRelay}/webrtc/p2p/${tab}`,
     `${viaRelay}/p2p/${tab}`
   ])('may be %s', text => {
@@ -34,6 +35,12 @@ describe('a join address', () => {
     ['/ip4/127.0.0.1/tcp/70000', 'not a valid multiaddr'],
     ['/ip4/127.0.0.1/tcp/4001/p2p/nonsense', 'not a valid multiaddr'],
     ['/ip4/127.0.0.1/tcp/0', 'its port is 0'],
+    ['/dns4/edge.example/tcp/443/wss/http-path/edge1', 'by its URL'],
+    [`/dns4/edge.example/tcp/443/wss/http-path/edge1/p2p/${relay}/p2p-circuit/p2p/${tab}`, 'by its URL'],
+    ['/dns4/edge.example/tcp/443/https', 'not supported'],
+    ['/dns4/edge.example/tcp/443/tls', 'not supported'],
+    ['/ip4/127.0.0.1/tcp/4001/webrtc-direct', 'not supported'],
+    ['/tcp/4001/ws', 'not supported'],
     ['/ip4/127.0.0.1', 'names no transport'],
     ['/ip4/127.0.0.1/udp/4001/quic-v1', 'names no transport'],
     [`/p2p/${relay}`, 'names no transport'],
