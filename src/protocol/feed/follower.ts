@@ -140,7 +140,7 @@ export class Follower extends Machine<FollowerParts> {
     for (let retryMs: number = followMs.retryMin; ;) {
       this.#mustAsk = this.#hasMissedServer = false
       if (this.#currentAt !== undefined) this.#lapse.after(followMs.asking)
-      const answer = yield* this.#askOwners()
+      let answer = yield* this.#askOwners()
       this.#lapse.stop()
       this.#noteOldOwners(answer === undefined && this.#owners.areOld(retryMs >= followMs.oldOwners))
       if (answer === undefined) {
@@ -155,6 +155,8 @@ export class Follower extends Machine<FollowerParts> {
       this.#preferred = answer.mayLag || !this.parts.routing.isDurable(answer.owner) ? undefined : answer.owner
       const isCurrent = answer.isEnd && this.#isTrusted(answer)
       yield* this.#take(answer, isCurrent)
+      // A list may be quiet for long, and a server may have 1,000 readers that would each keep a page.
+      answer = { ...answer, items: [] }
       if (answer.isEnd) yield* this.#listen(answer, isCurrent)
       else this.#preferred = answer.owner
     }

@@ -12,7 +12,7 @@ import { textOf } from '../runtime/text.ts'
 import type { RangeReading } from './ranges.ts'
 import type { Reading } from './reads.ts'
 import { getError, putError, putResult } from './results.ts'
-import { contents, getResult, siblingInfos, withContext, type Shown } from './read-results.ts'
+import { contents, getResult, siblingInfos, withContext, withTexts, type Shown } from './read-results.ts'
 
 type Sealer = Pick<Run, 'protocol' | 'seal' | 'clock'>
 
@@ -54,7 +54,7 @@ export function deleteResult(run: Sealer, key: Uint8Array, seen: Seen, outcome: 
 }
 
 export function keyChange(run: Sealer, key: Uint8Array, shown: Shown): WatchChange {
-  return withContext({ key: key.slice(), ...contents(shown, run.protocol.members) }, () =>
+  return withContext(withTexts({ key: key.slice(), ...contents(shown, run.protocol.members) }), () =>
     sealContext(run.seal, key, seenIn(run, shown.record))
   )
 }
@@ -67,9 +67,9 @@ export function viewItem(run: Sealer, key: Uint8Array, record: WholeRecord): Pic
 
 export function rangeChange(run: Sealer, { items, next, from, isWhole }: RangeReading): RangeChange {
   const entries = items.map(({ key, record }): RangeEntry => {
-    const { values, texts, siblings, context } = keyChange(run, key, { record, from })
+    const { values, siblings, context } = keyChange(run, key, { record, from })
     const item = itemOf(key).slice()
-    return { key: key.slice(), item, itemText: textOf(item), values, texts, siblings, context }
+    return withTexts({ key: key.slice(), item, itemText: textOf(item), values, siblings, context })
   })
   return { entries, next, from, isWhole }
 }

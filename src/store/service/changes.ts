@@ -9,6 +9,7 @@ import type { Run } from '../engine/run.ts'
 import type { FeedItem } from '../feed/feed-page.ts'
 import { followList, type FollowingPeer } from '../feed/list-feed.ts'
 import type { CheckedChanges } from '../input/changes-input.ts'
+import { withTexts } from '../requests/read-results.ts'
 import { keyChange } from '../requests/sealed-results.ts'
 import { mapped } from '../runtime/mapped.ts'
 import { textOf } from '../runtime/text.ts'
@@ -23,7 +24,8 @@ export function listChanges(
 ): AsyncIterable<ListChanges> {
   const bytes = cursor?.startsWith(cursorMark) === true ? fromBase64Url(cursor.slice(cursorMark.length)) : undefined
   return mapped(followList(peer, list, { cursor: cursor === 'now' ? cursor : bytes, signal }), page => ({
-    changes: page.items.map(item => entryOf(peer.run, item)),
+    // The feed's generator keeps its last page until the next, so the items are taken out of it.
+    changes: (page.items as FeedItem[]).splice(0).map(item => entryOf(peer.run, item)),
     cursor: cursorMark + toBase64Url(page.cursor),
     reset: page.reset,
     isCurrent: page.isCurrent
@@ -34,17 +36,16 @@ function entryOf(run: Run, { key, record }: FeedItem): RangeEntry {
   const item = partsOf(key)?.[1] ?? key
   const shown = withoutOverdue(record, run.clock.wallMs() - run.protocol.clockLeadMs)
   const result = keyChange(run, key, { record: shown, from: 'owners' })
-  const { values, texts, siblings } = result
-  return {
+  const { values, siblings } = result
+  return withTexts({
     key: key.slice(),
     item: item.slice(),
     itemText: textOf(item),
     values,
-    texts,
     siblings,
     // Sealing takes longer than all the rest, and most readers of a feed never write.
     get context() {
       return result.context
     }
-  }
+  })
 }
