@@ -90,7 +90,7 @@ export interface Entries<Value> extends Pick<RangeResult, 'from' | 'next' | 'isW
   readonly unreadable: readonly { readonly id: string; readonly error: StoreError }[]
 }
 
-/** As for a range, but without a `limit` all entries are read. */
+/** As for a range, but without a `limit` or `bytesMax` all entries are read. */
 export type EntriesOptions = RangeOptions
 
 export interface Known {
@@ -218,6 +218,14 @@ export interface Collection<Value> extends CollectionReads<Value> {
    * @example for await (const { changes } of items.changes()) for (const { id, value } of changes) console.log(id, value)
    */
   changes(options?: ChangesOptions): AsyncIterable<CollectionChanges<Value>>
+  /**
+   * Decodes and merges the siblings that `peer.get`, `peer.range` or `peer.changes` has read as bytes.
+   * A decoded value can take 30 times the memory of its bytes, so a server may want one at a time.
+   * If a sibling cannot be read, the result has an `error`.
+   *
+   * @example const { value } = items.decode('milk', (await peer.get([items.list, 'milk'])).siblings)
+   */
+  decode(id: string, siblings: readonly SiblingInfo[]): Pick<Item<Value>, 'value' | 'values' | 'error'>
 }
 
 /** Entries that merge by themselves. Writes fail like {@link Peer.put}, and with `ERR_VALUE_TYPE` for a value that does not fit. */

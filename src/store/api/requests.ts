@@ -30,6 +30,12 @@ export interface RangeOptions extends GetOptions {
   readonly to?: KeyPart | undefined
   /** Maximum number of items, 1..10,000. @default 100 */
   readonly limit?: number | undefined
+  /**
+   * Ends the page early, with the item that brings its values to this many bytes. With 1,000,000,
+   * a page of photos of 400 kB each has three of them, and a `next`.
+   * @default no bound
+   */
+  readonly bytesMax?: number | undefined
   /** Read backwards from the end of the range. @default false */
   readonly reverse?: boolean | undefined
 }

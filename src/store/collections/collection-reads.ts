@@ -57,7 +57,7 @@ export function collectionReads<Value>(
   { peer, mirrors, mustRun }: ReadParts,
   list: string,
   formats: Formats<Value>
-): CollectionReads<Value> & Pick<Collection<Value>, 'changes'> {
+): CollectionReads<Value> & Pick<Collection<Value>, 'changes' | 'decode'> {
   const itemOf = (id: string, { siblings, context }: Pick<GetResult, 'siblings' | 'context'>): Omit<Item<Value>, 'from'> => {
     const read = formats(id).read(siblings)
     return { ...read, context: read.error?.code === 'ERR_DECRYPTION' ? withheldContext : context }
@@ -86,7 +86,7 @@ export function collectionReads<Value>(
       next = page.next
       if (page.from === 'kept') from = 'kept'
       isWhole &&= page.isWhole
-      if (options?.limit !== undefined) break
+      if (options?.limit !== undefined || options?.bytesMax !== undefined) break
     } while (next !== undefined)
     return { entries: read.flatMap(({ row }) => row ?? []), unreadable: read.flatMap(({ fault }) => fault ?? []), next, from, isWhole }
   }
@@ -99,6 +99,7 @@ export function collectionReads<Value>(
       if (item.error !== undefined && item.value === undefined) throw item.error
       return item
     },
+    decode: (id, siblings) => formats(id).read(siblings),
     entries,
     keys: async options => (await entries(options)).entries.map(({ id }) => id),
     watch: ((id?: string | WatchRangeOptions, options?: WatchOptions) =>

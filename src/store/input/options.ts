@@ -237,7 +237,7 @@ const expiresAtMsMin = 100_000_000_000
 /** Which options a request takes. */
 export const requestOptions = {
   get: ['r', 'timeoutMs', 'signal', 'sloppy'],
-  range: ['r', 'timeoutMs', 'signal', 'sloppy', 'from', 'to', 'limit', 'reverse'],
+  range: ['r', 'timeoutMs', 'signal', 'sloppy', 'from', 'to', 'limit', 'bytesMax', 'reverse'],
   put: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt'],
   delete: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'force'],
   update: ['r', 'w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt']
@@ -277,6 +277,7 @@ export interface CheckedRange {
   readonly from: Uint8Array | undefined
   readonly to: Uint8Array | undefined
   readonly limit: number
+  readonly bytesMax?: number
   readonly reverse: boolean
 }
 
@@ -295,6 +296,7 @@ export function checkRange(list: unknown, options: unknown): CheckedRange {
     from: bound('from'),
     to: bound('to'),
     limit: reader.integer('limit', rangeLimitDefault, 1, rangeLimitMax),
+    ...(reader.get('bytesMax') !== undefined && { bytesMax: reader.integer('bytesMax', 1, 1, Number.MAX_SAFE_INTEGER) }),
     reverse: reader.boolean('reverse', false)
   }
   reader.finish()

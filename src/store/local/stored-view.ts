@@ -9,6 +9,7 @@ import { itemKey, listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { withoutOverdue } from '../../core/versions/overdue.ts'
 import { emptyRecord, isDeleted, mergeRecords, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
+import { valueBytes } from '../../core/versions/record-size.ts'
 import { isWhole, siblingsAlone, siblingsFrom } from '../../core/versions/record-values.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Storage } from '../../ports/storage.ts'
@@ -110,6 +111,7 @@ export class StoredView {
     const said = new Map(heard.map(({ key, record }) => [toMapKey(key), record]))
     const items: StoredRange['items'][number][] = []
     let hasWritten = false
+    let bytes = 0
     let next: Uint8Array | undefined
     for await (const { key, record: confirmed } of this.items(
       range,
@@ -119,11 +121,13 @@ export class StoredView {
       hasWritten ||= own.has(key)
       if (!hasValue(record)) continue
       const last = items.at(-1)
-      if (last !== undefined && (items.length === range.limit || clock.monotonicMs() > untilMs)) {
+      const isFull = items.length === range.limit || bytes >= (range.bytesMax ?? Infinity)
+      if (last !== undefined && (isFull || clock.monotonicMs() > untilMs)) {
         next = nextAfter(itemOf(last.key), range.reverse)
         break
       }
       items.push({ key, record })
+      bytes += valueBytes(record)
     }
     const isWhole = isCovered(spans, pageSpan(range, next))
     return items.length > 0 || isWhole || hasWritten ? { items, next, isWhole } : undefined

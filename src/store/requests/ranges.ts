@@ -3,6 +3,7 @@ import { concatBytes, toMapKey } from '../../core/bytes.ts'
 import { itemKey, listPrefix } from '../../core/ring/two-part-key.ts'
 import { rangeRowsMax } from '../../core/limits.ts'
 import { emptyRecord, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
+import { valueBytes } from '../../core/versions/record-size.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import type { RangeOutcome } from '../../protocol/machine/effect.ts'
 import type { RangeCall } from '../../protocol/requests/range-coordinator.ts'
@@ -86,7 +87,7 @@ export class Ranges {
       const { replied, r, n } = quorum
       return { status: kept === undefined ? 'quorum' : 'ok', from: 'kept', items, next: undefined, isWhole: false, replied, r, n, ...kept }
     }
-    for (let passed = 0; ;) {
+    for (let passed = 0, bytes = 0; ;) {
       // One extra item shows whether there is another page.
       const limit = Math.min(Math.max(range.limit + 1, passed), rangeRowsMax)
       const canAsk = await this.#reads.canAsk(anyItem, request.r, isFirm)
@@ -107,7 +108,9 @@ export class Ranges {
         replied = inBoth(replied, reading.replied)
         // A large item is read by itself, and may have come from this device.
         if (reading.from === 'kept') from = 'kept'
-        if (!hasValue(reading.record) || items.push({ key, record: reading.record }) < range.limit) continue
+        if (!hasValue(reading.record)) continue
+        bytes += valueBytes(reading.record)
+        if (items.push({ key, record: reading.record }) < range.limit && bytes < (range.bytesMax ?? Infinity)) continue
         const isLast = isEnd && !entries.slice(index + 1).some(later => this.#mayHaveValue(later))
         return page(outcome, isLast ? undefined : nextAfter(itemOf(key), range.reverse))
       }

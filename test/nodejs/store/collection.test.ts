@@ -13,6 +13,16 @@ function cartsOf(peer: Peer): CodecCollection<Cart> {
 }
 
 describe('a collection', () => {
+  test('decodes siblings that were read as bytes, and gives one page for bytesMax', async () => {
+    const peer = await startPeer()
+    const carts = cartsOf(peer)
+    for (const value of ['{"items":["tea"]}', '{"items":["milk"]}', 'no JSON']) await peer.put(['cart', '1'], null, value)
+    await carts.put('2', null, { items: [] })
+    const { siblings } = await peer.get(['cart', '1'])
+    expect(carts.decode('1', siblings)).toMatchObject({ value: { items: ['milk', 'tea'] }, error: { code: 'ERR_VALUE_MALFORMED' } })
+    expect(await carts.entries({ bytesMax: 1 })).toMatchObject({ entries: [{ id: '1' }], next: expect.any(Uint8Array) })
+  })
+
   test('stores values of the application under [name, id]', async () => {
     const peer = await startPeer()
     const carts = cartsOf(peer)

@@ -59,6 +59,19 @@ describe('a range', () => {
     expect(itemsOf(await range(cluster, ben, { from: '0003', to: '0006', reverse: true }))).toEqual(['0005', '0004', '0003'])
   })
 
+  test('ends with the item that brings it to bytesMax, also when it is read from kept copies', async () => {
+    const cluster = await clusterOf(3)
+    const items = numbered(6)
+    await cluster.ask(ada, peer => Promise.all(items.map(item => peer.put(['list', item], null, 'x'.repeat(400), { w: 3 }))))
+    for (const from of ['owners', 'kept']) {
+      const first = await range(cluster, ada, { bytesMax: 1000 })
+      expect([first.from, itemsOf(first)]).toEqual([from, items.slice(0, 3)])
+      expect(itemsOf(await range(cluster, ada, { bytesMax: 1, from: first.next }))).toEqual(['0003'])
+      expect(itemsOf(await range(cluster, ada, { bytesMax: 800, reverse: true }))).toEqual(['0005', '0004'])
+      cluster.partition([ada], [ben, cyd])
+    }
+  })
+
   test('shows siblings, merges what the owners have of each item, and skips deletes', async () => {
     const cluster = await clusterOf(5)
     await fill(cluster, numbered(30))
