@@ -1,4 +1,4 @@
-/** Holds each user to the rates of their login, and bounds what is open at a time, for each user and for all together. */
+/** Holds each user to the rates of their login, and bounds what is open or held at a time, for each user and for all together. */
 import { Allowance } from '../../core/allowance.ts'
 import { Counts } from '../../core/counts.ts'
 import { requestsPerSecondDefault, writtenBytesPerSecondDefault } from '../../core/limits.ts'
@@ -8,6 +8,10 @@ import { Refusal } from './failures.ts'
 
 /** Requests that one user, and that all users, may have under way. Streams are counted apart. */
 export const requestsAtOnceMax = { ofUser: 128, ofAll: 1024 } as const
+/** Bytes of bodies and answers that one user, and that all users, may have on their way. */
+export const heldBytesMax = { ofUser: 128 * 1024 * 1024, ofAll: 256 * 1024 * 1024 } as const
+/** A request that holds no more than this is never refused for its bytes. */
+export const smallBytesMax: number = 64 * 1024
 const streamsOfUserDefault = 64
 /** Users whose rates are remembered. */
 const usersMax = 65_536
@@ -21,7 +25,16 @@ export interface User {
 export interface Admission {
   /** Counts further work of the request. It is never refused, but later requests of the user wait for it. */
   charge(requests: number, writtenBytes: number): void
-  /** Frees its place. It may be called twice. */
+  /**
+   * Says how many bytes the request holds now. Throws `ERR_OVERLOADED` if it ceases to be small
+   * while there is no room. A large request may grow, so that no answer breaks off midway.
+   */
+  hold(bytes: number): void
+  /** True while it holds no more than {@link smallBytesMax}. */
+  isSmall(): boolean
+  /** False while the user, or all users together, hold as many bytes as they may. */
+  hasRoom(): boolean
+  /** Frees its place and its bytes. It may be called twice. */
   end(): void
 }
 
@@ -30,6 +43,8 @@ export class Accounts {
   readonly #rates = new RecentMap<string, { readonly requests: Allowance; readonly bytes: Allowance }>(usersMax)
   readonly #requests = new Places('requests under way')
   readonly #streams = new Places('open streams')
+  readonly #bytesOfUsers = new Counts<string>()
+  #bytesOfAll = 0
 
   constructor(streamsMax: number) {
     this.#streamsMax = streamsMax
@@ -47,7 +62,7 @@ export class Accounts {
     )
     if (waitMs > 0) throw overloaded(429, 'This login is past its rate of requests or of written bytes.', waitMs)
     rates.requests.use(1)
-    const end =
+    const free =
       kind === 'stream'
         ? this.#streams.take(user, limits.watches ?? streamsOfUserDefault, this.#streamsMax)
         : this.#requests.take(user, requestsAtOnceMax.ofUser, requestsAtOnceMax.ofAll)
@@ -55,7 +70,32 @@ export class Accounts {
       rates.requests.use(requests)
       rates.bytes.use(writtenBytes)
     }
-    return { charge, end }
+    let [heldBytes, hasEnded] = [0, false]
+    const hasRoom = (): boolean => !this.#isFull(user) && this.#bytesOfAll < heldBytesMax.ofAll
+    const isSmall = (): boolean => heldBytes <= smallBytesMax
+    const hold = (bytes: number): void => {
+      if (hasEnded) return
+      if (isSmall() && bytes > smallBytesMax && !hasRoom()) throw this.#noRoom(user)
+      this.#bytesOfUsers.add(user, bytes - heldBytes)
+      this.#bytesOfAll += bytes - heldBytes
+      heldBytes = bytes
+    }
+    const end = (): void => {
+      hold(0)
+      hasEnded = true
+      free()
+    }
+    return { charge, hold, isSmall, hasRoom, end }
+  }
+
+  #isFull(user: string): boolean {
+    return (this.#bytesOfUsers.get(user) ?? 0) >= heldBytesMax.ofUser
+  }
+
+  #noRoom(user: string): Refusal {
+    return this.#isFull(user)
+      ? overloaded(429, `This login has ${heldBytesMax.ofUser} bytes of bodies and answers on their way, and may have no more.`)
+      : overloaded(503, 'The server has as many bytes of bodies and answers on their way as it takes.')
   }
 }
 
@@ -87,6 +127,6 @@ class Places {
   }
 }
 
-function overloaded(status: number, why: string, waitMs = 1000): Refusal {
+export function overloaded(status: number, why: string, waitMs = 1000): Refusal {
   return new Refusal(status, 'ERR_OVERLOADED', `${why} Try again later.`, { 'retry-after': String(Math.ceil(waitMs / 1000)) })
 }

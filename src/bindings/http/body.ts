@@ -1,36 +1,53 @@
 /** Reads the body of a write: whole, within the size of a value, and in time. A body that was cut short must never be stored. */
 import { concatBytes } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { valueBytesMax } from '../../core/limits.ts'
-import { textOf } from '../../store/runtime/text.ts'
+import { jsonDepthMax, valueBytesMax } from '../../core/limits.ts'
+import { textOf, utf8 } from '../../store/runtime/text.ts'
+import { smallBytesMax, type Admission } from './accounts.ts'
 import { Refusal } from './failures.ts'
+import { faultsIn, placeOf, type JsonFault } from './json-faults.ts'
 
-export async function readBody(request: Request, timeoutMs: number): Promise<Uint8Array> {
-  if ((request.headers.get('content-encoding') ?? 'identity') !== 'identity')
-    throw new Refusal(415, 'ERR_USAGE', 'A body is stored as it is sent. Send it without Content-Encoding.')
+export async function readBody(request: Request, timeoutMs: number, hold: Admission['hold']): Promise<Uint8Array> {
   const announced = request.headers.get('content-length')
   if (Number(announced) > valueBytesMax) throw tooLarge()
   if (request.bodyUsed) throw readBefore()
-  const body = request.body === null ? new Uint8Array() : await readAll(request.body.getReader(), timeoutMs)
+  const onLarge = (): void => hold(Number(announced) || valueBytesMax)
+  const body = request.body === null ? new Uint8Array() : await readAll(request.body.getReader(), timeoutMs, onLarge)
   if (announced !== null && Number(announced) !== body.length) throw cutShort()
   return body
 }
 
-/** The Content-Type is not looked at, because curl and Python send that of a form unless they are told otherwise. */
+/** Throws, with the line and the column, unless the value is exactly what the body says. */
 export function jsonOf(body: Uint8Array): unknown {
-  try {
-    // Windows programs put a byte order mark before the text.
-    return JSON.parse((textOf(body) ?? '').replace(/^\uFEFF/, ''))
-  } catch {
-    throw new Refusal(400, 'ERR_VALUE_TYPE', 'The body is not JSON in UTF-8. A text needs its double quotes.')
-  }
+  // Windows programs put a byte order mark before the text.
+  const text = textOf(body)?.replace(/^\uFEFF/, '')
+  if (text === undefined) throw new Refusal(400, 'ERR_VALUE_TYPE', `The body is not JSON: it is not UTF-8 at ${placeOfBadByte(body)}.`)
+  for (const fault of faultsIn(text)) throw refusalOf(fault, placeOf(text, fault.offset))
+  return JSON.parse(text)
+}
+
+function refusalOf(fault: JsonFault, place: string): StoreError {
+  if (fault.kind === 'syntax') return new Refusal(400, 'ERR_VALUE_TYPE', `The body is not JSON. At ${place}: ${fault.why}.`)
+  if (fault.kind === 'depth')
+    return new StoreError('ERR_VALUE_TOO_DEEP', `The body is nested deeper than ${jsonDepthMax} levels at ${place}.`)
+  const shown = fault.digits.length > 64 ? `${fault.digits.slice(0, 64)}…` : fault.digits
+  const why = `The number ${shown} at ${place} would become ${Number(fault.digits)}, so nothing was written.`
+  return new StoreError('ERR_VALUE_NOT_SERIALIZABLE', `${why} Send it as a text, in double quotes.`)
+}
+
+/** A lenient decoder replaces the first bad byte, so the body and its text differ from there on. */
+function placeOfBadByte(body: Uint8Array): string {
+  const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
+  const sameBytes = utf8(decoder.decode(body)).findIndex((byte, index) => byte !== body[index])
+  const before = decoder.decode(body.subarray(0, sameBytes), { stream: true })
+  return placeOf(before, before.length)
 }
 
 export function readBefore(): StoreError {
   return new StoreError('ERR_INTERNAL', 'Something has read the body of the request before dynamesh/http. Mount it before any body parser.')
 }
 
-async function readAll(reader: ReadableStreamDefaultReader<Uint8Array>, timeoutMs: number): Promise<Uint8Array> {
+async function readAll(reader: ReadableStreamDefaultReader<Uint8Array>, timeoutMs: number, onLarge: () => void): Promise<Uint8Array> {
   const giveUp = (): void => void reader.cancel().catch(() => {})
   let isLate = false
   const timer = setTimeout(() => {
@@ -43,6 +60,7 @@ async function readAll(reader: ReadableStreamDefaultReader<Uint8Array>, timeoutM
     for (let part = await reader.read(); !part.done; part = await reader.read()) {
       bytes += part.value.length
       if (bytes > valueBytesMax) throw tooLarge()
+      if (bytes > smallBytesMax) onLarge()
       if (bytes > buffer.length) buffer = concatBytes(buffer, new Uint8Array(bytes))
       buffer.set(part.value, bytes - part.value.length)
     }

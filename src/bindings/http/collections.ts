@@ -4,12 +4,14 @@
  * A collection with a codec also takes one, to replace only what was read. A data type has no use for it, and refuses it.
  */
 import { StoreError } from '../../core/errors.ts'
-import type { Collection, Entries } from '../../store/api/collections.ts'
+import type { Collection } from '../../store/api/collections.ts'
 import type { PutResult } from '../../store/api/requests.ts'
 import { keyBytes, partBytes } from '../../store/input/key-input.ts'
 import { jsonOf } from './body.ts'
 import { contextOf, type Call } from './call.ts'
+import { entryRow, plainError, shownEntry } from './entries.ts'
 import { eventsReply } from './events.ts'
+import { exactly } from './exact-codec.ts'
 import { Refusal } from './failures.ts'
 import { notFound, notFoundReply, plainWrite } from './keys.ts'
 import { mustGrantKey, mustGrantList } from './login.ts'
@@ -17,6 +19,8 @@ import { patched } from './merge-patch.ts'
 import { pageReply } from './pages.ts'
 import { contextReply, jsonReply, type Reply } from './replies.ts'
 import { untyped } from './untyped.ts'
+import { decodableWeightOf, weightOf } from './weights.ts'
+import { mustBeMergePatch, mustBeWholeValue, mustNotBeJsonPatch } from './write-headers.ts'
 
 interface Opened {
   readonly collection: Collection<unknown>
@@ -31,7 +35,9 @@ interface OpenedEntry extends Opened {
 export async function getEntry(call: Call): Promise<Reply> {
   const { collection, kind, id, key } = entryOf(call)
   mustGrantKey(call.login, key, 'read')
-  const { value, error, context, from } = await collection.get(id, { ...call.target.options, signal: call.request.signal })
+  const { siblings, context, from } = await call.peer.get(key, { ...call.target.options, signal: call.request.signal })
+  const { value, error } = shownEntry(call, collection, id, { key, siblings })
+  if (value === undefined && error !== undefined) throw error
   if (value === undefined && kind === 'codec') return notFoundReply(call, context)
   if (value === undefined) throw notFound()
   const entry = { id, value, from, unreadable: error && plainError(error) }
@@ -42,21 +48,31 @@ export async function getEntry(call: Call): Promise<Reply> {
 export async function putEntry(call: Call): Promise<Reply> {
   const { collection, kind, id, key, context } = writableOf(call, true)
   if (context === undefined) mustGrantKey(call.login, key, 'read')
-  const value = jsonOf(await call.body())
+  mustBeWholeValue(call.request)
+  const body = await call.body()
   const { options } = call.target
-  const put = (): Promise<PutResult> => {
-    if (kind === 'data type') return collection.put(id, value, options)
-    if (context !== undefined) return collection.put(id, context, value, options)
-    return collection.update(id, () => value, { expiresAt: Infinity, ...options })
-  }
-  return writeReply(kind, await call.adding(key, put))
+  const weight = weightOf(body) + (context === undefined ? await storedWeightOf(call, key) : 0)
+  const result = await call.decoding(weight, async () => {
+    const value = jsonOf(body)
+    return call.adding(key, (): Promise<PutResult> => {
+      if (kind === 'data type') return collection.put(id, value, options)
+      if (context !== undefined) return collection.put(id, context, value, options)
+      return collection.update(id, () => value, { expiresAt: Infinity, ...options })
+    })
+  })
+  return writeReply(kind, result)
 }
 
 export async function patchEntry(call: Call): Promise<Reply> {
   const { collection, kind, id, key } = writableOf(call, false)
   mustGrantKey(call.login, key, 'read')
-  const patch = jsonOf(await call.body())
-  const result = await collection.update(id, value => (value === undefined ? undefined : patched(value, patch)), call.target.options)
+  mustBeMergePatch(call.request)
+  const body = await call.body()
+  const result = await call.decoding(weightOf(body) + (await storedWeightOf(call, key)), async () => {
+    const patch = jsonOf(body)
+    mustNotBeJsonPatch(call.request, patch)
+    return collection.update(id, value => (value === undefined ? undefined : patched(value, patch)), call.target.options)
+  })
   if (result === undefined) throw notFound()
   return writeReply(kind, result)
 }
@@ -73,30 +89,31 @@ export async function deleteEntry(call: Call): Promise<Reply> {
 
 export function getEntries(call: Call): Promise<Reply> {
   const { collection } = opened(call)
-  mustGrantList(call.login, partBytes(collection.list))
-  return pageReply(call, async options => {
-    const page = await collection.entries(options)
-    return { ...page, unreadable: page.unreadable.map(plainFault) }
-  })
+  const list = partBytes(collection.list)
+  mustGrantList(call.login, list)
+  return pageReply(call, { list, rowOf: item => entryRow(call, collection, item, false) })
 }
 
 export function followEntries(call: Call): Reply {
   const { collection } = opened(call)
-  return eventsReply(call, {
-    list: partBytes(collection.list),
-    follow: options => collection.changes(options),
-    plain: page => ({
-      ...page,
-      changes: page.changes.map(({ id, value }) => ({ id, value, deleted: value === undefined })),
-      unreadable: page.unreadable.map(plainFault)
-    })
+  return eventsReply(call, { list: partBytes(collection.list), rowOf: item => entryRow(call, collection, item, true) })
+}
+
+/** What an update of the entry will decode. Throws if that is too much. */
+function storedWeightOf({ peer, inTurn, target }: Call, key: Uint8Array): Promise<number> {
+  return inTurn(async () => {
+    // If the entry cannot be read now, the write itself says what that means.
+    const read = await peer.get(key, { r: 1, timeoutMs: target.options.timeoutMs }).catch(() => undefined)
+    return decodableWeightOf(read?.siblings ?? [])
   })
 }
 
-function opened({ peer, settings, target }: Call): Opened {
+function opened({ peer, request, settings, target }: Call): Opened {
   const name = target.text('collection')
   const options = settings.collections.get(name)
-  const collection = target.groups().reduce((outer, group) => outer.in(group), peer.collection(name, options ?? untyped))
+  // A PUT keeps nothing of the stored value, so it may replace a number that would be rounded.
+  const used = options === undefined ? untyped : request.method === 'PUT' ? options : exactly(options)
+  const collection = target.groups().reduce((outer, group) => outer.in(group), peer.collection(name, used))
   return { collection, kind: options === undefined ? 'untyped' : options.of === undefined ? 'codec' : 'data type' }
 }
 
@@ -120,12 +137,4 @@ function writableOf(call: Call, takesContext: boolean): OpenedEntry & { readonly
 
 function writeReply(kind: Opened['kind'], result: PutResult): Reply {
   return kind === 'codec' ? contextReply(plainWrite(result), result.context) : jsonReply(plainWrite(result))
-}
-
-function plainFault({ id, error }: Entries<unknown>['unreadable'][number]): object {
-  return { id, ...plainError(error) }
-}
-
-function plainError({ code, message }: StoreError): object {
-  return { code, message }
 }

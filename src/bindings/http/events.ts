@@ -1,73 +1,73 @@
 /**
- * A feed as server-sent events. Each page is one event, and its cursor is the event's id. So a client that connects again with
- * `Last-Event-ID` goes on after the last page that it got whole.
+ * A feed as server-sent events. The id of an event is its cursor. So a client that connects again with `Last-Event-ID` goes on after the
+ * last event that it got whole.
  *
  * A stream must not outlive its grant, so the login is asked again while it runs. Some frameworks cannot notice a logout in a request that
  * has begun. So a stream also ends after an hour, as a ticket does, and the client comes back with a new request.
  */
-import type { ChangesOptions, ListChanges } from '../../store/api/changes.ts'
 import { utf8 } from '../../store/runtime/text.ts'
 import type { Call } from './call.ts'
+import { FeedEvents } from './feed-events.ts'
+import { jsonObject } from './json-bytes.ts'
 import { mustGrantList } from './login.ts'
-import type { Reply } from './replies.ts'
+import type { Parts, Reply } from './replies.ts'
+import type { Listing } from './rows.ts'
 
 const streamMsMax = 3_600_000
 /** How long `EventSource` waits before it connects again. */
 const retryMs = 1000
 
-export interface Feed<Page extends Pick<ListChanges, 'cursor'>> {
-  readonly list: Uint8Array
-  follow(options: ChangesOptions): AsyncIterable<Page>
-  /** The page as it is sent. */
-  plain(page: Page): object
-}
-
-export function eventsReply<Page extends Pick<ListChanges, 'cursor'>>(call: Call, feed: Feed<Page>): Reply {
-  mustGrantList(call.login, feed.list)
+export function eventsReply(call: Call, listing: Listing): Reply {
+  mustGrantList(call.login, listing.list)
   // `EventSource` repeats its first URL, so the header outranks the parameter.
   const cursor = call.request.headers.get('last-event-id') || call.target.options.cursor
   return {
     status: 200,
     // Without the second header, nginx holds events back until its buffer is full.
     headers: { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' },
-    // The feed is begun outside the generator, so that its refusal still gets a status.
-    body: signal => events(call, feed, feed.follow({ cursor, signal })[Symbol.asyncIterator]())
+    // The feed is begun before the first part is asked for, so that its refusal still gets a status.
+    body: signal => streamParts(call, listing, new FeedEvents(call, listing, cursor, signal))
   }
 }
 
-/** It runs only while the client waits for more. Meanwhile the feed keeps a cursor, and no pages. */
-async function* events<Page extends Pick<ListChanges, 'cursor'>>(
-  call: Call,
-  { list, plain }: Feed<Page>,
-  pages: AsyncIterator<Page>
-): AsyncIterator<Uint8Array, void> {
+/** It is no generator, whose variables would keep the last event alive for as long as the list is quiet. */
+function streamParts(call: Call, { list }: Listing, events: FeedEvents): ReturnType<Parts> {
   const { loginCheckMs } = call.settings
-  const endsAtMs = performance.now() + streamMsMax
+  let endsAtMs = performance.now() + streamMsMax
   let checkAtMs = performance.now() + loginCheckMs
-  let awaited: Promise<IteratorResult<Page>> | undefined
-  yield utf8(`retry: ${retryMs}\n\n`)
-  try {
-    while (performance.now() < endsAtMs) {
-      awaited ??= pages.next()
-      const page = await within(awaited, checkAtMs - performance.now())
-      if (page?.done === true) return
-      if (page === undefined || performance.now() >= checkAtMs) {
-        mustGrantList(await call.loginAgain(), list)
-        checkAtMs = performance.now() + loginCheckMs
-      }
-      if (page !== undefined) awaited = undefined
-      // JSON has no line break in it, so no stored text can begin a field or an event.
-      yield utf8(page === undefined ? ':\n\n' : `id: ${page.value.cursor}\ndata: ${JSON.stringify(plain(page.value))}\n\n`)
+  let hasBegun = false
+  let awaited: Promise<Uint8Array | undefined> | undefined
+  const nextEvent = async (): Promise<Uint8Array | undefined> => {
+    awaited ??= events.next()
+    const event = await within(awaited, checkAtMs - performance.now())
+    if (event === undefined) return undefined
+    if (event === 'quiet' || performance.now() >= checkAtMs) {
+      mustGrantList(await call.loginAgain(), list)
+      checkAtMs = performance.now() + loginCheckMs
     }
-  } catch (error) {
-    yield utf8(`event: failure\ndata: ${JSON.stringify({ error: call.failure(error).error })}\n\n`)
+    if (event === 'quiet') return utf8(':\n\n')
+    awaited = undefined
+    return event
+  }
+  return {
+    next: async () => {
+      if (!hasBegun) {
+        hasBegun = true
+        return utf8(`retry: ${retryMs}\n\n`)
+      }
+      if (performance.now() >= endsAtMs) return undefined
+      return nextEvent().catch((error: unknown) => {
+        endsAtMs = 0
+        return jsonObject({ error: call.failure(error).error }, 'event: failure\ndata: ', '\n\n')
+      })
+    }
   }
 }
 
-/** `undefined` if the time is over first. */
-function within<Result>(promise: Promise<Result>, ms: number): Promise<Result | undefined> {
+/** `'quiet'` if the time is over first. */
+function within<Result>(promise: Promise<Result>, ms: number): Promise<Result | 'quiet'> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => resolve(undefined), Math.max(ms, 0))
+    const timer = setTimeout(() => resolve('quiet'), Math.max(ms, 0))
     promise.finally(() => clearTimeout(timer)).then(resolve, reject)
   })
 }

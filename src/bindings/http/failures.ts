@@ -65,6 +65,17 @@ const MESSAGES: { readonly [Code in ErrorCode]?: string } = {
   ERR_READ_QUORUM: 'Too few owners replied in time. Try again, with a smaller r or a longer timeoutMs.'
 }
 
+const messageLengthMax = 2000
+
+/** A message may quote what was sent or stored, such as each of 100,000 paths that a schema refuses. */
+export function shortMessage({ message }: StoreError): string {
+  return message.length > messageLengthMax ? `${message.slice(0, messageLengthMax - 1).toWellFormed()}…` : message
+}
+
+function messageOf(error: StoreError): string {
+  return (error instanceof Refusal ? undefined : MESSAGES[error.code]) ?? shortMessage(error)
+}
+
 /**
  * Of an error's details only the request id is passed on. Others hold stored values, which a client that may only write must not see.
  * `mayHaveWritten` says whether a write had begun when something else than the store threw.
@@ -73,7 +84,7 @@ export function failureOf(thrown: unknown, mayHaveWritten: boolean): Failure {
   const error = isStoreError(thrown) ? thrown : new StoreError('ERR_INTERNAL', '', { outcome: mayHaveWritten ? 'indeterminate' : 'none' })
   const { code, outcome, retryable, details } = error
   const status = error instanceof Refusal ? error.status : (BY_CODE[code] ?? BY_CLASS[error.class] ?? 500)
-  const message = status === 500 ? 'The server has failed. Its log says why.' : (MESSAGES[code] ?? error.message)
+  const message = status === 500 ? 'The server has failed. Its log says why.' : messageOf(error)
   return {
     status,
     headers: { ...(status === 503 && { 'retry-after': '1' }), ...(error instanceof Refusal && error.headers) },

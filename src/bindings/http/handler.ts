@@ -2,11 +2,13 @@
  * The way of a request: is it from our own site, which route is it for, who sends it, and are they within their limits? Then the route
  * checks the grants and answers by the peer's public calls.
  */
-import { StoreError } from '../../core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { Accounts, type Admission } from './accounts.ts'
 import { readBody } from './body.ts'
+import type { Call } from './call.ts'
 import { failureOf, Refusal, type Failure } from './failures.ts'
+import { Gate } from './gate.ts'
+import { HiddenValues } from './hidden-values.ts'
 import { ListRoom } from './list-room.ts'
 import { loggedIn } from './login.ts'
 import { settingsOf, type HttpHandler, type HttpOptions, type Settings } from './options.ts'
@@ -14,9 +16,20 @@ import { mustBeOwnSite, sharingHeaders } from './origins.ts'
 import { jsonReply, responseOf, type Reply } from './replies.ts'
 import { routeOf, type Operations } from './routes.ts'
 import { Target } from './target.ts'
+import { weightAtOnceMax } from './weights.ts'
+import { acceptPatch, mustBePlainWrite } from './write-headers.ts'
 
 /** Room for a list's name and two bounds of the longest kind, with every byte percent-encoded. */
 const urlLengthMax = 16 * 1024
+/**
+ * The size of a read shows only when it is in memory. So only a few begin at a time, and a large
+ * answer keeps its turn while its client takes the first parts. Every turn is over after `turnMs`,
+ * so that a read which waits for a silent owner holds up no other.
+ */
+const turnsMax = 8
+const turnMs = 5
+/** The longest wait for a turn, or for room on the heap. */
+const gateWaitMs = 120_000
 
 /**
  * Returns a function from `Request` to `Response` that serves the peer's keys, collections and feeds. `login` says who sent a request and
@@ -32,7 +45,15 @@ export function httpHandler<Extra = void, Values = Readonly<Record<string, unkno
   const { login } = options
   // Wrong options of a collection are reported now, and not to its first client.
   for (const [name, collection] of settings.collections) peer.collection(name, collection)
-  const server = { peer, settings, accounts: new Accounts(settings.streamsMax), room: new ListRoom(peer) }
+  const server: Server = {
+    peer,
+    settings,
+    accounts: new Accounts(settings.streamsMax),
+    room: new ListRoom(peer),
+    turns: new Gate(turnsMax, gateWaitMs),
+    heap: new Gate(weightAtOnceMax, gateWaitMs),
+    hidden: new HiddenValues(error => tell(settings, error))
+  }
   return (request, extra) => new Exchange(server, request, () => login(request, extra)).respond()
 }
 
@@ -41,6 +62,9 @@ interface Server {
   readonly settings: Settings
   readonly accounts: Accounts
   readonly room: ListRoom
+  readonly turns: Gate
+  readonly heap: Gate
+  readonly hidden: HiddenValues
 }
 
 /** One request and its answer. */
@@ -67,7 +91,7 @@ class Exchange {
   }
 
   async #reply(): Promise<Reply> {
-    const [{ peer, settings, accounts, room }, request] = [this.#server, this.#request]
+    const [{ peer, settings, accounts, room, heap, hidden }, request] = [this.#server, this.#request]
     mustBeOwnSite(request, settings.origins)
     if (request.url.length > urlLengthMax) throw new Refusal(414, 'ERR_KEY_TOO_LARGE', `The URL has more than ${urlLengthMax} characters.`)
     const { pathname, search } = new URL(request.url)
@@ -78,26 +102,54 @@ class Exchange {
     if (operation === undefined)
       throw new Refusal(405, 'ERR_USAGE', `This route takes ${methodsOf(operations)}.`, { allow: methodsOf(operations) })
     const login = await loggedIn(this.#askLogin)
-    const { charge } = (this.#admission = accounts.admit(login, operation.kind))
+    const { charge, hold, isSmall, hasRoom } = (this.#admission = accounts.admit(login, operation.kind))
     const target = new Target(segments, search, operation.parameters)
-    if (operation.kind === 'write') mustBeUnconditional(request)
+    if (operation.kind === 'write') mustBePlainWrite(request)
     this.#mayHaveWritten = operation.kind === 'write'
-    return operation.answer({
+    const call: Call = {
       peer,
       settings,
       request,
       target,
       login,
       charge,
+      hold,
+      isSmall,
+      hasRoom,
       loginAgain: () => loggedIn(this.#askLogin),
       body: async () => {
-        const body = await readBody(request, settings.clientTimeoutMs)
+        const body = await readBody(request, settings.clientTimeoutMs, hold)
         charge(0, body.length + (segments['key'] ?? segments['item'] ?? segments['id'] ?? '').length)
         return body
       },
       adding: (key, write) => room.adding(login.grants, key, () => charge(1, 0), write),
+      inTurn: read => this.#inTurn(read),
+      decoding: async (weight, write) => {
+        const leave = await heap.enter(weight)
+        return write().finally(leave)
+      },
+      reportHidden: (item, error) => hidden.report(item, error),
       failure: error => this.#failure(error)
+    }
+    if (operation.kind !== 'read') return operation.answer(call)
+    return this.#inTurn(async () => {
+      const reply = await operation.answer(call)
+      hold(reply.body?.length ?? 0)
+      return reply
     })
+  }
+
+  async #inTurn<Result>(read: () => Promise<Result>): Promise<Result> {
+    const leave = await this.#server.turns.enter(1)
+    const timer = setTimeout(leave, turnMs)
+    try {
+      return await read()
+    } finally {
+      if (this.#admission?.isSmall() === true) {
+        clearTimeout(timer)
+        leave()
+      }
+    }
   }
 
   #response(reply: Reply): Response {
@@ -108,21 +160,17 @@ class Exchange {
 
   #failure(error: unknown): Failure {
     const failure = failureOf(error, this.#mayHaveWritten)
-    try {
-      if (failure.status === 500) this.#server.settings.onError(error)
-    } catch {
-      // The client still gets its answer, and there is nobody else to tell.
-    }
+    if (failure.status === 500) tell(this.#server.settings, error)
     return failure
   }
 }
 
-/** No write can be made to depend on what is stored. A condition that was ignored would give its client a lock that everybody gets. */
-function mustBeUnconditional({ headers }: Request): void {
-  const condition = ['If-Match', 'If-None-Match', 'If-Unmodified-Since'].find(name => headers.has(name))
-  if (condition === undefined) return
-  const advice = 'To replace only what you have read of a key, send the Dynamesh-Context of that read.'
-  throw new StoreError('ERR_USAGE', `Writes take no condition such as ${condition}, so nothing was written. ${advice}`)
+function tell({ onError }: Settings, error: unknown): void {
+  try {
+    onError(error)
+  } catch {
+    // The client still gets its answer, and there is nobody else to tell.
+  }
 }
 
 /** A browser asks without the login. Only a page of one of the `origins` gets this far. */
@@ -131,7 +179,8 @@ function preflightReply({ headers }: Request, operations: Operations): Reply {
     allow: methodsOf(operations),
     'access-control-allow-methods': methodsOf(operations),
     'access-control-allow-headers': headers.get('access-control-request-headers') ?? '',
-    'access-control-max-age': '600'
+    'access-control-max-age': '600',
+    ...('PATCH' in operations && acceptPatch)
   }
   return { status: 204, headers: allowed, body: undefined }
 }

@@ -4,14 +4,14 @@
  */
 import { toBase64Url } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import type { PutResult, RangeEntry, SiblingInfo } from '../../store/api/requests.ts'
+import type { PutResult } from '../../store/api/requests.ts'
 import { keyBytes, partBytes } from '../../store/input/key-input.ts'
 import { contextOf, type Call } from './call.ts'
 import { eventsReply } from './events.ts'
+import { itemRow, siblingsJson } from './items.ts'
 import { mustGrantKey, mustGrantList } from './login.ts'
 import { pageReply } from './pages.ts'
 import { contextReply, type Reply } from './replies.ts'
-import { encoded } from './target.ts'
 
 export async function getKey(call: Call): Promise<Reply> {
   const { peer, request, target } = call
@@ -20,7 +20,7 @@ export async function getKey(call: Call): Promise<Reply> {
   const { values, siblings, context, from } = await peer.get(key, { ...target.options, signal: request.signal })
   if (values.length === 0) return notFoundReply(call, context)
   const wantsJson = /\bapplication\/json\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/i.test(request.headers.get('accept') ?? '')
-  if (wantsJson || values.length > 1) return contextReply({ siblings: siblings.map(plainSibling), from }, context, wantsJson ? 200 : 300)
+  if (wantsJson || values.length > 1) return contextReply({ siblings: siblingsJson(siblings), from }, context, wantsJson ? 200 : 300)
   const headers = {
     'content-type': 'application/octet-stream',
     'content-disposition': 'attachment',
@@ -49,19 +49,12 @@ export async function deleteKey(call: Call): Promise<Reply> {
 export function getList(call: Call): Promise<Reply> {
   const list = partBytes(call.target.name('list'))
   mustGrantList(call.login, list)
-  return pageReply(call, async options => {
-    const page = await call.peer.range(list, options)
-    return { ...page, entries: page.entries.map(plainItem) }
-  })
+  return pageReply(call, { list, rowOf: item => itemRow(call, item), omitsEmpty: true })
 }
 
 export function followList(call: Call): Reply {
   const list = partBytes(call.target.name('list'))
-  return eventsReply(call, {
-    list,
-    follow: options => call.peer.changes(list, options),
-    plain: page => ({ ...page, changes: page.changes.map(change => ({ ...plainItem(change), deleted: change.values.length === 0 })) })
-  })
+  return eventsReply(call, { list, rowOf: item => itemRow(call, item, item.values.length === 0), omitsEmpty: true })
 }
 
 /** It has a context too, with which a write replaces the delete that may be there. */
@@ -80,19 +73,4 @@ export function plainWrite({ durable, siblings, requestId }: PutResult): object 
 
 function keyOf({ target }: Call): Uint8Array {
   return keyBytes(target.name('key') ?? [target.name('list'), target.name('item')])
-}
-
-function plainItem({ item, itemText, siblings, context }: RangeEntry): object {
-  return { item: itemText ?? null, itemEncoded: encoded(item), siblings: siblings.map(plainSibling), context: toBase64Url(context) }
-}
-
-function plainSibling({ value, text, writer, wallTimeMs, expiresAt, requestId }: SiblingInfo): object {
-  const content = value === undefined ? { deleted: true } : text === undefined ? { base64: base64Of(value) } : { text }
-  return { ...content, writer, wallTimeMs, expiresAt, requestId }
-}
-
-/** With padding and the usual alphabet, which is what other languages decode by default. */
-function base64Of(bytes: Uint8Array): string {
-  const text = toBase64Url(bytes).replaceAll('-', '+').replaceAll('_', '/')
-  return text.padEnd(Math.ceil(text.length / 4) * 4, '=')
 }

@@ -8,7 +8,7 @@ import { StoreError } from '../../core/errors.ts'
 import { itemsMaxOf, type Grant } from '../../core/members/grants.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { stepItems } from './pages.ts'
+import { stepBytes, stepItems } from './pages.ts'
 
 export class ListRoom {
   readonly #peer: Peer
@@ -38,7 +38,7 @@ export class ListRoom {
     let [missing, from]: [number, Uint8Array | undefined] = [items, undefined]
     do {
       onRead()
-      const { entries, next, isWhole } = await this.#peer.range(list, { from, limit: Math.min(missing, stepItems) })
+      const { entries, next, isWhole } = await this.#peer.range(list, { from, limit: Math.min(missing, stepItems), bytesMax: stepBytes })
       if (!isWhole) throw new StoreError('ERR_NOT_KNOWN_YET', 'The items of this list cannot be counted while its owners are away.')
       missing -= entries.length
       from = next

@@ -16,8 +16,9 @@ export interface Login extends User {
 export async function loggedIn(ask: () => unknown): Promise<Login> {
   let login: Login | undefined
   try {
-    const given = (await ask()) ?? undefined
-    login = given === undefined ? undefined : checked(given)
+    // `user && { user, grants }` gives whatever the app has for nobody: false, '' or 0 too.
+    const given = await ask()
+    login = given ? checked(given) : undefined
   } catch (cause) {
     // Whatever its code, this is no mistake of the client, and no message for it.
     throw new StoreError('ERR_INTERNAL', 'The login function threw, or its result is not valid. See the cause.', { cause })

@@ -40,7 +40,9 @@ function requestOf(incoming: IncomingMessage, signal: AbortSignal): Request | un
     const headers = Object.entries(incoming.headers).flatMap(([name, value = []]): [string, string][] =>
       name.startsWith(':') ? [] : [[name, [value].flat().join(', ')]]
     )
-    const { origin } = new URL(`${'encrypted' in incoming.socket ? 'https' : 'http'}://${incoming.headers.host ?? 'localhost'}`)
+    const { origin } = new URL(
+      `${'encrypted' in incoming.socket ? 'https' : 'http'}://${incoming.headers.host ?? String(incoming.headers[':authority'] ?? 'localhost')}`
+    )
     const body = method === 'GET' || method === 'HEAD' ? {} : { body: bodyOf(incoming), duplex: 'half' }
     return new Request(origin + url, { method, headers, signal, ...body })
   } catch {
@@ -85,12 +87,14 @@ async function send({ status, headers, body }: Response, outgoing: ServerRespons
 /** Resolves when the client has taken what was written, or has left. One that takes nothing for long is made to leave. */
 function drained(outgoing: ServerResponse, left: AbortSignal): Promise<void> {
   return new Promise(resolve => {
+    // Over HTTP/2 nothing is closed by a timeout alone.
+    const drop = (): void => void outgoing.destroy()
     const done = (): void => {
-      outgoing.off('drain', done).setTimeout(0)
+      outgoing.off('drain', done).off('timeout', drop).setTimeout(0)
       left.removeEventListener('abort', done)
       resolve()
     }
-    outgoing.once('drain', done).setTimeout(stalledMs)
+    outgoing.once('drain', done).once('timeout', drop).setTimeout(stalledMs)
     left.addEventListener('abort', done)
   })
 }

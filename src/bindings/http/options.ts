@@ -3,6 +3,7 @@ import { StoreError } from '../../core/errors.ts'
 import type { TicketGrant, TicketLimits } from '../../store/api/access.ts'
 import type { CollectionOptions } from '../../store/api/collections.ts'
 import { OptionReader } from '../../store/input/option-reader.ts'
+import { HiddenValueError } from './hidden-values.ts'
 
 /** Answers one request, and never rejects. `extra` is passed on to `login`, for whatever your framework knows of the request. */
 export type HttpHandler<Extra = void> = (request: Request, extra: Extra) => Promise<Response>
@@ -17,10 +18,12 @@ export interface HttpLogin {
   readonly limits?: TicketLimits | undefined
 }
 
+type Nobody = undefined | null | false | '' | 0 | 0n
+
 /** The options of `httpHandler`. */
 export interface HttpOptions<Extra = void, Values = Readonly<Record<string, unknown>>> {
-  /** Your own login. `undefined` answers 401. It must not read the request's body. An open stream calls it again from time to time. */
-  readonly login: (request: Request, extra: Extra) => HttpLogin | undefined | null | Promise<HttpLogin | undefined | null>
+  /** Your own login. Any falsy result answers 401. It must not read the request's body. An open stream calls it again from time to time. */
+  readonly login: (request: Request, extra: Extra) => HttpLogin | Nobody | Promise<HttpLogin | Nobody>
   /** The path below which the handler is mounted, unless your framework takes it off the URL, as Express does. @default '/' */
   readonly path?: string | undefined
   /** The options of each collection by its name, as `peer.collection` takes them. @default none: collections can only be read */
@@ -33,7 +36,11 @@ export interface HttpOptions<Extra = void, Values = Readonly<Record<string, unkn
   readonly loginCheckMs?: number | undefined
   /** How long a client may take to send its body, or to read the next part of an answer. @default 60,000 */
   readonly clientTimeoutMs?: number | undefined
-  /** Gets each error that is answered with 500. The client is told only its code. @default `console.error` */
+  /**
+   * Gets each error that is answered with 500, of which the client is told only the code. It also
+   * gets an error that names the key of each stored value that cannot be shown.
+   * @default `console.error`
+   */
   readonly onError?: ((error: unknown) => void) | undefined
 }
 
@@ -84,6 +91,10 @@ function isOrigin(text: string): boolean {
 }
 
 function logError(error: unknown): void {
+  const logged =
+    error instanceof HiddenValueError
+      ? `dynamesh/http: ${error.message} [${error.code}]`
+      : new StoreError('ERR_INTERNAL', 'A request to dynamesh/http has failed.', { cause: error })
   // oxlint-disable-next-line no-console -- the client is not told the cause, so it would be lost
-  console.error(new StoreError('ERR_INTERNAL', 'A request to dynamesh/http has failed.', { cause: error }))
+  console.error(logged)
 }

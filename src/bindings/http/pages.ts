@@ -1,42 +1,56 @@
 /** One page of a list or a collection. It is read in steps, so that a list of large values cannot fill the server's memory. */
 import { StoreError } from '../../core/errors.ts'
-import type { RangeOptions, RangeResult } from '../../store/api/requests.ts'
+import type { RangeResult } from '../../store/api/requests.ts'
 import type { Call } from './call.ts'
+import { bytesIn } from './json-bytes.ts'
 import { jsonReply, type Reply } from './replies.ts'
+import { Rows, type Listing } from './rows.ts'
 
-/** Items that are read at a time. */
+/** Items that are read at a time, and the bytes of values with which a step ends early. */
 export const stepItems = 32
+export const stepBytes: number = 1024 * 1024
 const limitDefault = 100
 const limitMax = 1000
-/** A page ends with the step that brings it beyond this many characters. */
-const pageLength = 4 * 1024 * 1024
+/** A page ends when it has read this many bytes of values, even if it shows none of them. */
+const readBytesMax = 8 * stepBytes
 
-/** Some entries, in the form in which they are sent. */
-export interface Step extends Pick<RangeResult, 'next' | 'from' | 'isWhole'> {
-  readonly entries: readonly object[]
-  readonly unreadable?: readonly object[]
+interface Step extends Pick<RangeResult, 'next' | 'from' | 'isWhole'> {
+  readonly items: number
+  readonly bytes: number
+  readonly isPageFull: boolean
 }
 
-export async function pageReply({ target, request, charge }: Call, read: (options: RangeOptions) => Promise<Step>): Promise<Reply> {
-  const { limit = limitDefault, ...options } = target.options
+export async function pageReply(call: Call, listing: Listing): Promise<Reply> {
+  const { limit = limitDefault, ...options } = call.target.options
   if (limit < 1 || limit > limitMax) throw new StoreError('ERR_OPTIONS', `The parameter limit must be 1 to ${limitMax}.`)
   const bound = options.reverse === true ? 'to' : 'from'
+  const rows = new Rows()
+  const stepFrom = async (start: Uint8Array | undefined, itemsMax: number): Promise<Step> => {
+    const range = { ...options, [bound]: start, limit: itemsMax, bytesMax: stepBytes, signal: call.request.signal }
+    const { entries, next, from, isWhole } = await call.peer.range(listing.list, range)
+    const unfit = entries.findIndex(item => !rows.add(listing.rowOf(item)))
+    call.hold(rows.bytes)
+    const bytes = entries.reduce((sum, { values }) => sum + bytesIn(values), 0)
+    // `from` is the first item of the next page, and `to` the last item of this page.
+    const rest = unfit < 0 ? next : (entries[bound === 'from' ? unfit : unfit - 1]?.item ?? start)
+    return { next: rest, from, isWhole, items: entries.length, bytes, isPageFull: unfit >= 0 }
+  }
   const steps: Step[] = []
-  let [left, length] = [limit, 0]
-  let next = options[bound]
-  do {
-    if (steps.length > 0) charge(1, 0)
-    const step = await read({ ...options, [bound]: next, limit: Math.min(left, stepItems), signal: request.signal })
+  let [left, readBytes, next] = [limit, 0, options[bound]]
+  for (let goesOn = true; goesOn;) {
+    if (steps.length > 0) call.charge(1, 0)
+    const step = await stepFrom(next, Math.min(left, stepItems))
     steps.push(step)
-    // An item that gives no entry counts too, so the work of one request is bounded.
-    left -= stepItems
-    length += JSON.stringify(step.entries).length
+    // A step that is short for another reason than its bytes counts whole, so the work is bounded.
+    left -= step.bytes >= stepBytes ? step.items : stepItems
+    readBytes += step.bytes
     next = step.next
-  } while (next !== undefined && left > 0 && length < pageLength)
+    goesOn = next !== undefined && left > 0 && !step.isPageFull && readBytes < readBytesMax && call.hasRoom()
+  }
   return jsonReply({
-    entries: steps.flatMap(({ entries }) => entries),
-    unreadable: steps[0]?.unreadable && steps.flatMap(({ unreadable = [] }) => unreadable),
-    next: next === undefined ? null : target.with(bound, next),
+    entries: rows.shown,
+    unreadable: rows.unreadable(listing),
+    next: next === undefined ? null : call.target.with(bound, next),
     from: steps.some(({ from }) => from === 'kept') ? 'kept' : 'owners',
     isWhole: steps.every(({ isWhole }) => isWhole)
   })

@@ -6,10 +6,10 @@
  */
 import { toBase64Url } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { utf8 } from '../../store/runtime/text.ts'
+import { jsonObject } from './json-bytes.ts'
 
-/** The parts of a body that has no fixed length. They must end soon after `ended` aborts. */
-export type Parts = (ended: AbortSignal) => AsyncIterator<Uint8Array, void> | Iterator<Uint8Array, void>
+/** The parts of a body that has no fixed length, and then `undefined`. They must end soon after `ended` aborts. */
+export type Parts = (ended: AbortSignal) => { next(): Promise<Uint8Array | undefined> }
 
 export interface Reply {
   readonly status: number
@@ -35,8 +35,9 @@ const partBytes = 64 * 1024
 /** Many clients refuse an answer with much longer headers. */
 const contextHeaderLengthMax = 8192
 
-export function jsonReply(value: unknown, status = 200, headers: Reply['headers'] = {}): Reply {
-  return { status, headers: { ...headers, 'content-type': 'application/json' }, body: utf8(`${JSON.stringify(value)}\n`) }
+/** The fields are those of {@link jsonObject}. */
+export function jsonReply(fields: object, status = 200, headers: Reply['headers'] = {}): Reply {
+  return { status, headers: { ...headers, 'content-type': 'application/json' }, body: jsonObject(fields, '', '\n') }
 }
 
 /** The context is in the JSON, and also in a header unless it is very long. */
@@ -49,26 +50,25 @@ export function responseOf({ status, headers, body }: Reply, delivery: Delivery)
   const init = { status, headers: { ...ALWAYS, ...headers, ...(body instanceof Uint8Array && { 'content-length': String(body.length) }) } }
   const sent = delivery.request.method === 'HEAD' ? undefined : body
   if (typeof sent === 'function') return new Response(streamOf(sent, delivery), init)
-  if (sent !== undefined && sent.length > partBytes)
-    return new Response(
-      streamOf(() => slices(sent), delivery),
-      init
-    )
+  if (sent !== undefined && sent.length > partBytes) return new Response(streamOf(onePart(sent), delivery), init)
   delivery.end()
   return new Response(sent?.slice(), init)
 }
 
-function* slices(bytes: Uint8Array): Iterator<Uint8Array, void> {
-  for (let at = 0; at < bytes.length; at += partBytes) yield bytes.subarray(at, at + partBytes)
+function onePart(bytes: Uint8Array): Parts {
+  const left = [bytes]
+  return () => ({ next: async () => left.pop() })
 }
 
 function streamOf(source: Parts, { request, clientTimeoutMs, end }: Delivery): ReadableStream<Uint8Array> {
   const ended = new AbortController()
   let parts: ReturnType<Parts> | undefined = source(ended.signal)
+  /** What is left of a long part. It is sent in pieces, so that a slow reader is seen to read. */
+  let rest: Uint8Array | undefined
   let timer: ReturnType<typeof setTimeout> | undefined
   const finish = (): void => {
     clearTimeout(timer)
-    parts = undefined
+    parts = rest = undefined
     ended.abort()
     end()
   }
@@ -93,11 +93,13 @@ function streamOf(source: Parts, { request, clientTimeoutMs, end }: Delivery): R
       },
       pull: async controller => {
         clearTimeout(timer)
-        const part = await parts?.next()
+        const part = rest ?? (await parts?.next())
         if (ended.signal.aborted) return
-        if (part?.done === false) {
+        if (part !== undefined) {
+          rest = part.length > partBytes ? part.subarray(partBytes) : undefined
           awaitReader(controller)
-          return controller.enqueue(part.value)
+          // A copy, because a view in the queue of a socket would keep the whole part alive.
+          return controller.enqueue(part.slice(0, partBytes))
         }
         finish()
         controller.close()

@@ -103,10 +103,10 @@ function option(name: string, bytes: Uint8Array): ValueOf<Option> {
   if (type === 'bytes') return bytes
   const text = asText(name, bytes)
   if (type === 'text') return text
-  if (type === 'integer' && /^\d{1,16}$/.test(text)) return Number(text)
+  if (type === 'integer' && /^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text)
   // Python writes its booleans with a capital letter.
   if (type === 'boolean' && /^(true|false)$/i.test(text)) return text.toLowerCase() === 'true'
-  throw wrong(`The parameter ${name} must be ${type === 'integer' ? 'a whole number' : 'true or false'}.`)
+  throw wrong(`The parameter ${name} must be ${type === 'integer' ? 'a whole number below 2^53' : 'true or false'}.`)
 }
 
 function asText(name: string, bytes: Uint8Array): string {

@@ -2,6 +2,7 @@
 import { StoreError } from '../../core/errors.ts'
 import type { CollectionOptions } from '../../store/api/collections.ts'
 import { readableValues } from '../../store/operations/readable-values.ts'
+import { mustBeAsStored } from './exact-codec.ts'
 
 export const untyped: CollectionOptions<unknown> = {
   codec: { encode: bytes => bytes as Uint8Array, decode: bytes => bytes },
@@ -11,6 +12,7 @@ export const untyped: CollectionOptions<unknown> = {
     if (only?.kind === 'encrypted') throw new StoreError('ERR_DECRYPTION', 'The entry is encrypted, and the server has no key for it.')
     if (others.length > 0) throw unreadable('has concurrent values, and the server does not know how to merge them')
     if (only?.kind !== 'entry' && only?.kind !== 'json') throw unreadable('is not JSON, or has a number that JavaScript would round')
+    if (only.kind === 'json') mustBeAsStored(values[0] as Uint8Array, only.value)
     return only.value
   }
 }

@@ -35,7 +35,7 @@ describe('grants', () => {
       timeoutMs: 30_000
     })
     const collections = { user: { of: text() }, inbox: { of: text() }, news: { of: text() } }
-    const { send, follow } = await serve({ login: () => ({ user: '4', grants }), collections }, server)
+    const { send, follow } = await serve({ login: () => ({ user: '4', grants }), collections, onError: () => {} }, server)
 
     const outcomes = new Set<boolean>()
     const compare = async (call: () => Promise<unknown>, method: string, path: string): Promise<void> => {
@@ -93,8 +93,8 @@ describe('grants', () => {
 })
 
 describe('a login', () => {
-  test('that knows nobody is answered with 401', async () => {
-    const { send } = await serve({ login: () => undefined })
+  test.each([undefined, null, false, '', 0] as const)('that gives %j knows nobody, and is answered with 401', async nobody => {
+    const { send } = await serve({ login: async () => nobody })
     const { status, code, headers } = await send('GET', '/keys/a?access_token=wrong')
     expect([status, code, headers.get('www-authenticate')]).toEqual([401, 'ERR_NOT_ADMITTED', 'Bearer'])
   })

@@ -63,7 +63,7 @@ test('a value that does not fit is refused, and changes nothing', async () => {
 })
 
 test('an entry that cannot be read stops no other, and is not overwritten', async () => {
-  const { send, peer } = await serve({ collections: { todos } })
+  const { send, peer } = await serve({ collections: { todos }, onError: () => {} })
   await peer.put(['todos', 'bad'], null, 'something else')
   await send('PUT', '/collections/todos/entries/milk', JSON.stringify(milk))
   const page = { entries: [{ id: 'milk', value: milk }], unreadable: [{ id: 'bad', code: 'ERR_VALUE_MALFORMED' }] }
@@ -73,7 +73,7 @@ test('an entry that cannot be read stops no other, and is not overwritten', asyn
 })
 
 test('a collection that the server was not told of can be read, and not written', async () => {
-  const { send, peer } = await serve()
+  const { send, peer } = await serve({ onError: () => {} })
   const keys = [{ id: 'k', key: new Uint8Array(32).fill(1) }]
   await peer.collection('any', todos).put('entry', milk)
   await peer.collection('any', carts).put('json', null, ['tea'])

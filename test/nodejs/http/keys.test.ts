@@ -144,7 +144,12 @@ describe('a range', () => {
   test('of large values ends its page early', async () => {
     const served = await serve()
     for (let item = 10; item < 50; item++) await served.peer.put(['large', String(item)], null, 'x'.repeat(140_000))
-    expect((await pagesOf(served, '/lists/large/items?limit=1000')).map(page => page.length)).toEqual([32, 8])
+    const items = Array.from({ length: 40 }, (_, index) => String(10 + index))
+    expect(await pagesOf(served, '/lists/large/items?limit=1000')).toEqual([items.slice(0, 29), items.slice(29)])
+    expect(await pagesOf(served, '/lists/large/items?reverse=true')).toEqual([
+      items.slice(11).toReversed(),
+      items.slice(0, 11).toReversed()
+    ])
   })
 })
 
@@ -162,6 +167,8 @@ describe('an error', () => {
       [['PUT', '/keys/a?key=b', 'x'], 400, 'ERR_OPTIONS'],
       [['PUT', '/keys/a', 'x', { 'if-none-match': '*' }], 400, 'ERR_USAGE'],
       [['DELETE', '/keys/a?force=true', undefined, { 'if-match': '"1"' }], 400, 'ERR_USAGE'],
+      [['PUT', '/keys/a', 'x', { 'content-range': 'bytes 4-4/9' }], 400, 'ERR_USAGE'],
+      [['PUT', '/keys/a?expiresAt=9007199254740993', 'x'], 400, 'ERR_OPTIONS'],
       [['PUT', '/keys/a?w=9', 'x'], 400, 'ERR_QUORUM_RANGE'],
       [['PUT', '/keys/-?key=', 'x'], 400, 'ERR_KEY_EMPTY'],
       [['PUT', '/keys/a', 'x', { 'dynamesh-context': 'nonsense' }], 400, 'ERR_CONTEXT_MALFORMED'],
@@ -175,7 +182,8 @@ describe('an error', () => {
       [['PUT', '/keys/a', endless], 413, 'ERR_VALUE_TOO_LARGE'],
       [['PUT', `/keys/${'a'.repeat(keyBytesMax + 1)}`, 'x'], 414, 'ERR_KEY_TOO_LARGE'],
       [['PUT', `/keys/${'a'.repeat(100_000)}`, 'x'], 414, 'ERR_KEY_TOO_LARGE'],
-      [['PUT', '/keys/a', 'x', { 'content-encoding': 'gzip' }], 415, 'ERR_USAGE']
+      [['PUT', '/keys/a', 'x', { 'content-encoding': 'gzip' }], 415, 'ERR_USAGE'],
+      [['PUT', '/keys/a', 'x', { 'transfer-encoding': 'gzip, chunked' }], 501, 'ERR_USAGE']
     ]
     for (const [request, status, code] of cases)
       expect(await send(...request), request[1].slice(0, 40)).toMatchObject({ status, json: { error: { code, outcome: 'none' } } })

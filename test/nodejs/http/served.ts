@@ -64,6 +64,7 @@ export interface Answer {
 export interface StreamEvent {
   readonly id: string | undefined
   readonly type: string | undefined
+  readonly bytes: number
   readonly data: Readonly<Record<string, unknown>>
 }
 
@@ -115,13 +116,16 @@ export async function serve<Values>(options: Partial<HttpOptions<void, Values>> 
 function streamOf({ status, body }: Response, schema: Described | undefined): Stream {
   const reader = (body as ReadableStream<Uint8Array>).getReader()
   const next = async (): Promise<StreamEvent | undefined> => {
-    // The handler gives each event as one part.
+    const parts: Uint8Array[] = []
     for (let part = await reader.read(); !part.done; part = await reader.read()) {
-      const text = new TextDecoder().decode(part.value)
+      // No part has bytes of two events.
+      parts.push(part.value)
+      if (!Buffer.concat(parts.slice(-2)).subarray(-2).equals(Buffer.from('\n\n'))) continue
+      const text = Buffer.concat(parts.splice(0)).toString()
       const [id, type, data] = ['id', 'event', 'data'].map(name => new RegExp(`(?:^|\n)${name}: ([^\r\n]*)`).exec(text)?.[1])
       if (data === undefined) continue
       mustFit(type === 'failure' ? failure.content?.['application/json']?.schema : schema, JSON.parse(data))
-      return { id, type, data: JSON.parse(data) as StreamEvent['data'] }
+      return { id, type, bytes: Buffer.byteLength(text), data: JSON.parse(data) as StreamEvent['data'] }
     }
     return undefined
   }

@@ -1,0 +1,118 @@
+/**
+ * Turns the pages of a feed into events, one for each page that fits. It works only while the client
+ * waits for more, and what it holds meanwhile counts against the user's bytes.
+ *
+ * A large page for which there is no room is let go. The stream then waits with nothing but its
+ * cursor, and follows the list anew from there, as a client would that had lost its connection.
+ */
+import type { ListChanges } from '../../store/api/changes.ts'
+import type { RangeEntry } from '../../store/api/requests.ts'
+import { smallBytesMax } from './accounts.ts'
+import type { Call } from './call.ts'
+import { bytesIn, jsonObject } from './json-bytes.ts'
+import { Rows, type Listing } from './rows.ts'
+
+/** What an item or a sibling counts for beside its value. Their objects fill the heap, which is scarcer. */
+const objectBytes = 2048
+/** What a stream holds for a page that has not come yet. */
+const reservedBytes = 4 * 1024 * 1024
+/** How often a stream looks whether there is room again. */
+const roomCheckMs = 100
+
+interface Page extends Omit<ListChanges, 'changes'> {
+  /** The changes that are in no event yet. */
+  readonly left: RangeEntry[]
+  readonly bytes: number
+}
+
+/** `undefined` at the end of the feed. */
+type Outcome = Uint8Array | undefined | 'no room'
+
+export class FeedEvents {
+  readonly #call: Call
+  readonly #listing: Listing
+  readonly #ended: AbortSignal
+  #pages: AsyncIterator<ListChanges>
+  /** The cursor of the last page that is sent whole. */
+  #cursor: string
+  #isCurrent = false
+  /** True from a large page until the stream has caught up. A reset that is let go starts over. */
+  #reserves = false
+  /** A page that needs a further event. */
+  #page: Page | undefined
+
+  constructor(call: Call, listing: Listing, cursor: string | undefined, ended: AbortSignal) {
+    this.#call = call
+    this.#listing = listing
+    this.#ended = ended
+    // The client's cursor may be sent back, so it must not hold a line break. An empty one resets.
+    this.#cursor = cursor !== undefined && /^[\w.-]{1,4096}$/.test(cursor) ? cursor : ''
+    this.#pages = this.#follow()
+  }
+
+  /** `undefined` at the end. */
+  async next(): Promise<Uint8Array | undefined> {
+    for (;;) {
+      const outcome = this.#page === undefined ? await this.#firstEvent() : this.#eventOf(this.#page)
+      if (outcome !== 'no room') return outcome
+      await this.#pages.return?.()
+      this.#pages = this.#follow()
+      this.#isCurrent = false
+      this.#reserves = true
+    }
+  }
+
+  #follow(): AsyncIterator<ListChanges> {
+    return this.#call.peer.changes(this.#listing.list, { cursor: this.#cursor || undefined, signal: this.#ended })[Symbol.asyncIterator]()
+  }
+
+  /** Reads the next page, and makes its first event. */
+  async #firstEvent(): Promise<Outcome> {
+    const call = this.#call
+    this.#reserves = !this.#isCurrent && (this.#reserves || !call.isSmall())
+    call.hold(0)
+    while (this.#reserves && !this.#holds(reservedBytes) && !this.#ended.aborted)
+      await new Promise(resolve => setTimeout(resolve, roomCheckMs))
+    if (!this.#isCurrent) return call.inTurn(async () => this.#eventOf(await this.#read()))
+    const page = await this.#read()
+    if (page === undefined || page.bytes <= smallBytesMax) return this.#eventOf(page)
+    // One write wakes all streams of its list at once, so a large page waits for its turn.
+    return this.#holds(page.bytes) ? call.inTurn(async () => this.#eventOf(page)) : 'no room'
+  }
+
+  async #read(): Promise<Page | undefined> {
+    const next = await this.#pages.next()
+    if (next.done === true) return undefined
+    const { changes, ...rest } = next.value
+    // The peer keeps the values too, until the next page is asked for.
+    const bytes = changes.reduce((sum, { values, siblings }) => sum + 2 * bytesIn(values) + objectBytes * (1 + siblings.length), 0)
+    return { ...rest, left: [...changes], bytes }
+  }
+
+  #eventOf(page: Page | undefined): Outcome {
+    this.#page = undefined
+    if (page === undefined || this.#ended.aborted) return undefined
+    if (page.bytes > smallBytesMax && !this.#holds(page.bytes)) return 'no room'
+    const rows = new Rows()
+    const unfit = page.left.findIndex(item => !rows.add(this.#listing.rowOf(item)))
+    const isLast = unfit < 0
+    page.left.splice(0, isLast ? Infinity : unfit)
+    // Room that was taken is kept until the last event, so that no page is let go halfway.
+    if (!this.#holds(page.bytes + rows.bytes + (isLast ? 0 : smallBytesMax))) return 'no room'
+    // Until its last event a page has the cursor before it, so a client that resumes gets it again.
+    if (isLast || page.reset) this.#cursor = isLast ? page.cursor : ''
+    if (!isLast) this.#page = { ...page, reset: false }
+    this.#isCurrent = isLast && page.isCurrent
+    const [cursor, isCurrent] = [this.#cursor, this.#isCurrent]
+    const data = { changes: rows.shown, unreadable: rows.unreadable(this.#listing), cursor, reset: page.reset, isCurrent }
+    // JSON has no line break in it, so no stored text can begin a field or an event.
+    return jsonObject(data, `id: ${cursor}\ndata: `, '\n\n')
+  }
+
+  /** Holds the bytes, unless there is no room for them. */
+  #holds(bytes: number): boolean {
+    if (bytes > smallBytesMax && this.#call.isSmall() && !this.#call.hasRoom()) return false
+    this.#call.hold(bytes)
+    return true
+  }
+}

@@ -1,0 +1,37 @@
+/**
+ * How much of the heap a value takes once it is decoded, told from its bytes. 1 MiB of `[{},{},…]`
+ * takes 22 MB, and 1 MiB of one text takes 1 MB. A unit of weight stands for up to 50 bytes or so.
+ */
+import type { SiblingInfo } from '../../store/api/requests.ts'
+import { Refusal } from './failures.ts'
+
+/** The weight that all writes under way may keep decoded. */
+export const weightAtOnceMax: number = 1024 * 1024
+/** The weight of the siblings of one entry. No single value is as heavy. */
+const entryWeightMax = 1.5 * 1024 * 1024
+
+/** The weight of each byte, in eighths. Each of `[{,:` begins a value of its own. */
+const EIGHTHS = Uint8Array.from({ length: 256 }, (_, byte) => ('[{,:'.includes(String.fromCharCode(byte)) ? 9 : 1))
+
+export function weightOf(bytes: Uint8Array): number {
+  // No JSON begins with a control character. An encrypted value does, and may hold the heaviest JSON.
+  if ((bytes[0] ?? 0) < 9) return bytes.length >> 1
+  let eighths = 0
+  for (let index = 0; index < bytes.length; index++) eighths += EIGHTHS[bytes[index] as number] as number
+  return eighths >> 3
+}
+
+/** A merge has all siblings decoded at once. Throws `ERR_TOO_MANY_SIBLINGS` if they are too heavy. */
+export function decodableWeightOf(siblings: readonly SiblingInfo[]): number {
+  let weight = 0
+  for (const { value } of siblings) {
+    weight += value === undefined ? 0 : weightOf(value)
+    if (weight > entryWeightMax) throw tooHeavy()
+  }
+  return weight
+}
+
+function tooHeavy(): Refusal {
+  const advice = 'Delete the entry, or read the values below /lists and write their merge there.'
+  return new Refusal(409, 'ERR_TOO_MANY_SIBLINGS', `The concurrent values of the entry are too large for the server to merge. ${advice}`)
+}
