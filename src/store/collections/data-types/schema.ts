@@ -17,15 +17,21 @@ export function issuesOf(schema: StandardSchemaV1 | undefined, value: unknown): 
   )
 }
 
+/** A value of 1 MiB may have 500,000 faults, each below the same long name. */
+const pathsMax = 100
+const stepLengthMax = 256
+
 /** Returns the value if it is valid. The error names only paths: a schema's messages may quote the value. */
 export function validated<Value>(
   schema: StandardSchemaV1 | undefined,
   value: Value,
   code: 'ERR_VALUE_TYPE' | 'ERR_VALUE_MALFORMED'
 ): Value {
-  const paths = issuesOf(schema, value)?.map(({ path = [] }) =>
-    ['$', ...path.map(step => String(typeof step === 'object' ? step.key : step))].join('.')
-  )
+  const paths = issuesOf(schema, value)
+    ?.slice(0, pathsMax)
+    .map(({ path = [] }) =>
+      ['$', ...path.map(step => String(typeof step === 'object' ? step.key : step).slice(0, stepLengthMax))].join('.')
+    )
   if (paths === undefined) return value
   throw new StoreError(code, `The value does not fit the schema at ${paths.join(', ')}. Write a value that does.`, { details: { paths } })
 }
