@@ -1,4 +1,7 @@
-/** Holds each user to the rates of their login, and bounds what is open or held at a time, for each user and for all together. */
+/**
+ * Holds each user to the rates of their login, and bounds what is open or held at a time, for each
+ * user and for all together.
+ */
 import { Allowance } from '../../core/allowance.ts'
 import { Counts } from '../../core/counts.ts'
 import { requestsPerSecondDefault, writtenBytesPerSecondDefault } from '../../core/limits.ts'

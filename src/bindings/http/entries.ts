@@ -1,8 +1,10 @@
 /**
- * The entries of a collection as JSON. They are decoded one at a time, and only their bytes are kept.
+ * The entries of a collection as JSON. They are decoded one at a time, and only their bytes are
+ * kept.
  *
  * Whoever may write an entry may also store any bytes under its key, and a codec may make anything
- * of them. So a stored value is checked like one that is sent, and if it fails it hides only itself.
+ * of them. So a stored value is checked like one that is sent, and if it fails it hides only
+ * itself.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { jsonDepthMax } from '../../core/limits.ts'
@@ -62,7 +64,9 @@ export function plainError(error: StoreError): object {
   return { code: error.code, message: shortMessage(error) }
 }
 
-/** Like `JSON.stringify`, but it throws for what that would change, and stops early at its bounds. */
+/**
+ * Like `JSON.stringify`, but it throws for what that would change, and stops early at its bounds.
+ */
 function valueJson(value: unknown): Uint8Array {
   const holders: unknown[] = []
   let length = 0
@@ -88,7 +92,8 @@ interface RawJson {
 /** No more than the characters that the part takes in JSON, without those of its own parts. */
 function lengthOf(part: unknown): number {
   if (typeof part === 'string') return part.length > valueBytesMax ? part.length : JSON.stringify(part).length
-  // Each byte becomes a field, like `"7":0,`, and their names are all made before the first is seen.
+  // Each byte becomes a field, like `"7":0,`, and their names are all made before the first is
+  // seen.
   if (ArrayBuffer.isView(part) && part.byteLength * 6 > valueBytesMax) return Infinity
   return typeof part === 'number' ? String(part).length : 2
 }

@@ -1,6 +1,6 @@
 /**
- * A feed as server-sent events. The id of an event is its cursor. So a client that connects again with `Last-Event-ID` goes on after the
- * last event that it got whole.
+ * A feed as server-sent events. The id of an event is its cursor. So a client that connects again
+ * with `Last-Event-ID` goes on after the last event that it got whole.
  *
  * A stream must not outlive its grant, so the login is asked again while it runs. Some frameworks cannot notice a logout in a request that
  * has begun. So a stream also ends after an hour, as a ticket does, and the client comes back with a new request.
@@ -25,12 +25,16 @@ export function eventsReply(call: Call, listing: Listing): Reply {
     status: 200,
     // Without the second header, nginx holds events back until its buffer is full.
     headers: { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' },
-    // The feed is begun before the first part is asked for, so that its refusal still gets a status.
+    // The feed is begun before the first part is asked for, so that its refusal still gets a
+    // status.
     body: signal => streamParts(call, listing, new FeedEvents(call, listing, cursor, signal))
   }
 }
 
-/** It is no generator, whose variables would keep the last event alive for as long as the list is quiet. */
+/**
+ * It is no generator, whose variables would keep the last event alive for as long as the list is
+ * quiet.
+ */
 function streamParts(call: Call, { list }: Listing, events: FeedEvents): ReturnType<Parts> {
   const { loginCheckMs } = call.settings
   let endsAtMs = performance.now() + streamMsMax

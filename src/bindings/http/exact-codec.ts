@@ -1,6 +1,7 @@
 /**
- * Keeps a codec from changing stored numbers. A Python job may have stored the id 1234567890123456789.
- * `JSON.parse` rounds it, and a PATCH of another field would write the rounded id back.
+ * Keeps a codec from changing stored numbers. A Python job may have stored the id
+ * 1234567890123456789. `JSON.parse` rounds it, and a PATCH of another field would write the rounded
+ * id back.
  */
 import { jsonDepthMax } from '../../core/limits.ts'
 import type { Codec, CollectionOptions } from '../../store/api/collections.ts'
@@ -8,7 +9,9 @@ import { textOf } from '../../store/runtime/text.ts'
 import { faultsIn } from './json-faults.ts'
 import { notShown } from './rows.ts'
 
-/** The same collection, in which such a sibling cannot be read. Only JavaScript writes a data type. */
+/**
+ * The same collection, in which such a sibling cannot be read. Only JavaScript writes a data type.
+ */
 export function exactly(options: CollectionOptions<unknown>): CollectionOptions<unknown> {
   const { codec } = options
   if (codec === undefined) return options
@@ -27,8 +30,8 @@ function exact(codec: Codec<unknown>): Codec<unknown> {
 }
 
 /**
- * Throws `ERR_VALUE_MALFORMED` if `value` has a rounded number of the JSON in `bytes`, or is too deep
- * to tell. A codec that makes a text or a BigInt of a long number has changed nothing.
+ * Throws `ERR_VALUE_MALFORMED` if `value` has a rounded number of the JSON in `bytes`, or is too
+ * deep to tell. A codec that makes a text or a BigInt of a long number has changed nothing.
  */
 export function mustBeAsStored(bytes: Uint8Array, value: unknown): void {
   const rounded = new Set<unknown>()

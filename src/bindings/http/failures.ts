@@ -67,7 +67,9 @@ const MESSAGES: { readonly [Code in ErrorCode]?: string } = {
 
 const messageLengthMax = 2000
 
-/** A message may quote what was sent or stored, such as each of 100,000 paths that a schema refuses. */
+/**
+ * A message may quote what was sent or stored, such as each of 100,000 paths that a schema refuses.
+ */
 export function shortMessage({ message }: StoreError): string {
   return message.length > messageLengthMax ? `${message.slice(0, messageLengthMax - 1).toWellFormed()}…` : message
 }

@@ -1,6 +1,6 @@
 /**
- * Turns the pages of a feed into events, one for each page that fits. It works only while the client
- * waits for more, and what it holds meanwhile counts against the user's bytes.
+ * Turns the pages of a feed into events, one for each page that fits. It works only while the
+ * client waits for more, and what it holds meanwhile counts against the user's bytes.
  *
  * A large page for which there is no room is let go. The stream then waits with nothing but its
  * cursor, and follows the list anew from there, as a client would that had lost its connection.
@@ -12,7 +12,10 @@ import type { Call } from './call.ts'
 import { bytesIn, jsonObject } from './json-bytes.ts'
 import { Rows, type Listing } from './rows.ts'
 
-/** What an item or a sibling counts for beside its value. Their objects fill the heap, which is scarcer. */
+/**
+ * What an item or a sibling counts for beside its value. Their objects fill the heap, which is
+ * scarcer.
+ */
 const objectBytes = 2048
 /** What a stream holds for a page that has not come yet. */
 const reservedBytes = 4 * 1024 * 1024

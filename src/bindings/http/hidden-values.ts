@@ -15,7 +15,9 @@ export class HiddenValueError extends StoreError {}
 
 export class HiddenValues {
   readonly #tell: (error: StoreError) => void
-  /** For each key, the time of its latest sibling. A page that polls a list must not fill the log. */
+  /**
+   * For each key, the time of its latest sibling. A page that polls a list must not fill the log.
+   */
   readonly #reported = new RecentMap<string, number>(keysMax)
 
   constructor(tell: (error: StoreError) => void) {

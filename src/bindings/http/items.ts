@@ -11,7 +11,7 @@ import { encoded } from './target.ts'
 const ESCAPED = Uint8Array.from({ length: 256 }, (_, byte) => JSON.stringify(String.fromCharCode(byte)).length - 2)
 
 /** `deleted` is given for a feed. */
-export function itemRow(call: Call, item: RangeEntry, deleted?: boolean): Row {
+export function itemRow(call: Pick<Call, 'reportHidden'>, item: RangeEntry, deleted?: boolean): Row {
   const names = { item: item.itemText ?? null, itemEncoded: encoded(item.item) }
   const shown =
     bytesIn(item.values) > rowBytesMax
@@ -25,7 +25,8 @@ export function itemRow(call: Call, item: RangeEntry, deleted?: boolean): Row {
 
 /**
  * A value is given as text if it is UTF-8. But JSON writes a zero byte as `\u0000`, so 1 MiB of
- * zeros would take 6 MiB. Where the values of a key would not fit a page, each takes the shorter form.
+ * zeros would take 6 MiB. Where the values of a key would not fit a page, each takes the shorter
+ * form.
  */
 export function siblingsJson(siblings: readonly SiblingInfo[]): readonly Uint8Array[] {
   const usualBytes = siblings.map(({ value }) =>

@@ -1,4 +1,6 @@
-/** Puts JSON together as bytes, which lie outside the heap, so that no long answer is ever one text. */
+/**
+ * Puts JSON together as bytes, which lie outside the heap, so that no long answer is ever one text.
+ */
 import { utf8 } from '../../store/runtime/text.ts'
 
 /**

@@ -15,41 +15,82 @@ type Expected = 'value' | 'name' | 'colon' | 'comma'
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
 const WORD = /true|false|null/y
 /** A text up to its closing quote, or up to its first mistake. */
-// oxlint-disable-next-line no-control-regex -- JSON forbids exactly these characters in a text
 const TEXT = /"[^"\\\0-\x1f]*(?:\\(?:["\\/bfnrt]|u[\da-fA-F]{4})[^"\\\0-\x1f]*)*/y
 
 /** Yields each number that would be changed. A fault of another kind is the last. */
-export function* faultsIn(text: string): Generator<JsonFault, void> {
+export function* faultsIn(text: string): Generator<JsonFault, void, void> {
+  const scanner = new Scanner(text)
+  while (!scanner.isDone) {
+    const fault = scanner.step()
+    if (fault === undefined) continue
+    yield fault
+    if (fault.kind !== 'number') return
+  }
+}
+
+/** It does not call itself, so no nesting can overflow the stack. */
+class Scanner {
+  readonly #text: string
   /** The closing bracket of each open array and object. */
-  const open: string[] = []
-  let expected: Expected = 'value'
-  let mayClose = false
-  for (let offset = afterSpace(text, 0), end = 0; ; offset = afterSpace(text, end)) {
-    const character = text[offset]
-    const closer = open.at(-1)
-    if (character === undefined && closer === undefined && expected === 'comma') return
-    end = offset + 1
-    if (mayClose && closer !== undefined && character === closer) {
-      open.pop()
-      expected = 'comma'
-    } else if (expected === 'comma' && character === ',' && closer !== undefined) expected = closer === '}' ? 'name' : 'value'
-    else if (expected === 'colon' && character === ':') expected = 'value'
-    else if (expected === 'value' && (character === '[' || character === '{')) {
-      if (open.push(character === '[' ? ']' : '}') > jsonDepthMax) return yield { kind: 'depth', offset }
-      expected = character === '[' ? 'value' : 'name'
-    } else if ((expected === 'value' || expected === 'name') && character === '"') {
-      end = endOf(TEXT, text, offset)
-      if (text[end] !== '"') return yield { kind: 'syntax', offset: end, why: whyNoText(text[end]) }
-      end++
-      expected = expected === 'name' ? 'colon' : 'comma'
-    } else {
-      const numberEnd = endOf(NUMBER, text, offset)
-      end = expected === 'value' ? Math.max(numberEnd, endOf(WORD, text, offset)) : 0
-      if (end === 0) return yield { kind: 'syntax', offset, why: whyUnexpected(text.slice(offset, offset + 9), expected, closer, mayClose) }
-      if (numberEnd > 0 && !isKept(text.slice(offset, end))) yield { kind: 'number', offset, digits: text.slice(offset, end) }
-      expected = 'comma'
+  readonly #closers: string[] = []
+  #offset: number
+  #expected: Expected = 'value'
+  /** True after an opening bracket, and after a value. */
+  #mayClose = false
+
+  constructor(text: string) {
+    this.#text = text
+    this.#offset = afterSpace(text, 0)
+  }
+
+  get isDone(): boolean {
+    return this.#offset === this.#text.length && this.#closers.length === 0 && this.#expected === 'comma'
+  }
+
+  /** Reads one bracket, comma, colon, text, number or word. */
+  step(): JsonFault | undefined {
+    const [character, closer, expected] = [this.#text[this.#offset] ?? '', this.#closers.at(-1), this.#expected]
+    if (this.#mayClose && character === closer) {
+      this.#closers.pop()
+      return this.#expect('comma')
     }
-    mayClose = expected === 'comma' || character === '[' || character === '{'
+    if (expected === 'value') return this.#value(character)
+    if (expected === 'name' && character === '"') return this.#quoted('colon')
+    if (expected === 'colon' && character === ':') return this.#expect('value')
+    if (expected === 'comma' && character === ',' && closer !== undefined) return this.#expect(closer === '}' ? 'name' : 'value')
+    return this.#unexpected()
+  }
+
+  #value(character: string): JsonFault | undefined {
+    const [text, offset] = [this.#text, this.#offset]
+    if (character === '"') return this.#quoted('comma')
+    if (character === '[' || character === '{') {
+      if (this.#closers.push(character === '[' ? ']' : '}') > jsonDepthMax) return { kind: 'depth', offset }
+      return this.#expect(character === '[' ? 'value' : 'name', offset + 1, true)
+    }
+    const numberEnd = endOf(NUMBER, text, offset)
+    const end = numberEnd || endOf(WORD, text, offset)
+    if (end === 0) return this.#unexpected()
+    this.#expect('comma', end)
+    const digits = text.slice(offset, end)
+    return numberEnd === 0 || isKept(digits) ? undefined : { kind: 'number', offset, digits }
+  }
+
+  #quoted(next: Expected): JsonFault | undefined {
+    const end = endOf(TEXT, this.#text, this.#offset)
+    return this.#text[end] === '"' ? this.#expect(next, end + 1) : { kind: 'syntax', offset: end, why: whyNoText(this.#text[end]) }
+  }
+
+  #expect(next: Expected, offset = this.#offset + 1, mayClose = next === 'comma'): undefined {
+    this.#expected = next
+    this.#offset = afterSpace(this.#text, offset)
+    this.#mayClose = mayClose
+    return undefined
+  }
+
+  #unexpected(): JsonFault {
+    const found = this.#text.slice(this.#offset, this.#offset + '-Infinity'.length)
+    return { kind: 'syntax', offset: this.#offset, why: whyUnexpected(found, this.#expected, this.#closers.at(-1), this.#mayClose) }
   }
 }
 

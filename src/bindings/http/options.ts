@@ -22,7 +22,10 @@ type Nobody = undefined | null | false | '' | 0 | 0n
 
 /** The options of `httpHandler`. */
 export interface HttpOptions<Extra = void, Values = Readonly<Record<string, unknown>>> {
-  /** Your own login. Any falsy result answers 401. It must not read the request's body. An open stream calls it again from time to time. */
+  /**
+   * Your own login. Any falsy result answers 401. It must not read the request's body. An open
+   * stream calls it again from time to time.
+   */
   readonly login: (request: Request, extra: Extra) => HttpLogin | Nobody | Promise<HttpLogin | Nobody>
   /** The path below which the handler is mounted, unless your framework takes it off the URL, as Express does. @default '/' */
   readonly path?: string | undefined

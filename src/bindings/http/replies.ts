@@ -8,7 +8,10 @@ import { toBase64Url } from '../../core/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { jsonObject } from './json-bytes.ts'
 
-/** The parts of a body that has no fixed length, and then `undefined`. They must end soon after `ended` aborts. */
+/**
+ * The parts of a body that has no fixed length, and then `undefined`. They must end soon after
+ * `ended` aborts.
+ */
 export type Parts = (ended: AbortSignal) => { next(): Promise<Uint8Array | undefined> }
 
 export interface Reply {

@@ -2,7 +2,9 @@
 import { StoreError } from '../../core/errors.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 
-/** Kept free for all but the rows. The longest `next` has each character of a URL percent-encoded. */
+/**
+ * Kept free for all but the rows. The longest `next` has each character of a URL percent-encoded.
+ */
 const envelopeBytes = 64 * 1024
 /** The rows of a page or an event of 4 MiB. */
 export const rowsBytesMax: number = 4 * 1024 * 1024 - envelopeBytes

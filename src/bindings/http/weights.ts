@@ -14,14 +14,17 @@ const entryWeightMax = 1.5 * 1024 * 1024
 const EIGHTHS = Uint8Array.from({ length: 256 }, (_, byte) => ('[{,:'.includes(String.fromCharCode(byte)) ? 9 : 1))
 
 export function weightOf(bytes: Uint8Array): number {
-  // No JSON begins with a control character. An encrypted value does, and may hold the heaviest JSON.
+  // No JSON begins with a control character. An encrypted value does, and may hold the heaviest
+  // JSON.
   if ((bytes[0] ?? 0) < 9) return bytes.length >> 1
   let eighths = 0
   for (let index = 0; index < bytes.length; index++) eighths += EIGHTHS[bytes[index] as number] as number
   return eighths >> 3
 }
 
-/** A merge has all siblings decoded at once. Throws `ERR_TOO_MANY_SIBLINGS` if they are too heavy. */
+/**
+ * A merge has all siblings decoded at once. Throws `ERR_TOO_MANY_SIBLINGS` if they are too heavy.
+ */
 export function decodableWeightOf(siblings: readonly SiblingInfo[]): number {
   let weight = 0
   for (const { value } of siblings) {

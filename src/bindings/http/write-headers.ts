@@ -1,17 +1,24 @@
-/** Refuses a write whose headers ask for more than to store its body. Ignored, they would spoil the value. */
+/**
+ * Refuses a write whose headers ask for more than to store its body. Ignored, they would spoil the
+ * value.
+ */
 import { StoreError } from '../../core/errors.ts'
 import { Refusal } from './failures.ts'
 import { isJsonPatch } from './merge-patch.ts'
 
 const mergePatchType = 'application/merge-patch+json'
-/** These name no kind of patch. Unless told otherwise, curl and Python send a form's, and `fetch` a text's. */
+/**
+ * These name no kind of patch. Unless told otherwise, curl and Python send a form's, and `fetch` a
+ * text's.
+ */
 const plainTypes = ['', 'application/json', 'application/x-www-form-urlencoded', 'text/plain', 'application/octet-stream']
 
 /** Names the patches that a route takes (RFC 5789, section 3.1). */
 export const acceptPatch: Readonly<Record<string, string>> = { 'accept-patch': mergePatchType }
 
 export function mustBePlainWrite({ headers, method }: Request): void {
-  // No write can depend on what is stored. An ignored condition would be a lock that everybody gets.
+  // No write can depend on what is stored. An ignored condition would be a lock that everybody
+  // gets.
   const condition = ['If-Match', 'If-None-Match', 'If-Unmodified-Since'].find(name => headers.has(name))
   const advice = 'To replace only what you have read of a key, send the Dynamesh-Context of that read.'
   if (condition !== undefined)
@@ -44,7 +51,10 @@ export function mustBeMergePatch(request: Request): void {
   if (![mergePatchType, ...plainTypes].includes(mediaTypeOf(request))) throw otherPatch()
 }
 
-/** As a merge patch, the steps of a JSON Patch would replace the entry. A client that means that says so. */
+/**
+ * As a merge patch, the steps of a JSON Patch would replace the entry. A client that means that
+ * says so.
+ */
 export function mustNotBeJsonPatch(request: Request, patch: unknown): void {
   if (mediaTypeOf(request) !== mergePatchType && isJsonPatch(patch)) throw otherPatch()
 }

@@ -155,7 +155,8 @@ export class Follower extends Machine<FollowerParts> {
       this.#preferred = answer.mayLag || !this.parts.routing.isDurable(answer.owner) ? undefined : answer.owner
       const isCurrent = answer.isEnd && this.#isTrusted(answer)
       yield* this.#take(answer, isCurrent)
-      // A list may be quiet for long, and a server may have 1,000 readers that would each keep a page.
+      // A list may be quiet for long, and a server may have 1,000 readers that would each keep a
+      // page.
       answer = { ...answer, items: [] }
       if (answer.isEnd) yield* this.#listen(answer, isCurrent)
       else this.#preferred = answer.owner

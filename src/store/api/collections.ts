@@ -219,11 +219,11 @@ export interface Collection<Value> extends CollectionReads<Value> {
    */
   changes(options?: ChangesOptions): AsyncIterable<CollectionChanges<Value>>
   /**
-   * Decodes and merges the siblings that `peer.get`, `peer.range` or `peer.changes` has read as bytes.
-   * A decoded value can take 30 times the memory of its bytes, so a server may want one at a time.
-   * If a sibling cannot be read, the result has an `error`.
+   * Decodes and merges the siblings that `peer.get`, `peer.range` or `peer.changes` has read as
+   * bytes. A decoded value can take 30 times the memory of its bytes, so a server may want one at a
+   * time. If a sibling cannot be read, the result has an `error`.
    *
-   * @example const { value } = items.decode('milk', (await peer.get([items.list, 'milk'])).siblings)
+   * @example items.decode('milk', (await peer.get([items.list, 'milk'])).siblings).value
    */
   decode(id: string, siblings: readonly SiblingInfo[]): Pick<Item<Value>, 'value' | 'values' | 'error'>
 }

@@ -75,11 +75,12 @@ test.each([
 
 test('one round after the other follows eight lists, and gets each change once', async () => {
   const peer = await startPeer({ listen: [] })
-  const url = await urlOf(createServer(nodejsListener(httpHandler(peer, { login: () => everything }))))
+  const listener = nodejsListener(httpHandler(peer, { login: () => everything }))
+  const url = await urlOf(createServer(listener))
   const { catchUp } = await documented<{ catchUp(urls: readonly string[], onPage: (url: string, page: Page) => void): Promise<void> }>(
     'http-many-lists.js'
   )
-  const lists = [...'abcdefgh']
+  const lists = 'abcdefgh'.split('')
   const round = async (): Promise<readonly string[]> => {
     const items: string[] = []
     await catchUp(

@@ -1,9 +1,12 @@
-/** A body means what its client meant, or is refused: its syntax, its kind of patch and its numbers. */
+/**
+ * A body means what its client meant, or is refused: its syntax, its kind of patch and its numbers.
+ */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { faultsIn } from '../../../src/bindings/http/json-faults.ts'
 import { encrypted, json, number, record, type Codec } from '../../../src/entry/nodejs.ts'
+import { errorOf } from '../../setup/peers.ts'
 import { serve } from './served.ts'
 
 const orders = { codec: json(), merge: 'last-write-wins' } as const
@@ -30,10 +33,13 @@ describe('bad JSON', () => {
   })
 
   test('is exactly what JSON.parse refuses', () => {
-    const pieces = fc.constantFrom(...'{}[],:"\\ \n\t01-.eE+u/', 'true', 'null', '"a"', '\\u00e9', '')
-    const damaged = fc
-      .tuple(fc.json({ maxDepth: 3 }), fc.nat(), fc.nat(1), pieces)
-      .map(([text, at, removed, piece]) => [...text].toSpliced(at % (text.length + 1), removed, piece).join(''))
+    const pieces = fc.constantFrom(...'{}[],:"\\ \n\t01-.eE+u/'.split(''), 'true', 'null', '"a"', '\\u00e9', '')
+    const damaged = fc.tuple(fc.json({ maxDepth: 3 }), fc.nat(), fc.nat(1), pieces).map(([text, at, removed, piece]) =>
+      text
+        .split('')
+        .toSpliced(at % (text.length + 1), removed, piece)
+        .join('')
+    )
     const isParsed = (text: string): boolean => {
       try {
         return JSON.parse(text) !== undefined
@@ -46,8 +52,11 @@ describe('bad JSON', () => {
   })
 
   test('gets a short answer, however much is wrong with it', async () => {
-    const { send } = await serve({ collections: { orders: { ...orders, schema: z.array(z.string()) } } })
-    const { status, bytes } = await send('PUT', path, JSON.stringify(Array<number>(2000).fill(0)))
+    const checked = { ...orders, schema: z.record(z.string(), z.array(z.string())) }
+    const { send, peer } = await serve({ collections: { orders: checked } })
+    const value = { ['long'.repeat(1000)]: Array<number>(500).fill(0) }
+    expect((await errorOf(() => peer.collection('orders', checked).put('7', null, value))).message.length).toBeLessThan(30_000)
+    const { status, bytes } = await send('PUT', path, JSON.stringify(value))
     expect([status, bytes.length < 2200]).toEqual([422, true])
   })
 })

@@ -1,10 +1,13 @@
-/** Answers keep their sizes whatever is stored, and a value that cannot be shown hides only itself. */
+/**
+ * Answers keep their sizes whatever is stored, and a value that cannot be shown hides only itself.
+ */
 import { describe, expect, test } from 'vitest'
 import { Accounts, heldBytesMax, smallBytesMax } from '../../../src/bindings/http/accounts.ts'
 import { Gate } from '../../../src/bindings/http/gate.ts'
+import { itemRow } from '../../../src/bindings/http/items.ts'
 import { valueBytesMax } from '../../../src/core/limits.ts'
-import { json, type Codec } from '../../../src/entry/nodejs.ts'
-import { errorOf } from '../../setup/peers.ts'
+import { json, type Codec, type RangeEntry } from '../../../src/entry/nodejs.ts'
+import { errorOf, startPeer } from '../../setup/peers.ts'
 import { asJson, everything, serve, site, type StreamEvent } from './served.ts'
 
 const pageBytesMax = 4 * 1024 * 1024
@@ -78,6 +81,18 @@ test('a text that JSON would make six times as long comes as base64, unless it i
   expect((await send('GET', '/lists/zeros/items/long', undefined, asJson)).json).toMatchObject(long)
 })
 
+test('an item with more siblings than puts can leave is named, without its values and its context', async () => {
+  const peer = await startPeer({ listen: [] })
+  await peer.put(['files', 'a'], null, new Uint8Array(valueBytesMax))
+  const one = (await peer.range('files')).entries[0] as RangeEntry
+  const thirteen = <Part>(parts: readonly Part[]): readonly Part[] => Array.from({ length: 13 }, () => parts).flat()
+  const reported: Uint8Array[] = []
+  const item = { ...one, values: thirteen(one.values), siblings: thirteen(one.siblings) }
+  const { shown, unreadable } = itemRow({ reportHidden: ({ key }) => reported.push(key) }, item)
+  const named = { item: 'a', itemEncoded: 'a', code: 'ERR_VALUE_MALFORMED', message: expect.stringContaining('12 MiB') }
+  expect([shown, JSON.parse(new TextDecoder().decode(unreadable)), reported]).toEqual([undefined, named, [one.key]])
+})
+
 describe('bytes on their way', () => {
   test('are bounded for each user and for all, and are free again when a request ends', async () => {
     const accounts = new Accounts(0)
@@ -97,7 +112,8 @@ describe('bytes on their way', () => {
     await peer.put(['files', 'a'], null, new Uint8Array(valueBytesMax).fill(255))
     const stream = await follow('/lists/news/changes')
     await stream.untilCurrent()
-    // Each of these is large, and has not come whole, so it counts as the largest body. Two answers fill the rest.
+    // Each of these is large, and has not come whole, so it counts as the largest body. Two answers
+    // fill the rest.
     const leaving = Array.from({ length: 126 }, () => Promise.withResolvers<ReadableStreamDefaultController>())
     const uploads = leaving.map(({ resolve }) => {
       const body = new ReadableStream(

@@ -1,4 +1,6 @@
-/** A real server with a heap of 256 MB lives through what would take several times as much at once. */
+/**
+ * A real server with a heap of 256 MB lives through what would take several times as much at once.
+ */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -31,7 +33,7 @@ async function smallServer(): Promise<Send> {
   onTestFinished(async () => void (server.child.kill('SIGKILL') && (await server.ended)))
   const url = String((await server.event(({ event }) => event === 'http'))['url'])
   return (method, path, body) =>
-    fetch(url + path, { method, body: body ?? null, headers: { authorization: `Bearer ${token}`, connection: 'close' } })
+    fetch(url + path, { method, ...(body !== undefined && { body }), headers: { authorization: `Bearer ${token}`, connection: 'close' } })
 }
 
 /** Opens a feed, and returns a function that reads on until the feed has said some words. */
