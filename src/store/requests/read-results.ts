@@ -14,16 +14,20 @@ interface Writers {
 }
 
 /** The siblings that callers see, deletes included. Values are copies. */
-export function siblingInfos(record: WholeRecord, view: Writers): readonly SiblingInfo[] {
-  return maximalSiblings(record).map(sibling => siblingInfo(sibling, view))
+export function siblingInfos(record: WholeRecord, view: Writers, toText = textOf): readonly SiblingInfo[] {
+  return maximalSiblings(record).map(sibling => siblingInfo(sibling, view, toText))
 }
 
-function siblingInfo({ dot, request, value, wallTime, expiresAtMs }: Sibling<Uint8Array>, view: Writers): SiblingInfo {
+function siblingInfo(
+  { dot, request, value, wallTime, expiresAtMs }: Sibling<Uint8Array>,
+  view: Writers,
+  toText: typeof textOf
+): SiblingInfo {
   const writerReplica = writerOf(request)
   const bytes = value?.slice()
-  const info = {
+  return {
     value: bytes,
-    text: bytes === undefined || isLarge(bytes) ? undefined : textOf(bytes),
+    text: bytes === undefined ? undefined : toText(bytes),
     writer: view.ofReplica(writerReplica)?.peerId,
     writerReplica,
     wallTimeMs: wallTimeMs(wallTime),
@@ -32,44 +36,6 @@ function siblingInfo({ dot, request, value, wallTime, expiresAtMs }: Sibling<Uin
     requestId: request,
     dot: formatDot(dot)
   }
-  return isLarge(bytes) ? Object.defineProperty(info, 'text', textProperty) : info
-}
-
-/**
- * A large value becomes text only when the text is asked for. Texts fill the heap, and bytes do
- * not: a write of 1 MiB that wakes 1,000 feeds at once would otherwise take 1 GiB of the heap.
- */
-function isLarge(value: Uint8Array | undefined): boolean {
-  return value !== undefined && value.length > 4096
-}
-
-const largeTexts = new WeakMap<SiblingInfo, string | undefined>()
-
-const textProperty = {
-  enumerable: true,
-  configurable: true,
-  get(this: SiblingInfo): string | undefined {
-    if (!largeTexts.has(this)) largeTexts.set(this, textOf(this.value as Uint8Array))
-    return largeTexts.get(this)
-  }
-}
-
-const textsProperty = {
-  enumerable: true,
-  configurable: true,
-  get(this: Pick<GetResult, 'siblings'>): GetResult['texts'] {
-    return textsOf(this.siblings)
-  }
-}
-
-function textsOf(siblings: readonly SiblingInfo[]): GetResult['texts'] {
-  return siblings.filter(({ value }) => value !== undefined).map(({ text }) => text)
-}
-
-/** Adds the `texts` of the siblings to a result. */
-export function withTexts<Result extends Pick<GetResult, 'siblings'>>(result: Result): Result & Pick<GetResult, 'texts'> {
-  if (!result.siblings.some(({ value }) => isLarge(value))) return Object.assign(result, { texts: textsOf(result.siblings) })
-  return Object.defineProperty(result, 'texts', textsProperty) as Result & Pick<GetResult, 'texts'>
 }
 
 /** Seals a context once, when it is asked for: most reads are never written back, and a seal costs more than the rest of the result. */
@@ -95,13 +61,22 @@ export function withContext<Result>(result: Result, context: SealedContext): Res
 /** What callers see of a key. */
 export type Shown = Pick<Reading, 'record' | 'from'>
 
-export function getResult(outcome: Shown & Pick<Reading, 'replied' | 'r' | 'n'>, view: Writers, context: SealedContext): GetResult {
-  const { values, siblings, from } = contents(outcome, view)
-  return withContext(withTexts({ values, siblings, from, replied: outcome.replied, r: outcome.r, n: outcome.n }), context)
+export function getResult(
+  outcome: Shown & Pick<Reading, 'replied' | 'r' | 'n'>,
+  view: Writers,
+  context: SealedContext,
+  toText = textOf
+): GetResult {
+  const { values, texts, siblings, from } = contents(outcome, view, toText)
+  return withContext({ values, texts, siblings, from, replied: outcome.replied, r: outcome.r, n: outcome.n }, context)
 }
 
-export function contents({ record, from }: Shown, view: Writers): Pick<GetResult, 'values' | 'siblings' | 'from'> {
-  const siblings = siblingInfos(record, view)
+export function contents(
+  { record, from }: Shown,
+  view: Writers,
+  toText: typeof textOf
+): Pick<GetResult, 'values' | 'texts' | 'siblings' | 'from'> {
+  const siblings = siblingInfos(record, view, toText)
   const live = siblings.filter(({ value }) => value !== undefined)
-  return { values: live.map(({ value }) => value as Uint8Array), siblings, from }
+  return { values: live.map(({ value }) => value as Uint8Array), texts: live.map(({ text }) => text), siblings, from }
 }

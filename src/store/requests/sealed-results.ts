@@ -9,10 +9,11 @@ import type { Run } from '../engine/run.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import { itemOf } from '../local/stored-view.ts'
 import { textOf } from '../runtime/text.ts'
+import { smallTextOf, withLargeTexts } from './large-texts.ts'
 import type { RangeReading } from './ranges.ts'
 import type { Reading } from './reads.ts'
 import { getError, putError, putResult } from './results.ts'
-import { contents, getResult, siblingInfos, withContext, withTexts, type Shown } from './read-results.ts'
+import { contents, getResult, siblingInfos, withContext, type Shown } from './read-results.ts'
 
 type Sealer = Pick<Run, 'protocol' | 'seal' | 'clock'>
 
@@ -32,7 +33,9 @@ function serversMs({ protocol, clock }: Sealer): number {
 
 /** What a read has found, whether or not it met its quorum. */
 export function resultOf(run: Sealer, key: Uint8Array, reading: Reading): GetResult {
-  return getResult(reading, run.protocol.members, () => sealContext(run.seal, key, seenIn(run, reading.record)))
+  return withLargeTexts(
+    getResult(reading, run.protocol.members, () => sealContext(run.seal, key, seenIn(run, reading.record)), smallTextOf)
+  )
 }
 
 /** The result of a read that met its quorum. Otherwise throws its error. */
@@ -54,7 +57,12 @@ export function deleteResult(run: Sealer, key: Uint8Array, seen: Seen, outcome: 
 }
 
 export function keyChange(run: Sealer, key: Uint8Array, shown: Shown): WatchChange {
-  return withContext(withTexts({ key: key.slice(), ...contents(shown, run.protocol.members) }), () =>
+  return withLargeTexts(withSmallTexts(run, key, shown))
+}
+
+/** The parts for a result that `withLargeTexts` completes. */
+export function withSmallTexts(run: Sealer, key: Uint8Array, shown: Shown): WatchChange {
+  return withContext({ key: key.slice(), ...contents(shown, run.protocol.members, smallTextOf) }, () =>
     sealContext(run.seal, key, seenIn(run, shown.record))
   )
 }
@@ -67,9 +75,9 @@ export function viewItem(run: Sealer, key: Uint8Array, record: WholeRecord): Pic
 
 export function rangeChange(run: Sealer, { items, next, from, isWhole }: RangeReading): RangeChange {
   const entries = items.map(({ key, record }): RangeEntry => {
-    const { values, siblings, context } = keyChange(run, key, { record, from })
+    const { values, texts, siblings, context } = withSmallTexts(run, key, { record, from })
     const item = itemOf(key).slice()
-    return withTexts({ key: key.slice(), item, itemText: textOf(item), values, siblings, context })
+    return withLargeTexts({ key: key.slice(), item, itemText: textOf(item), values, texts, siblings, context })
   })
   return { entries, next, from, isWhole }
 }

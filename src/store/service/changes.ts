@@ -9,8 +9,8 @@ import type { Run } from '../engine/run.ts'
 import type { FeedItem } from '../feed/feed-page.ts'
 import { followList, type FollowingPeer } from '../feed/list-feed.ts'
 import type { CheckedChanges } from '../input/changes-input.ts'
-import { withTexts } from '../requests/read-results.ts'
-import { keyChange } from '../requests/sealed-results.ts'
+import { withLargeTexts } from '../requests/large-texts.ts'
+import { withSmallTexts } from '../requests/sealed-results.ts'
 import { mapped } from '../runtime/mapped.ts'
 import { textOf } from '../runtime/text.ts'
 
@@ -35,13 +35,14 @@ export function listChanges(
 function entryOf(run: Run, { key, record }: FeedItem): RangeEntry {
   const item = partsOf(key)?.[1] ?? key
   const shown = withoutOverdue(record, run.clock.wallMs() - run.protocol.clockLeadMs)
-  const result = keyChange(run, key, { record: shown, from: 'owners' })
-  const { values, siblings } = result
-  return withTexts({
+  const result = withSmallTexts(run, key, { record: shown, from: 'owners' })
+  const { values, texts, siblings } = result
+  return withLargeTexts({
     key: key.slice(),
     item: item.slice(),
     itemText: textOf(item),
     values,
+    texts,
     siblings,
     // Sealing takes longer than all the rest, and most readers of a feed never write.
     get context() {
