@@ -14,16 +14,20 @@ interface Writers {
 }
 
 /** The siblings that callers see, deletes included. Values are copies. */
-export function siblingInfos(record: WholeRecord, view: Writers): readonly SiblingInfo[] {
-  return maximalSiblings(record).map(sibling => siblingInfo(sibling, view))
+export function siblingInfos(record: WholeRecord, view: Writers, toText = textOf): readonly SiblingInfo[] {
+  return maximalSiblings(record).map(sibling => siblingInfo(sibling, view, toText))
 }
 
-function siblingInfo({ dot, request, value, wallTime, expiresAtMs }: Sibling<Uint8Array>, view: Writers): SiblingInfo {
+function siblingInfo(
+  { dot, request, value, wallTime, expiresAtMs }: Sibling<Uint8Array>,
+  view: Writers,
+  toText: typeof textOf
+): SiblingInfo {
   const writerReplica = writerOf(request)
   const bytes = value?.slice()
   return {
     value: bytes,
-    text: bytes === undefined ? undefined : textOf(bytes),
+    text: bytes === undefined ? undefined : toText(bytes),
     writer: view.ofReplica(writerReplica)?.peerId,
     writerReplica,
     wallTimeMs: wallTimeMs(wallTime),
@@ -57,13 +61,22 @@ export function withContext<Result>(result: Result, context: SealedContext): Res
 /** What callers see of a key. */
 export type Shown = Pick<Reading, 'record' | 'from'>
 
-export function getResult(outcome: Shown & Pick<Reading, 'replied' | 'r' | 'n'>, view: Writers, context: SealedContext): GetResult {
-  const { values, texts, siblings, from } = contents(outcome, view)
+export function getResult(
+  outcome: Shown & Pick<Reading, 'replied' | 'r' | 'n'>,
+  view: Writers,
+  context: SealedContext,
+  toText = textOf
+): GetResult {
+  const { values, texts, siblings, from } = contents(outcome, view, toText)
   return withContext({ values, texts, siblings, from, replied: outcome.replied, r: outcome.r, n: outcome.n }, context)
 }
 
-export function contents({ record, from }: Shown, view: Writers): Pick<GetResult, 'values' | 'texts' | 'siblings' | 'from'> {
-  const siblings = siblingInfos(record, view)
+export function contents(
+  { record, from }: Shown,
+  view: Writers,
+  toText: typeof textOf
+): Pick<GetResult, 'values' | 'texts' | 'siblings' | 'from'> {
+  const siblings = siblingInfos(record, view, toText)
   const live = siblings.filter(({ value }) => value !== undefined)
   return { values: live.map(({ value }) => value as Uint8Array), texts: live.map(({ text }) => text), siblings, from }
 }

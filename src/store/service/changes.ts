@@ -9,7 +9,8 @@ import type { Run } from '../engine/run.ts'
 import type { FeedItem } from '../feed/feed-page.ts'
 import { followList, type FollowingPeer } from '../feed/list-feed.ts'
 import type { CheckedChanges } from '../input/changes-input.ts'
-import { keyChange } from '../requests/sealed-results.ts'
+import { withLargeTexts } from '../requests/large-texts.ts'
+import { withSmallTexts } from '../requests/sealed-results.ts'
 import { mapped } from '../runtime/mapped.ts'
 import { textOf } from '../runtime/text.ts'
 
@@ -23,7 +24,8 @@ export function listChanges(
 ): AsyncIterable<ListChanges> {
   const bytes = cursor?.startsWith(cursorMark) === true ? fromBase64Url(cursor.slice(cursorMark.length)) : undefined
   return mapped(followList(peer, list, { cursor: cursor === 'now' ? cursor : bytes, signal }), page => ({
-    changes: page.items.map(item => entryOf(peer.run, item)),
+    // The feed's generator keeps its last page until the next, so the items are taken out of it.
+    changes: (page.items as FeedItem[]).splice(0).map(item => entryOf(peer.run, item)),
     cursor: cursorMark + toBase64Url(page.cursor),
     reset: page.reset,
     isCurrent: page.isCurrent
@@ -33,9 +35,9 @@ export function listChanges(
 function entryOf(run: Run, { key, record }: FeedItem): RangeEntry {
   const item = partsOf(key)?.[1] ?? key
   const shown = withoutOverdue(record, run.clock.wallMs() - run.protocol.clockLeadMs)
-  const result = keyChange(run, key, { record: shown, from: 'owners' })
+  const result = withSmallTexts(run, key, { record: shown, from: 'owners' })
   const { values, texts, siblings } = result
-  return {
+  return withLargeTexts({
     key: key.slice(),
     item: item.slice(),
     itemText: textOf(item),
@@ -46,5 +48,5 @@ function entryOf(run: Run, { key, record }: FeedItem): RangeEntry {
     get context() {
       return result.context
     }
-  }
+  })
 }
