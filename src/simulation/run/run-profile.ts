@@ -185,7 +185,10 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
     disks: {},
     network: neighboursMax === undefined ? network : { ...network, gossip: 'mesh' },
     workload: forgettingWorkload(isPatient ? { ...workload, thinkMs: workload.thinkMs * 8 } : workload, forgetting, tombstoneGraceMs),
-    set: drawSet(random.fork('set'), workload, partBytesMax),
+    set: {
+      ...drawSet(random.fork('set'), workload, partBytesMax),
+      takenBackAfterMs: kinds.includes('leave-deserted') ? tombstoneGraceMs / 2 : Infinity
+    },
     kinds,
     healing,
     isCalm: isCalm && kinds.every(kind => calmKinds.includes(kind)),
@@ -303,7 +306,11 @@ function drawSettling(random: Prng): number {
 }
 
 /** No set if values are limited to a few hundred bytes: it would outgrow them. */
-function drawSet(random: Prng, { operations, thinkMs, wMin }: WorkloadProfile, partBytesMax: number | undefined): SharedSetProfile {
+function drawSet(
+  random: Prng,
+  { operations, thinkMs, wMin }: WorkloadProfile,
+  partBytesMax: number | undefined
+): Omit<SharedSetProfile, 'takenBackAfterMs'> {
   const isThere = partBytesMax === undefined && random.below(4) > 0
   return { updates: isThere ? Math.ceil(operations / 8) : 0, thinkMs, copiesMin: wMin }
 }

@@ -31,6 +31,11 @@ export interface SharedSetProfile {
   readonly thinkMs: number
   /** Fewest copies of an acknowledged element that survive the damage of a disk. */
   readonly copiesMin: number
+  /**
+   * The age from which an element may leave a watch. A peer that has evicted all others counts as a
+   * complete owner without their copies, and a watch believes it after half of the grace period.
+   */
+  readonly takenBackAfterMs: number
 }
 
 export class SharedSet {
@@ -45,6 +50,8 @@ export class SharedSet {
   readonly #rejectedAt = new Map<string, PeerId>()
   /** Judged in the end, because a call may be rejected a moment after its element has gone. */
   readonly #lostSights: { readonly peer: PeerId; readonly missing: Elements; readonly atMs: number }[] = []
+  /** The wall clock of each peer when an element was added. */
+  readonly #addedAt = new Map<string, ReadonlyMap<PeerId, number>>()
   #begun = 0
   #open = 0
 
@@ -105,6 +112,8 @@ export class SharedSet {
     this.#begun += 1
     this.#open += 1
     const element = `e${this.#begun}`
+    const wallsMs = new Map(this.#cluster.peers.map(each => [each, this.#cluster.peer(each).clock.wallMs()]))
+    for (const shown of [element, shownItem(element)]) this.#addedAt.set(shown, wallsMs)
     if (this.#begun % listedEvery === 0) void this.#list(peer, element)
     try {
       const result = await this.#cluster.peer(peer).call(asked => addToSet(asked, element))
@@ -150,8 +159,10 @@ export class SharedSet {
         for await (const { value = [], from } of watch(asked)) {
           // The owners' answer replaces a kept copy.
           const before = shown.from === 'kept' && from === 'owners' ? [] : shown.value
-          const missing = before?.filter(element => !value.includes(element)) ?? []
-          if (missing.length > 0 && !this.#isOnlyWithEvicted(asked, missing))
+          const missing = before?.filter(element => !value.includes(element) && this.#isYoungAt(peer, element)) ?? []
+          // A peer that has evicted all others is the only owner, and a watch takes back what no owner has.
+          const isOnlyOwner = (): boolean => asked.members().every(({ peerId, status }) => peerId === peer || status === 'evicted')
+          if (missing.length > 0 && !(this.#cluster.peers.length > 1 && isOnlyOwner()))
             this.#lostSights.push({ peer, missing, atMs: this.#cluster.time.nowMs })
           shown = { value, from }
           if (this.isDone) return
@@ -164,20 +175,10 @@ export class SharedSet {
     if (!this.isDone) this.#watchSoon(watch)
   }
 
-  /**
-   * True if the watching peer takes all other members for evicted, or all that have copies of what
-   * it no longer shows. No owner in its ring has that then, and a watch takes such a write back.
-   */
-  #isOnlyWithEvicted(watching: Peer, missing: Elements): boolean {
-    const cluster = this.#cluster
-    const others = watching.members().filter(({ peerId }) => peerId !== watching.peerId)
-    const evicted = new Set(others.flatMap(({ peerId, status }) => (status === 'evicted' ? [peerId] : [])))
-    if (cluster.peers.length > 1 && evicted.size === others.length) return true
-    return missing.every(shown => {
-      const key = this.#listed.find(listed => shownItem(listed.slice(name.length + 1)) === shown) ?? `${name}:${id}`
-      const holders = cluster.peers.filter(peer => !cluster.departed.has(peer) && cluster.copy(peer, key) !== undefined)
-      return holders.length > 0 && holders.every(holder => evicted.has(holder))
-    })
+  /** A watch goes by its peer's wall clock, which may jump. */
+  #isYoungAt(peer: PeerId, shown: string): boolean {
+    const nowMs = this.#cluster.peer(peer).clock.wallMs()
+    return Math.abs(nowMs - (this.#addedAt.get(shown)?.get(peer) ?? nowMs)) < this.#profile.takenBackAfterMs
   }
 
   #anyPeer(): PeerId | undefined {
