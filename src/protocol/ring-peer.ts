@@ -99,6 +99,8 @@ export interface RingPeerOptions
   readonly damagedRows?: readonly Uint8Array[]
   /** Rows of the store that never change. They are written again if they are found damaged. */
   readonly fixedRows?: readonly BatchOperation[]
+  /** The peers to join by: their ids, or their addresses where those have none. */
+  readonly entryPeers?: readonly string[]
   readonly keysMax?: number
   /** Bytes of values in one part of a record. @default `partBytesMaxDefault` */
   readonly partBytesMax?: number
@@ -149,6 +151,7 @@ export class RingPeer implements Routing {
   readonly sender: Sender
   readonly gaps: Gaps
   readonly transfer: Transfer
+  readonly entryPeers: readonly string[]
   readonly completion: Completion
   readonly coordinator: PutCoordinator
   readonly spares: SpareCopies
@@ -213,6 +216,7 @@ export class RingPeer implements Routing {
     this.sender = new Sender(this)
     this.gaps = new Gaps(this)
     this.transfer = new Transfer(this, options.settledRing)
+    this.entryPeers = options.entryPeers ?? []
     this.completion = new Completion(this)
     this.coordinator = new PutCoordinator(this)
     this.affinity = own.durable ? undefined : new Affinity()

@@ -26,6 +26,8 @@ export interface CompletionParts extends TransferParts {
   readonly membership: Membership
   readonly neighbourhood: Neighbourhood
   readonly comparisonServer: ComparisonServer
+  /** The peers that this one was told to join by. */
+  readonly entryPeers: readonly string[]
   readonly absence: { readonly count: number }
   readonly graveExchange: { owes(peer: PeerId): boolean }
   /** All reachable members have the same rings as this peer, and have given it what it owns. */
@@ -120,7 +122,8 @@ export class Completion extends Machine<CompletionParts> {
     if (this.#beganAtMs === undefined) return
     const { routing, neighbourhood, detector, membership } = this.parts
     const members = neighbourhood.concerned()
-    if (this.nowMs < this.#beganAtMs + completionMs.meet && members.some(member => detector.opinion(member) === 'unknown')) return
+    const hasNotMetAll = (): boolean => members.some(member => detector.opinion(member) === 'unknown') || this.#mayMissTheCluster()
+    if (this.nowMs < this.#beganAtMs + completionMs.meet && hasNotMetAll()) return
     const reachable = members.filter(member => routing.isReachable(member))
     const hasGiven = (member: PeerId): boolean => this.#given.get(member) === digestOfBoth(routing.rings())
     const isAlone = (): boolean => membership.status === 'joining' && keepers(membership.view, routing.self).length === 0
@@ -129,5 +132,15 @@ export class Completion extends Machine<CompletionParts> {
     this.#timer.stop()
     for (const map of [this.#given, this.#queried, this.#pingedAtMs]) map.clear()
     this.parts.completed()
+  }
+
+  /**
+   * Two new servers are given each other's address, and that of a busy old server. They meet each
+   * other first. If they founded a ring then, they would answer "not found" for all of its keys.
+   */
+  #mayMissTheCluster(): boolean {
+    const { membership, entryPeers } = this.parts
+    const isFounding = membership.view.all().every(({ status }) => status === 'joining')
+    return isFounding && entryPeers.some(peer => membership.view.get(peer as PeerId) === undefined)
   }
 }

@@ -20,6 +20,7 @@ import { ownTicket, type StorageState } from '../disk/storage-state.ts'
 import { ForwardingNetwork } from './forwarding/forwarding-network.ts'
 import { freshIceServers } from './fresh-ice-servers.ts'
 import type { Run } from './run.ts'
+import { entryPeersOf } from './connectivity.ts'
 
 export function createRingPeer(
   platform: Platform,
@@ -65,6 +66,7 @@ export function createRingPeer(
     damagedRows: state.damagedRows,
     sums: state.sums,
     fixedRows: [...state.fixedRows, expiryMark],
+    entryPeers: entryPeersOf(options.join),
     keysMax,
     neighboursMax: platform.defaults.neighboursMax ?? membersMax,
     partBytesMax: platform.defaults.partBytesMax ?? partBytesMaxDefault,

@@ -278,14 +278,17 @@ export class Connectivity {
   }
 
   #isRefusedByAll(): boolean {
-    // Several addresses may lead to one peer; their last part is its id.
-    const peers = new Set(this.addresses.map(address => /\/p2p\/([^/]+)$/.exec(address)?.[1] ?? address))
-    return this.#refusing.size > 0 && this.#refusing.size >= peers.size
+    return this.#refusing.size > 0 && this.#refusing.size >= entryPeersOf(this.addresses).length
   }
 
   #warn(): void {
     if (this.refusal !== undefined) this.#parts.options.logger.warn('this peer is not let in', { ...this.refusal })
   }
+}
+
+/** Several addresses may lead to one peer; their last part is its id. A URL stands for itself. */
+export function entryPeersOf(addresses: readonly string[]): readonly string[] {
+  return [...new Set(addresses.map(address => /\/p2p\/([^/]+)$/.exec(address)?.[1] ?? address))]
 }
 
 /** True when a read with this R finds its owners, whatever the key. Closed tabs are not waited for while a durable peer is reachable. */

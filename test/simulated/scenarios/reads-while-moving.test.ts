@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { isLong } from '../../setup/sample.ts'
-import { ada, ben, cyd, dee, eve, fay } from '../../setup/cast.ts'
+import { ada, ben, clusterOf, cyd, dee, eve, fay } from '../../setup/cast.ts'
 import { filledCluster } from './movement.ts'
 
 const keys = Array.from({ length: 60 }, (_, index) => `key-${index}`)
@@ -186,4 +186,16 @@ test.each([1, 3])('%i servers that restart after a tab was closed while it joine
   for (const peer of edges) cluster.start(peer)
   await cluster.run(8000)
   for (const key of keys) expect((await cluster.ask(ada, peer => peer.get(`no ${key}`))).values).toEqual([])
+})
+
+test('two new servers that meet each other before the busy old one are not up without its copies', async () => {
+  const cluster = await clusterOf(1)
+  await cluster.put(ada, 'cart', 'milk')
+  cluster.network.isolate(ada)
+  cluster.time.after(1200, () => cluster.network.reconnect(ada))
+  const newcomers = [cluster.add(), cluster.add()]
+  for (const newcomer of newcomers) {
+    expect(await cluster.runUntil(() => cluster.peer(newcomer).ringPeer?.status === 'up')).toBe(true)
+    expect(cluster.keys(newcomer)).toEqual(['cart'])
+  }
 })

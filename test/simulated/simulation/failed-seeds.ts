@@ -371,5 +371,6 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
   { seed: 4000212, operations: 300, found: 'a retry that could not be read back stood beside the values that it had replaced' },
   { seed: 4000293, operations: 300, found: 'a context of two siblings named their old common writes in place of a recent one' },
   { seed: 4101261, operations: 300, found: 'a device took writes into its outbox while it was leaving, and left with them' },
-  { seed: 4101502, operations: 300, found: 'the simulated operator gave no new address to a peer whose last known member had left' }
+  { seed: 4101502, operations: 300, found: 'the simulated operator gave no new address to a peer whose last known member had left' },
+  { seed: 4200163, operations: 300, found: 'two new servers met each other first, and were up without the copies of the old one' }
 ]
