@@ -28,7 +28,8 @@ beforeAll(() => {
   project = installed
   // Optional packages that the pages use. A link fails if the tarball has brought one.
   mkdirSync(join(project.folder, 'node_modules', '@tanstack'))
-  for (const name of ['@tanstack/db', 'react', 'react-dom', 'y-protocols', 'yjs', 'zod'])
+  mkdirSync(join(project.folder, 'node_modules', '@types'), { recursive: true })
+  for (const name of ['@tanstack/db', '@types/react', 'react', 'react-dom', 'y-protocols', 'yjs', 'zod'])
     symlinkSync(join(projectFolder, 'node_modules', name), join(project.folder, 'node_modules', name), 'junction')
   for (const block of blocks.filter(each => each.file !== '')) project.save(block.file, block.text)
 })
@@ -279,6 +280,27 @@ describe('the code of the pages', () => {
     const flags = ['--ignoreConfig', '--noEmit', '--strict', '--exactOptionalPropertyTypes', '--skipLibCheck', '--types', '']
     const target = ['--module', 'nodenext', '--target', 'es2023', '--lib', 'es2023,dom']
     expect(run(project.folder, tool('tsc'), [...flags, ...target, ...files])).toMatchObject({ stdout: '', exitCode: 0 })
+  })
+})
+
+describe('the declarations of', () => {
+  const { exports } = JSON.parse(readText('package.json')) as { exports: Readonly<Record<string, string | object>> }
+  const entries = Object.entries(exports).filter(([path]) => !path.endsWith('.json') && !path.startsWith('./carried/'))
+  const needsNodejsTypes = ['./http', './level']
+  const resolutions = { 'Node.js': ['--module', 'nodenext'], 'a bundler': ['--module', 'preserve'] }
+
+  // Each entry is compiled alone, because a library that one of them names is there for all.
+  test.each(
+    entries.flatMap(([path, target]) =>
+      Object.entries(resolutions)
+        .slice(0, 'node' in Object(target) ? 2 : 1)
+        .map(([user, flags]) => ({ path, specifier: `dynamesh${path.slice(1)}`, user, flags }))
+    )
+  )('$specifier compile for $user with the libraries es2023 and dom, and without skipLibCheck', ({ path, specifier, flags }) => {
+    project.save('entry.mts', `export * from '${specifier}'`)
+    const typeRoots = needsNodejsTypes.includes(path) ? ['--typeRoots', join(projectFolder, 'node_modules', '@types')] : []
+    const strict = ['--ignoreConfig', '--noEmit', '--strict', '--skipDefaultLibCheck', '--types', '', '--lib', 'es2023,dom']
+    expect(run(project.folder, tool('tsc'), [...strict, ...flags, ...typeRoots, 'entry.mts'])).toMatchObject({ stdout: '', exitCode: 0 })
   })
 })
 

@@ -1,4 +1,5 @@
 /** Mounts a handler in `node:http`, Express and the like, which have their own objects for a request and its answer. */
+/// <reference types="node" preserve="true" />
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { StoreError } from '../../core/errors.ts'
 import { readBefore } from './body.ts'
